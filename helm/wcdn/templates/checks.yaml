@@ -52,6 +52,24 @@
 {{- end }}
 {{- end }}
 
+{{- /* Kubernetes refuses other volumes for a StatefulSet, but only when the rest of the release has been changed. */}}
+{{- range $part, $isKept := dict "edge" $edge.persistence.enabled "publisher" true "scanner" true }}
+{{- $values := get $.Values $part }}
+{{- $set := include "wcdn.part" (dict "root" $ "part" $part) }}
+{{- if or $values.enabled (eq ($values.kind | default "") "StatefulSet") }}
+{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace $set }}
+{{- $was := list }}
+{{- range .spec.volumeClaimTemplates }}
+{{- $was = list (include "wcdn.bytes" .spec.resources.requests.storage) (.spec.storageClassName | default "") (first .spec.accessModes) }}
+{{- end }}
+{{- $is := list (include "wcdn.bytes" $values.persistence.size) ($values.persistence.storageClass | default "") ($values.persistence.accessMode | default "ReadWriteOnce") }}
+{{- if not (deepEqual $was (empty $isKept | ternary (list) $is)) }}
+{{- $wrong = append $wrong (printf "%s.persistence is not what it was, and a StatefulSet keeps its volumes; run kubectl --namespace %s delete statefulset %s --cascade=orphan, which leaves pods and claims as they are, and upgrade again" $part $.Release.Namespace $set) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- /* Whoever may read ConfigMaps reads what the programs are told. */}}
 {{- range list
       (list "controlPlane.postgres.url" $plane.postgres.url "a secret, and its name into controlPlane.postgres.existingSecret")

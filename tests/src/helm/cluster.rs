@@ -6,6 +6,13 @@ use serde_json::{Value, json};
 
 use crate::script::ScriptedOrigin;
 
+/// What templates ask for.
+const KINDS: [(&str, &[&str]); 3] = [
+    ("v1", &["Secret", "Service", "PersistentVolumeClaim"]),
+    ("apps/v1", &["StatefulSet", "Deployment"]),
+    ("autoscaling/v2", &["HorizontalPodAutoscaler"]),
+];
+
 /// A cluster with some objects in the namespace `wcdn`.
 #[derive(Debug)]
 pub struct Cluster(ScriptedOrigin);
@@ -14,9 +21,11 @@ impl Cluster {
     /// One that has these.
     pub async fn with(objects: impl IntoIterator<Item = Value>) -> Self {
         let mut pages: BTreeMap<_, _> = objects.into_iter().map(|one| (place(&one), one)).collect();
-        for (api, kind) in [("v1", "Secret"), ("apps/v1", "StatefulSet")] {
-            let kinds =
-                json!([{"name": plural(kind), "kind": kind, "namespaced": true, "verbs": ["get"]}]);
+        for (api, kinds) in KINDS {
+            let kinds = kinds.iter().map(|kind| {
+                json!({"name": plural(kind), "kind": kind, "namespaced": true, "verbs": ["get"]})
+            });
+            let kinds: Vec<_> = kinds.collect();
             let list = json!({"kind": "APIResourceList", "groupVersion": api, "resources": kinds});
             pages.insert(root(api), list);
         }

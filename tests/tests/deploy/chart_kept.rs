@@ -1,4 +1,4 @@
-//! What an upgrade of the chart does with what is there: keys, certificates and volumes.
+//! What an upgrade of the chart does with what is there: keys, certificates, volumes, ports and replicas.
 
 use serde_json::Value;
 use wcdn_tests::helm::{Cluster, Release};
@@ -62,6 +62,24 @@ async fn another_region_is_refused_where_edges_have_volumes() {
     for words in ["region is eu-west, and was us-west", "kubectl --namespace wcdn delete pvc"] {
         assert!(said.contains(words), "{words} is not in {said}");
     }
-    let forgetful = installed("region=us-west,edge.persistence.enabled=false", "StatefulSet");
-    assert!(Cluster::with(forgetful).await.template("region=eu-west").is_ok());
+    let forgetful = |region: &str| format!("region={region},edge.persistence.enabled=false");
+    let cluster = Cluster::with(installed(&forgetful("us-west"), "StatefulSet")).await;
+    assert!(cluster.template(&forgetful("eu-west")).is_ok());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn other_volumes_of_a_stateful_set_are_refused_before_anything_is_changed() {
+    let all = "region=us-west,publisher.enabled=true,scanner.enabled=true";
+    let cluster = Cluster::with(installed(all, "StatefulSet")).await;
+    assert!(cluster.template(&format!("{all},edge.persistence.size=1024Mi")).is_ok());
+    for (part, change) in [
+        ("edge", "size=2Gi"),
+        ("edge", "enabled=false"),
+        ("publisher", "accessMode=ReadWriteOnce"),
+        ("scanner", "storageClass=fast"),
+    ] {
+        let said = cluster.template(&format!("{all},{part}.persistence.{change}")).unwrap_err();
+        let way = format!("delete statefulset wcdn-{part} --cascade=orphan");
+        assert!(said.contains(&way), "{change}: {said}");
+    }
 }
