@@ -1,6 +1,6 @@
 //! What an upgrade of the chart does with what is there: keys, certificates, volumes, ports and replicas.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use wcdn_tests::helm::{Cluster, Release};
 
 const REGION: &str = "region=us-west";
@@ -82,4 +82,15 @@ async fn other_volumes_of_a_stateful_set_are_refused_before_anything_is_changed(
         let way = format!("delete statefulset wcdn-{part} --cascade=orphan");
         assert!(said.contains(&way), "{change}: {said}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_claim_that_has_grown_is_not_told_to_shrink() {
+    let grown = "region=us-west,controlPlane.persistence.size=20Gi";
+    let mut claims = installed(grown, "PersistentVolumeClaim");
+    claims[0]["status"] = json!({"capacity": {"storage": "20Gi"}});
+    let cluster = Cluster::with(claims).await;
+    assert!(cluster.template(REGION).unwrap().contains("{storage: 20Gi}"));
+    let more = cluster.template("region=us-west,controlPlane.persistence.size=30Gi").unwrap();
+    assert!(more.contains("{storage: 30Gi}"), "{more}");
 }
