@@ -70,6 +70,27 @@
 {{- end }}
 {{- end }}
 
+{{- /* A patch tells ports apart by their numbers alone: of TCP and UDP at one number it loses one without a word. */}}
+{{- if and $plane.enabled $plane.external.type }}
+{{- range $n := until (int $plane.replicas) }}
+{{- $service := printf "%s-%d" (include "wcdn.part" (dict "root" $ "part" "control-plane")) $n }}
+{{- $there := lookup "v1" "Service" $.Release.Namespace $service }}
+{{- if and $there (not (include "wcdn.applied" $there)) }}
+{{- $is := "" }}
+{{- range $at, $address := $plane.external.addresses }}
+{{- if eq $at $n }}{{ $is = printf "%s %s" $plane.external.type (regexFind "[0-9]+$" $address) }}{{ end }}
+{{- end }}
+{{- $was := "" }}
+{{- range $there.spec.ports }}
+{{- if eq .protocol "UDP" }}{{ $was = printf "%s %v" $there.spec.type (eq $there.spec.type "NodePort" | ternary .nodePort .port) }}{{ end }}
+{{- end }}
+{{- if ne $is $was }}
+{{- $wrong = append $wrong (printf "controlPlane.external has other ports than the service %s, of which Helm would lose one; run kubectl --namespace %s delete service %s, and upgrade again" $service $.Release.Namespace $service) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- /* Whoever may read ConfigMaps reads what the programs are told. */}}
 {{- range list
       (list "controlPlane.postgres.url" $plane.postgres.url "a secret, and its name into controlPlane.postgres.existingSecret")

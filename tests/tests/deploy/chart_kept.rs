@@ -94,3 +94,15 @@ async fn a_claim_that_has_grown_is_not_told_to_shrink() {
     let more = cluster.template("region=us-west,controlPlane.persistence.size=30Gi").unwrap();
     assert!(more.contains("{storage: 30Gi}"), "{more}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ports_that_a_patch_would_lose_are_refused() {
+    let without = format!("{WITH_TLS},controlPlane.external.type=LoadBalancer");
+    let with = format!("{without},controlPlane.external.addresses={{203.0.113.5:4501}}");
+    for (before, after) in [(&without, &with), (&with, &without)] {
+        let cluster = Cluster::with(installed(before, "Service")).await;
+        assert!(cluster.template(before).is_ok());
+        let said = cluster.template(after).unwrap_err();
+        assert!(said.contains("delete service wcdn-control-plane-0"), "{said}");
+    }
+}
