@@ -14,3 +14,22 @@
 {{- if and (hasPrefix "helm" .manager) (eq .operation "Apply") }}{{ toJson .fieldsV1 }}{{ end -}}
 {{- end -}}
 {{- end }}
+
+{{/*
+How many edges there are, if they got their autoscaler by an upgrade. A manifest that names no number any more makes it 1, so
+it goes on to name the one that is there: for good where Helm sends patches, else until the autoscaler has changed it.
+*/}}
+{{- define "wcdn.edge.inherited" -}}
+{{- if .Values.edge.autoscaling.enabled -}}
+{{- $name := include "wcdn.part" (dict "root" . "part" "edge") -}}
+{{- $autoscaler := lookup "autoscaling/v2" "HorizontalPodAutoscaler" .Release.Namespace $name -}}
+{{- with lookup "apps/v1" $.Values.edge.kind $.Release.Namespace $name -}}
+{{- $isNamed := or (not $autoscaler) (dig "metadata" "annotations" "wcdn/replicas" "" .) -}}
+{{- with include "wcdn.applied" . }}{{ $isNamed = hasKey (fromJson . | dig "f:spec" dict) "f:replicas" }}{{ end -}}
+{{- if $isNamed }}{{ .spec.replicas }}{{ end -}}
+{{- else -}}
+{{- /* The workload is made anew, and takes over the pods of the old one. */ -}}
+{{- with $autoscaler }}{{ max .spec.minReplicas (dig "status" "currentReplicas" 0 .) }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}

@@ -106,3 +106,28 @@ async fn ports_that_a_patch_would_lose_are_refused() {
         assert!(said.contains("delete service wcdn-control-plane-0"), "{said}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edges_that_get_an_autoscaler_stay_as_many_as_they_are() {
+    let scaled = "region=us-west,edge.autoscaling.enabled=true";
+    let release = Release::with(&["--set=region=us-west,edge.replicas=7"]);
+    let edges = release.find("StatefulSet", "wcdn-edge").unwrap().clone();
+    let autoscaler = installed(scaled, "HorizontalPodAutoscaler").remove(0);
+    let mut bereft = autoscaler.clone();
+    bereft["status"] = json!({"currentReplicas": 7});
+    let mut patched = edges.clone();
+    patched["metadata"]["annotations"] = json!({"wcdn/replicas": "inherited"});
+    let mut taken_over = patched.clone();
+    taken_over["metadata"]["managedFields"] =
+        json!([{"manager": "helm", "operation": "Apply", "fieldsV1": {"f:spec": {}}}]);
+    for (there, is_named) in [
+        (vec![edges.clone()], true),
+        (vec![patched, autoscaler.clone()], true),
+        (vec![bereft], true),
+        (vec![taken_over, autoscaler.clone()], false),
+        (vec![edges, autoscaler], false),
+    ] {
+        let manifests = Cluster::with(there).await.template(scaled).unwrap();
+        assert_eq!(manifests.contains("\n  replicas: 7\n"), is_named, "{manifests}");
+    }
+}

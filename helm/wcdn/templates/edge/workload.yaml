@@ -6,14 +6,21 @@
 {{- $ports := dict "http" 4510 "http-admin" 4511 "tcp-peer" 4513 }}
 {{- if include "wcdn.edge.tls" . }}{{ $_ := set $ports "https" 4543 }}{{ end }}
 {{- $id := get (dict "StatefulSet" "$(POD_INDEX)" "DaemonSet" "$(MACHINE)" "Deployment" "$(POD_NAME)") $kind }}
+{{- $inherited := include "wcdn.edge.inherited" . }}
 apiVersion: apps/v1
 kind: {{ $kind }}
 metadata:
   name: {{ $name }}
   labels:
     {{- include "wcdn.labels" $at | nindent 4 }}
+  {{- if $inherited }}
+  annotations:
+    wcdn/replicas: inherited
+  {{- end }}
 spec:
-  {{- if not (or $values.autoscaling.enabled (eq $kind "DaemonSet")) }}
+  {{- if $inherited }}
+  replicas: {{ $inherited }}
+  {{- else if not (or $values.autoscaling.enabled (eq $kind "DaemonSet")) }}
   replicas: {{ $values.replicas }}
   {{- end }}
   {{- if eq $kind "StatefulSet" }}
