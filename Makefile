@@ -8,6 +8,12 @@ ARGS ?=
 PROGRAMS := wcdn-dev wcdn-node wcdn-control-plane wcdn
 TRIED := --locked --features wcdn-dev/as-tested
 
+# With huge pages, where Linux has them, the compiler is a tenth quicker: its tables are gigabytes.
+COMPILE := $(if $(wildcard /sys/kernel/mm/transparent_hugepage),MALLOC_CONF=thp:always )$(CARGO)
+
+# Lints and documentation see the crates through one program, so that each is checked once for both.
+LINTED := RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings RUSTDOCFLAGS=-Dwarnings
+
 .DEFAULT_GOAL := help
 .PHONY: help dashboard run build test upgrade check bench fuzz release cargo-is-here
 
@@ -23,12 +29,12 @@ dashboard: ## build the web pages of the control plane
 
 run: cargo-is-here dashboard ## build, and run three regions and a Walrus here; ARGS="--help" lists options
 	@scripts/estimate
-	$(CARGO) build $(TRIED) $(PROGRAMS:%=-p %)
+	$(COMPILE) build $(TRIED) $(PROGRAMS:%=-p %)
 	@scripts/link-programs $(PROGRAMS)
 	@exec "$(TARGET)/debug/wcdn-dev" $(ARGS)
 
 build: cargo-is-here dashboard ## build the programs as they are installed, into target/release
-	$(CARGO) build --release --locked $(PROGRAMS:%=-p %)
+	$(COMPILE) build --release --locked $(PROGRAMS:%=-p %)
 
 # Many tests wait for something, so more of them run than there are cores.
 test: export RUST_TEST_THREADS ?= $(shell echo $$((3 * $$(getconf _NPROCESSORS_ONLN))))
@@ -38,29 +44,29 @@ test: cargo-is-here ## install what tests need, and run all of them; ARGS=purge 
 	@scripts/install test
 	@dashboard/scripts/make build $(if $(ARGS),,--needed)
 	$(if $(ARGS),,@dashboard/scripts/make test)
-	$(CARGO) build $(TRIED) --workspace --tests $(PROGRAMS:%=--bin %)
+	$(COMPILE) build $(TRIED) --workspace --tests $(PROGRAMS:%=--bin %)
 	$(CARGO) test $(TRIED) --workspace $(ARGS)
 	$(CARGO) test $(TRIED) --workspace --features wcdn-daemon/otlp --test otlp $(ARGS)
 
 upgrade: cargo-is-here ## replace the programs of an older commit while viewers ask for blobs; FROM=<commit>
 	@scripts/install test
 	CARGO="$(CARGO)" scripts/upgrade "$(FROM)"
-	$(CARGO) build $(TRIED) --workspace --tests $(PROGRAMS:%=--bin %)
+	$(COMPILE) build $(TRIED) --workspace --tests $(PROGRAMS:%=--bin %)
 	WCDN_OLDER="$(abspath $(TARGET))/upgrade/older" \
 	$(CARGO) test $(TRIED) --workspace --test deploy -- --ignored --nocapture an_older_version
 
 check: cargo-is-here ## formatting, lints, docs, file lengths
 	$(CARGO) fmt --all --check
 	@scripts/file-lengths
-	@dashboard/scripts/make check
+	@dashboard/scripts/make check --needed
 	@python3 libs/python/generate.py --check
-	$(CARGO) clippy $(TRIED) --workspace --features wcdn-daemon/otlp --all-targets -- -D warnings
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(TRIED) --workspace --features wcdn-daemon/otlp --no-deps
+	$(LINTED) $(COMPILE) check $(TRIED) --workspace --features wcdn-daemon/otlp --all-targets
+	$(LINTED) $(COMPILE) doc $(TRIED) --workspace --features wcdn-daemon/otlp --no-deps
 
 bench: cargo-is-here ## micro benches, the edge beside other caches, and what was promised
 	@scripts/install bench
 	$(CARGO) bench --locked -p wcdn-bench
-	$(CARGO) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn-bench
+	$(COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn-bench
 	"$(TARGET)/release/wcdn-bench" $(ARGS)
 
 # First what the coverage leads to, FUZZ_SECONDS for each target. Then the properties, which are tests like
