@@ -52,6 +52,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
+use futures_util::future::BoxFuture;
 use sqlx::{Any, AnyConnection, AnyPool, Transaction};
 use tokio::time::timeout;
 use wcdn_daemon::secret::SecretError;
@@ -246,14 +247,12 @@ impl Store {
     }
 
     /// Begins a transaction that writes anything but the log.
-    pub(crate) async fn write(&self) -> Result<Tx, sqlx::Error> {
-        self.writer
-            .begin_with(match self.location {
-                Location::File(_) => "BEGIN IMMEDIATE",
-                // Whatever the server's default is: transactions wait for each other, and go on.
-                Location::Server(_) => "BEGIN ISOLATION LEVEL READ COMMITTED",
-            })
-            .await
+    pub(crate) fn write(&self) -> BoxFuture<'_, Result<Tx, sqlx::Error>> {
+        Box::pin(self.writer.begin_with(match self.location {
+            Location::File(_) => "BEGIN IMMEDIATE",
+            // Whatever the server's default is: transactions wait for each other, and go on.
+            Location::Server(_) => "BEGIN ISOLATION LEVEL READ COMMITTED",
+        }))
     }
 
     /// Begins a transaction that writes the log; until it ends nobody else does. Says where the log
@@ -284,13 +283,11 @@ impl Store {
     }
 
     /// Begins a transaction whose reads all see the store as it is at one moment.
-    async fn read_at_once(&self) -> Result<Tx, sqlx::Error> {
-        self.readers
-            .begin_with(match self.location {
-                Location::File(_) => "BEGIN",
-                Location::Server(_) => "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY",
-            })
-            .await
+    fn read_at_once(&self) -> BoxFuture<'_, Result<Tx, sqlx::Error>> {
+        Box::pin(self.readers.begin_with(match self.location {
+            Location::File(_) => "BEGIN",
+            Location::Server(_) => "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY",
+        }))
     }
 
     /// Whether others may write it at the same time.
@@ -299,11 +296,15 @@ impl Store {
     }
 
     /// Does this, unless it takes longer than a transaction may.
-    pub(crate) async fn in_time<T>(
+    ///
+    /// In a box, as all that nearly every call awaits: the compiler proves of each future, many times over, that all those within
+    /// it are `Send`, and stops at boxes.
+    pub(crate) fn in_time<'a, T>(
         &self,
-        work: impl Future<Output = Result<T, StoreError>>,
-    ) -> Result<T, StoreError> {
-        timeout(self.location.patience(), work).await.unwrap_or(Err(StoreError::Overdue))
+        work: impl Future<Output = Result<T, StoreError>> + Send + 'a,
+    ) -> BoxFuture<'a, Result<T, StoreError>> {
+        let patience = self.location.patience();
+        Box::pin(async move { timeout(patience, work).await.unwrap_or(Err(StoreError::Overdue)) })
     }
 
     /// Looks for the primary, if it may be one of several servers.

@@ -222,7 +222,7 @@ impl Turn {
     /// this one.
     async fn surely<T, W>(&self, what: &'static str, work: impl Fn() -> W) -> T
     where
-        W: Future<Output = Result<T, StoreError>>,
+        W: Future<Output = Result<T, StoreError>> + Send,
     {
         loop {
             match self.store().in_time(work()).await {

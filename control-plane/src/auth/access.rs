@@ -2,6 +2,7 @@
 
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
+use futures_util::future::BoxFuture;
 use http::HeaderMap;
 use serde_json::json;
 use tokio::time::Instant;
@@ -50,16 +51,19 @@ impl Access {
     ///
     /// # Errors
     /// Why not, as the caller is told.
-    pub(crate) async fn admit(
-        &self,
-        records: &Records,
-        headers: &HeaderMap,
+    pub(crate) fn admit<'a>(
+        &'a self,
+        records: &'a Records,
+        headers: &'a HeaderMap,
         address: Option<IpAddr>,
         operation: Operation,
-    ) -> Result<Caller, Refusal> {
-        let (admitted, draft) = self.decide(records, headers, address, operation).await;
-        records.audit.note_often(draft, Instant::now());
-        admitted
+    ) -> BoxFuture<'a, Result<Caller, Refusal>> {
+        // For the compiler, as `Store::in_time`.
+        Box::pin(async move {
+            let (admitted, draft) = self.decide(records, headers, address, operation).await;
+            records.audit.note_often(draft, Instant::now());
+            admitted
+        })
     }
 
     /// The same for a person who signs in. That is written down besides, since it would be lost among all that

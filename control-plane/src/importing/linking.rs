@@ -68,7 +68,7 @@ impl Shared {
             by: head.by.clone(),
         };
         let adding = self.store.add_link(&new, &link, head.fence);
-        Ok(self.store.in_time(Box::pin(adding)).await??.file)
+        Ok(self.store.in_time(adding).await??.file)
     }
 }
 

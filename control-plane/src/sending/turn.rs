@@ -154,7 +154,7 @@ impl Turn {
     /// Does this with the store, and again until it answers. Whoever has no turn any more waits here for the end of this one.
     async fn surely<T, W>(&self, what: &'static str, work: impl Fn() -> W) -> T
     where
-        W: Future<Output = Result<T, StoreError>>,
+        W: Future<Output = Result<T, StoreError>> + Send,
     {
         loop {
             match self.store.in_time(work()).await {
