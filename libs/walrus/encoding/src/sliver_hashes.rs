@@ -7,6 +7,8 @@ mod check;
 #[cfg(target_arch = "x86_64")]
 mod code;
 mod columns;
+#[cfg(target_arch = "x86_64")]
+mod growing;
 mod hashing;
 mod portable;
 mod proving;

@@ -2,9 +2,14 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests are tests")]
 
+use std::sync::{
+    Arc, Mutex,
+    atomic::{AtomicUsize, Ordering::Relaxed},
+};
+
 use bytes::Bytes;
 use proptest::prelude::*;
-use wcdn_encoding::{Encoding, Engine, Hashing, RowMismatch, SliverHashes, Turn};
+use wcdn_encoding::{Encoding, Engine, Hashing, Place, RowMismatch, SliverHashes, Turn};
 
 const CODE: Encoding = Encoding::PUBLIC;
 
@@ -109,6 +114,63 @@ fn threads_that_share_the_steps_find_it_once() {
     .unwrap();
     assert!(found == [expected]);
     assert!(matches!(hashing.turn(&mut || {}), Turn::Wait));
+}
+
+/// A blob of which so many bytes have come: nobody may read others.
+#[derive(Debug)]
+struct Arriving {
+    blob: Bytes,
+    there: Arc<AtomicUsize>,
+    room: Mutex<Vec<u8>>,
+}
+
+fn copy(from: &[u8], offset: u64, to: &mut [u8]) {
+    let from = from.get(usize::try_from(offset).unwrap()..).unwrap_or_default();
+    let count = from.len().min(to.len());
+    to[..count].copy_from_slice(&from[..count]);
+    to[count..].fill(0);
+}
+
+impl Place for Arriving {
+    fn read(&self, offset: u64, to: &mut [u8]) {
+        let end = self.blob.len().min(usize::try_from(offset).unwrap() + to.len());
+        assert!(end <= self.there.load(Relaxed), "byte {end} has not come");
+        copy(&self.blob, offset, to);
+    }
+
+    fn keep(&self, offset: u64, bytes: &[u8]) {
+        let (mut room, at) = (self.room.lock().unwrap(), usize::try_from(offset).unwrap());
+        let length = room.len().max(at + bytes.len());
+        room.resize(length, 0);
+        room[at..at + bytes.len()].copy_from_slice(bytes);
+    }
+
+    fn kept(&self, offset: u64, to: &mut [u8]) {
+        copy(&self.room.lock().unwrap(), offset, to);
+    }
+}
+
+#[test]
+fn rows_are_taken_as_soon_as_they_are_there_and_no_sooner() {
+    for size in [2, 130] {
+        let blob = Bytes::from(random(7, 1_021).repeat(full(size) / 1_021));
+        let (there, length) = (Arc::new(AtomicUsize::new(0)), blob.len());
+        let place =
+            Arriving { blob: blob.clone(), there: Arc::clone(&there), room: Mutex::default() };
+        let hashing = Hashing::elsewhere(CODE, Box::new(place), length as u64).unwrap();
+        let steps = [0, 64 * row(size) - 1, 64 * row(size), 200 * row(size), length].map(|bytes| {
+            there.store(bytes, Relaxed);
+            (0..).take_while(|_| hashing.turn_ahead(bytes as u64)).count()
+        });
+        let is_wide = Engine::best(CODE) != Engine::Portable;
+        assert_eq!(steps, if is_wide { [0, 0, 1, 2, 2] } else { [0; 5] });
+        let found = loop {
+            if let Turn::Done(hashes) = hashing.turn(&mut || {}) {
+                break hashes;
+            }
+        };
+        assert!(found == SliverHashes::compute(CODE, &[blob]).unwrap(), "symbols of {size} bytes");
+    }
 }
 
 proptest! {

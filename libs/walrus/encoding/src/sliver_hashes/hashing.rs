@@ -143,13 +143,25 @@ impl Hashing {
     /// of a few megabytes. In between it calls `pause`, which may let others have the core: about every tenth
     /// of a millisecond, less often for blobs of more than a hundred megabytes, never by the portable engine.
     pub fn turn(&self, pause: &mut dyn FnMut()) -> Turn {
+        self.step(None, pause)
+    }
+
+    /// Takes a step that needs only so many of the blob's first bytes, while the others are on their way to its
+    /// [place](Self::elsewhere); whether there was one. A third of all that is to be done can be done so, nothing by the
+    /// portable engine.
+    pub fn turn_ahead(&self, there: u64) -> bool {
+        !matches!(self.step(Some(there), &mut || {}), Turn::Wait)
+    }
+
+    #[cfg_attr(not(target_arch = "x86_64"), expect(unused_variables, reason = "it never pauses"))]
+    fn step(&self, there: Option<u64>, pause: &mut dyn FnMut()) -> Turn {
         let turn = match &self.work {
-            Work::Portable(_, taken) if taken.swap(true, Relaxed) => Turn::Wait,
+            Work::Portable(_, taken) if there.is_some() || taken.swap(true, Relaxed) => Turn::Wait,
             Work::Portable(matrix, _) => Turn::Done(matrix.roots()),
             #[cfg(target_arch = "x86_64")]
-            Work::Avx2(wide) => wide.turn(pause),
+            Work::Avx2(wide) => wide.turn(there, pause),
             #[cfg(target_arch = "x86_64")]
-            Work::Avx512(wide) => wide.turn(pause),
+            Work::Avx512(wide) => wide.turn(there, pause),
         };
         turn.map(|(primary, mut secondary): Roots| {
             secondary.reverse();

@@ -1,6 +1,6 @@
 //! Merkle trees side by side, one in each lane, and what zeros give in them.
 
-use std::sync::OnceLock;
+use std::{ops::Range, sync::OnceLock};
 
 use super::{CODE, cells::Cells};
 use crate::{
@@ -112,18 +112,28 @@ impl<L: Lanes> Trees<L> {
     }
 
     /// The roots above nodes of `level`, which are overwritten.
-    pub(super) fn root(&self, mut level: usize, nodes: &mut [Node<L>]) -> Node<L> {
+    pub(super) fn root(&self, level: usize, nodes: &mut [Node<L>]) -> Node<L> {
+        let height = nodes.len().next_power_of_two().ilog2() as usize;
+        self.climb(level..level + height, nodes)[0]
+    }
+
+    /// The nodes at the end of some levels, above those at their start, which are overwritten.
+    pub(super) fn climb<'a>(
+        &self,
+        levels: Range<usize>,
+        nodes: &'a mut [Node<L>],
+    ) -> &'a [Node<L>] {
         let mut count = nodes.len();
-        while count > 1 {
+        for level in levels {
             for n in 0..count / 2 {
                 nodes[n] = self.over(level, &nodes[2 * n], &nodes[2 * n + 1]);
             }
             if count % 2 == 1 {
                 nodes[count / 2] = self.over_one(level, &nodes[count - 1]);
             }
-            (count, level) = (count.div_ceil(2), level + 1);
+            count = count.div_ceil(2);
         }
-        nodes[0]
+        &nodes[..count]
     }
 
     /// The symbols at which as many rows and columns cross as there are lanes: the nodes over them by
