@@ -10,6 +10,7 @@
 //! client is gone.
 
 mod admission;
+mod ahead;
 mod checksum;
 mod identity;
 mod inlet;
@@ -23,17 +24,19 @@ use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use self::{
+    ahead::{Ahead, Paused},
+    identity::Arrived,
+    inlet::{Inlet, next},
+    media::MediaRules,
+    scanner::Scanner,
+    writers::Writers,
+};
 pub(crate) use self::{
     checksum::Checksum,
     identity::Identifier,
     inlet::Bringing,
     writing::{NewUpload, Part, Writing},
-};
-use self::{
-    inlet::{Inlet, next},
-    media::MediaRules,
-    scanner::Scanner,
-    writers::Writers,
 };
 use crate::{
     config::Uploads,
@@ -80,6 +83,7 @@ struct Shared {
     media: MediaRules,
     scanner: Option<Scanner>,
     identifier: Identifier,
+    paused: Paused,
     writers: Arc<Writers>,
 }
 
@@ -132,6 +136,7 @@ impl Intake {
             media: MediaRules::new(config),
             scanner: Scanner::new(config),
             identifier,
+            paused: Paused::default(),
             writers: Arc::default(),
         }));
         jobs.spawn(intake.clone().sweep());
@@ -175,9 +180,9 @@ impl Intake {
         if self.0.spool.free().await? < size {
             return Err(Refusal::SpoolFull);
         }
-        let name = Spool::name();
-        let taken = match self.receive(head, &name, &mut bytes).await {
-            Ok(length) => self.admit(head, &name, length, None).await,
+        let (name, mut ahead) = (Spool::name(), Ahead::Possible);
+        let taken = match self.receive(head, &name, &mut bytes, &mut ahead).await {
+            Ok(length) => self.admit(head, &name, length, ahead.take(), None).await,
             Err(refusal) => Err(refusal),
         };
         match &taken {
@@ -194,7 +199,9 @@ impl Intake {
         head: &Head,
         name: &str,
         bytes: &mut Bringing<'_>,
+        ahead: &mut Ahead,
     ) -> Result<u64, Refusal> {
+        let largest = self.largest(head.max_file);
         let mut inlet = Inlet::new(&self.0.spool, name, None, 0);
         let mut is_known = false;
         while let Some(some) = next(bytes, self.0.patience).await? {
@@ -209,6 +216,7 @@ impl Intake {
                 is_known = true;
             }
             inlet.write().await?;
+            ahead.tell(self, name, Arrived { there: inlet.written(), length: head.size, largest });
         }
         inlet.flush().await?;
         let length = inlet.written();
@@ -275,6 +283,7 @@ impl Intake {
 
     /// Removes bytes that nobody needs; what cannot be removed now is found later.
     async fn remove(&self, name: &str) {
+        self.0.paused.forget(name);
         if let Err(error) = self.0.spool.remove(name).await {
             tracing::warn!(
                 error = &error as &dyn std::error::Error,

@@ -6,7 +6,7 @@
 mod folder;
 mod rows;
 
-use std::{fs::File, io, sync::Arc};
+use std::{fs::File, io, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use tokio::task::spawn_blocking;
@@ -197,12 +197,32 @@ impl Spool {
 
     /// All of it as a file, for those who read here and there.
     pub(crate) async fn file(&self, name: &str) -> Result<File, SpoolError> {
+        let file = self.growing(name).await?;
+        self.fill(name, &file, 0..u64::MAX).await?;
+        Ok(file)
+    }
+
+    /// The same while more may come: it has as much as it was [filled](Self::fill) with.
+    pub(crate) async fn growing(&self, name: &str) -> Result<File, SpoolError> {
         match &self.place {
             Place::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.file(&name)).await
             }
-            Place::Rows(rows) => rows.file(name, self.unnamed().await?).await,
+            Place::Rows(_) => self.unnamed().await,
+        }
+    }
+
+    /// Sees to it that a file from [`Self::growing`] has these bytes, as far as there are any.
+    pub(crate) async fn fill(
+        &self,
+        name: &str,
+        file: &File,
+        bytes: Range<u64>,
+    ) -> Result<(), SpoolError> {
+        match &self.place {
+            Place::Folder(_) => Ok(()),
+            Place::Rows(rows) => rows.copy(name, bytes, file).await,
         }
     }
 
@@ -240,7 +260,8 @@ fn named(now_ms: u64, random: [u8; 14]) -> String {
     base32::encode(&bytes)
 }
 
-async fn blocking<T: Send + 'static>(
+/// Works with files on a thread that may block.
+pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, SpoolError> + Send + 'static,
 ) -> Result<T, SpoolError> {
     spawn_blocking(work).await.unwrap_or_else(|error| Err(io::Error::other(error).into()))

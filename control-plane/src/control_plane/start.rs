@@ -172,7 +172,7 @@ pub async fn start(
     let nodes = Arc::new(Nodes::new(tracker, gossip, secrets.issuers, max_sessions));
     let live = Live::default();
     let tusky = TuskyEndpoints::new(&config, &secrets.tusky);
-    let identifier = Identifier::new(config.walrus.encoding());
+    let identifier = Identifier::new(config.walrus.encoding(), &config.uploads);
     let parts = storing::Parts {
         records: records.clone(),
         spool: spool.clone(),

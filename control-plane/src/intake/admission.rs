@@ -2,7 +2,11 @@
 
 use bytes::BytesMut;
 
-use super::{Head, Intake, identity::Identity, media};
+use super::{
+    Head, Intake,
+    identity::{Following, Identity},
+    media,
+};
 use crate::{
     model::file::{File, NewVersion, ReceivedBlob},
     refusal::Refusal,
@@ -21,11 +25,12 @@ impl Intake {
         head: &Head,
         name: &str,
         length: u64,
+        following: Option<Following>,
         turn: Option<&Turn>,
     ) -> Result<File, Refusal> {
         self.fits(&head.vault, head.max_file, length)?;
         let media_type = self.kind(head, &self.beginning(name).await?)?;
-        let identifying = self.0.identifier.identify(&self.0.spool, name, length);
+        let identifying = Box::pin(self.0.identifier.go_on(&self.0.spool, name, length, following));
         let ((), Identity { id, digest, cid }) = tokio::try_join!(self.scan(name), identifying)?;
         let new = NewVersion {
             vault: head.vault.id.clone(),
@@ -45,11 +50,9 @@ impl Intake {
         };
         let store = &self.0.store;
         let added = match (turn, head.fence) {
-            (Some(turn), _) => store.in_time(Box::pin(store.add_version_of(&new, turn))).await?,
-            (None, Some(fence)) => {
-                store.in_time(Box::pin(store.add_version_in(&new, fence))).await?
-            }
-            (None, None) => store.in_time(Box::pin(store.add_version(&new))).await?,
+            (Some(turn), _) => store.in_time(store.add_version_of(&new, turn)).await?,
+            (None, Some(fence)) => store.in_time(store.add_version_in(&new, fence)).await?,
+            (None, None) => store.in_time(store.add_version(&new)).await?,
         };
         let Added { file, is_kept } = added?;
         if is_kept {

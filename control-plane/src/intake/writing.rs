@@ -8,6 +8,8 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{
     Bringing, Checksum, Head, Intake,
+    ahead::Ahead,
+    identity::Arrived,
     inlet::{Inlet, next},
     writers::Seat,
 };
@@ -58,6 +60,7 @@ pub(crate) struct Writing {
     upload: Upload,
     turn: Turn,
     seat: Seat,
+    ahead: Ahead,
     /// As [`Head::max_file`].
     max_file: u64,
 }
@@ -112,14 +115,16 @@ impl Intake {
         let mut writing = self.write(turn, upload, max_file).await?;
         let Upload { spool, received, became, .. } = &writing.upload;
         if became.is_none() {
-            writing.upload.received = self.0.spool.cut(&writing.turn, spool, *received).await?;
+            let received = self.0.spool.cut(&writing.turn, spool, *received).await?;
+            writing.ahead = self.0.paused.take(spool, received);
+            writing.upload.received = received;
         }
         Ok(writing)
     }
 
     async fn write(&self, turn: Turn, upload: Upload, max_file: u64) -> Result<Writing, Refusal> {
         let seat = self.0.writers.follow(&upload.id).await.ok_or(Refusal::UploadBusy)?;
-        Ok(Writing { intake: self.clone(), upload, turn, seat, max_file })
+        Ok(Writing { intake: self.clone(), upload, turn, seat, ahead: Ahead::Possible, max_file })
     }
 
     /// An upload that this key began.
@@ -228,6 +233,7 @@ impl Writing {
             if let Err(error) = inlet.write().await {
                 break Err(error.into());
             }
+            self.tell_ahead(inlet.written());
             if noted.elapsed() >= RENEW {
                 // Bytes that may yet be refused are not noted.
                 if checksum.is_none() {
@@ -244,10 +250,13 @@ impl Writing {
         if let Some(checksum) = checksum {
             let fits = checksum.fits();
             if ended.is_err() || !fits {
+                // It may have seen them.
+                self.ahead = Ahead::Impossible;
                 spool.cut(&turn, &name, at).await?;
                 return ended.and(Err(Refusal::ChecksumDiffers));
             }
         }
+        self.tell_ahead(inlet.written());
         spool.sync(&name).await?;
         self.upload.received = inlet.written();
         if is_last && ended.is_ok() && self.upload.length.is_none() {
@@ -261,9 +270,10 @@ impl Writing {
     ///
     /// # Errors
     /// Why it is none.
-    pub(crate) async fn finish(self, head: &Head) -> Result<(Upload, File), Refusal> {
+    pub(crate) async fn finish(mut self, head: &Head) -> Result<(Upload, File), Refusal> {
+        let following = self.ahead.take();
         let Upload { spool, received, .. } = &self.upload;
-        let admitting = self.intake.admit(head, spool, *received, Some(&self.turn));
+        let admitting = self.intake.admit(head, spool, *received, following, Some(&self.turn));
         let admitted = self.hold(admitting).await;
         match admitted {
             Ok(file) => {
@@ -286,7 +296,20 @@ impl Writing {
     /// Lets others write to it, and says how it stands.
     pub(crate) async fn leave(mut self) -> Result<Upload, Refusal> {
         self.note(false).await?;
+        // Whoever comes next waits for the seat, and so finds it.
+        if let Some(following) = self.ahead.take() {
+            self.intake.0.paused.keep(&self.upload.spool, following, self.upload.received);
+        }
         Ok(self.upload)
+    }
+
+    /// Has the identity go on with the bytes that are there. Parts have none: the whole that is made of them has.
+    fn tell_ahead(&mut self, there: u64) {
+        let Upload { kind, spool, length, .. } = &self.upload;
+        if *kind == Kind::Whole {
+            let largest = self.intake.largest(self.max_file);
+            self.ahead.tell(&self.intake, spool, Arrived { there, length: *length, largest });
+        }
     }
 
     /// Waits for something, and keeps others away meanwhile. It goes on while the turn is renewed: both may need the one

@@ -1,12 +1,12 @@
 //! Uploaded bytes as rows of the database that control planes share.
 
-use std::{fs::File, time::Duration};
+use std::{fs::File, ops::Range, os::unix::fs::FileExt as _, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio::{io::AsyncWriteExt as _, sync::Semaphore, time::Instant};
+use tokio::{sync::Semaphore, time::Instant};
 
-use super::SpoolError;
+use super::{SpoolError, blocking};
 use crate::store::{Store, uploads::Turn};
 
 /// How often it is looked how much all control planes keep together.
@@ -78,18 +78,25 @@ impl Rows {
         Ok(self.store.in_time(self.store.spooled_names(before)).await?)
     }
 
-    /// Copies all of it into an empty file.
-    pub(super) async fn file(&self, name: &str, to: File) -> Result<File, SpoolError> {
-        let (mut to, mut at) = (tokio::fs::File::from_std(to), 0);
-        loop {
-            let bytes = self.read(name, at, usize::MAX).await?;
+    /// Copies bytes to the same places of a file, as far as there are any.
+    pub(super) async fn copy(
+        &self,
+        name: &str,
+        Range { start: mut at, end }: Range<u64>,
+        to: &File,
+    ) -> Result<(), SpoolError> {
+        let to = Arc::new(to.try_clone()?);
+        while at < end {
+            let bytes =
+                self.read(name, at, usize::try_from(end - at).unwrap_or(usize::MAX)).await?;
             if bytes.is_empty() {
-                to.flush().await?;
-                return Ok(to.into_std().await);
+                break;
             }
-            to.write_all(&bytes).await?;
-            at += bytes.len() as u64;
+            let (to, count) = (Arc::clone(&to), bytes.len() as u64);
+            blocking(move || Ok(to.write_all_at(&bytes, at)?)).await?;
+            at += count;
         }
+        Ok(())
     }
 
     pub(super) async fn free(&self) -> Result<u64, SpoolError> {

@@ -9,15 +9,25 @@ use crate::{
     intake::{Identifier, Parts},
     jobs::Jobs,
     lifecycle::Lifecycle,
-    store::testing::{Backend, TestStore, on_both},
+    store::{
+        Store,
+        testing::{Backend, TestStore, on_both},
+    },
 };
 
-on_both!(an_upload_whose_bytes_are_gone_begins_anew);
+on_both!(
+    an_upload_whose_bytes_are_gone_begins_anew,
+    nothing_is_known_ahead_of_bytes_that_were_replaced
+);
 
 async fn intake(on: Backend) -> (TestStore, Intake) {
     let (fresh, store) = on.store().await;
+    let spool = Spool::open(&Uploads::default(), &fresh.location, &store).await.unwrap();
+    (fresh, intake_of(store, spool))
+}
+
+fn intake_of(store: Store, spool: Spool) -> Intake {
     let config = Uploads::default();
-    let spool = Spool::open(&config, &fresh.location, &store).await.unwrap();
     let lifecycle = Lifecycle::new(CancellationToken::new());
     let (node, tasks) = ("test".parse().unwrap(), lifecycle.tasks.clone());
     let jobs = Jobs::new(store.clone(), &node, tasks, CancellationToken::new());
@@ -25,11 +35,11 @@ async fn intake(on: Backend) -> (TestStore, Intake) {
         store,
         spool,
         lifecycle,
-        identifier: Identifier::new(Encoding::PUBLIC),
+        identifier: Identifier::new(Encoding::PUBLIC, &config),
         patience: Duration::from_secs(20),
         on_taken: Box::new(|| {}),
     };
-    (fresh, Intake::start(&config, parts, &jobs))
+    Intake::start(&config, parts, &jobs)
 }
 
 async fn begin(intake: &Intake, length: u64) -> Writing {
@@ -65,6 +75,64 @@ async fn an_upload_whose_bytes_are_gone_begins_anew(on: Backend) {
     send(&mut writing, 0, "some words").await.unwrap();
     assert!(writing.is_whole());
     assert_eq!(intake.bytes_of(writing.upload(), 0).await.unwrap(), "some words");
+}
+
+/// What becomes of the second of three parts of an upload.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Second {
+    Taken,
+    /// Other bytes come first, with a checksum that is not theirs.
+    Refused,
+    /// Other bytes come first, whose request ends before they are noted.
+    Unnoted,
+    /// Another control plane takes it.
+    Elsewhere,
+}
+
+async fn nothing_is_known_ahead_of_bytes_that_were_replaced(on: Backend) {
+    const PART: u64 = 3 << 20;
+    let (_fresh, here) = intake(on).await;
+    let there = intake_of(here.0.store.clone(), here.0.spool.clone());
+    let part = |byte| Bytes::from(vec![byte; usize::try_from(PART).unwrap()]);
+    let bring = async |writing: &mut Writing, byte, checksum| {
+        let (at, bytes) = (writing.upload.received, pin!(stream::iter([Ok(part(byte))])));
+        writing.receive(Part { at, checksum, ..Part::default() }, bytes).await
+    };
+    let parts = [1, 2, 3].map(part);
+    let id = wcdn_walrus::blob_id(Encoding::PUBLIC, &parts).unwrap();
+    let digest = *blake3::hash(&parts.concat()).as_bytes();
+    for second in [Second::Taken, Second::Refused, Second::Unnoted, Second::Elsewhere] {
+        let mut writing = begin(&here, 3 * PART).await;
+        bring(&mut writing, 1, None).await.unwrap();
+        writing.leave().await.unwrap();
+        writing = if second == Second::Elsewhere { &there } else { &here }
+            .resume("one", 0)
+            .await
+            .unwrap();
+        if second == Second::Refused {
+            let refused = bring(&mut writing, 9, Checksum::new("sha1", vec![0; 20])).await;
+            assert!(matches!(refused, Err(Refusal::ChecksumDiffers)), "{refused:?}");
+        }
+        if second == Second::Unnoted {
+            bring(&mut writing, 9, None).await.unwrap();
+            // As where the disk fails before they are synced.
+            writing.upload.received = PART;
+            writing.leave().await.unwrap();
+            writing = here.resume("one", 0).await.unwrap();
+        }
+        bring(&mut writing, 2, None).await.unwrap();
+        writing.leave().await.unwrap();
+        writing = here.resume("one", 0).await.unwrap();
+        bring(&mut writing, 3, None).await.unwrap();
+        let following = writing.ahead.take();
+        assert_eq!(following.is_some(), second == Second::Taken, "{second:?}");
+        let (identifier, spool) = (&here.0.identifier, &here.0.spool);
+        let found =
+            identifier.go_on(spool, &writing.upload.spool, 3 * PART, following).await.unwrap();
+        assert_eq!((found.id, found.digest), (id, digest), "{second:?}");
+        writing.leave().await.unwrap();
+        here.forget("one").await.unwrap();
+    }
 }
 
 #[tokio::test]

@@ -81,9 +81,9 @@ spec:
         - name: config
           configMap: {name: {{ $name }}}
         {{- if not $hasTmp }}
-        # Uploads lie there while their ids are computed, a few at a time.
+        # Uploads lie there while their ids are computed, with half as much again: four that are whole, four that arrive.
         - name: tmp
-          emptyDir: {sizeLimit: {{ add 256 (mul 4 (include "wcdn.controlPlane.largestFile" . | int64)) }}Mi}
+          emptyDir: {sizeLimit: {{ add 256 (mul 12 (include "wcdn.controlPlane.largestFile" . | int64)) }}Mi}
         {{- end }}
         - name: state
           {{- if $values.postgres.url }}

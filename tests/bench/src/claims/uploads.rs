@@ -21,7 +21,7 @@ use self::{
     plane::{KEY, Plane, VAULT},
     tus::Reference,
 };
-use crate::figures::{Figures, Unit, quantile};
+use crate::figures::{Figures, Unit, millis, quantile};
 
 /// What was promised: of the publisher's time, and of the speed of `@tus/server`.
 const OF_PUBLISHER: f64 = 1.15;
@@ -126,21 +126,29 @@ fn many(runtime: &Runtime, plane: &Plane) -> anyhow::Result<Figures> {
 fn by_tus(runtime: &Runtime, plane: &Plane, size: usize, rounds: u64) -> anyhow::Result<Figures> {
     let reference = Reference::start()?;
     let endpoints = [reference.endpoint.clone(), format!("{}/uploads", plane.api)];
-    let mut speeds = [Vec::new(), Vec::new()];
+    // Of each: all of it, what comes before the last request, and that one.
+    let mut measured = [(); 2].map(|()| [Vec::new(), Vec::new(), Vec::new()]);
     for round in 0..rounds {
         let content = bytes(10_000 + round, size);
-        for (endpoint, speeds) in endpoints.iter().zip(&mut speeds) {
+        for (endpoint, [whole, before, last]) in endpoints.iter().zip(&mut measured) {
             let began = Instant::now();
-            runtime.block_on(tus::upload(endpoint, METADATA, &content))?;
-            speeds.push((size / MIB) as f64 / began.elapsed().as_secs_f64());
+            let (last_began, at) = runtime.block_on(tus::upload(endpoint, METADATA, &content))?;
+            whole.push((size / MIB) as f64 / began.elapsed().as_secs_f64());
+            before.push((at / MIB) as f64 / (last_began - began).as_secs_f64());
+            last.push(millis(last_began.elapsed()));
         }
         runtime.block_on(until_idle(plane))?;
     }
-    let [reference, ours] = speeds.map(|mut speeds| quantile(&mut speeds, 0.5));
+    let [[reference, reference_before, reference_last], [ours, before, last]] =
+        measured.map(|each| each.map(|mut values| quantile(&mut values, 0.5)));
     let mut figures =
         Figures::new(format!("uploads: {} MiB by tus, 8 MiB in each request", size / MIB));
     figures.note("MiB that @tus/server takes", reference, Unit::PerSecond);
+    figures.note("the same before the last request", reference_before, Unit::PerSecond);
+    figures.note("its last request", reference_last, Unit::Millis);
     figures.note("MiB that the control plane takes", ours, Unit::PerSecond);
+    figures.note("the same before the last request, each synced", before, Unit::PerSecond);
+    figures.note("its last request, until the file has its id", last, Unit::Millis);
     figures.at_least("of the speed of @tus/server", ours / reference, OF_REFERENCE, Unit::Times);
     Ok(figures)
 }

@@ -6,6 +6,7 @@ use anyhow::{Context as _, ensure};
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use tempfile::TempDir;
+use tokio::time::Instant;
 use wcdn_tests::{client::Client, tools::tool};
 
 use super::plane::KEY;
@@ -36,8 +37,12 @@ impl Reference {
     }
 }
 
-/// Uploads it in pieces, one after the other.
-pub(super) async fn upload(endpoint: &str, metadata: &str, content: &Bytes) -> anyhow::Result<()> {
+/// Uploads it in pieces, one after the other. When the last one was begun, and where it begins.
+pub(super) async fn upload(
+    endpoint: &str,
+    metadata: &str,
+    content: &Bytes,
+) -> anyhow::Result<(Instant, usize)> {
     let client = Client::default();
     let ask = |method, url: &str| {
         client.request(method, url).header("tus-resumable", "1.0.0").header("x-api-key", KEY)
@@ -48,8 +53,9 @@ pub(super) async fn upload(endpoint: &str, metadata: &str, content: &Bytes) -> a
     let location = created.header("location");
     let host = endpoint.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
     let url = if location.starts_with('/') { host + location } else { location.to_owned() };
-    let mut at = 0;
+    let (mut at, mut last) = (0, (Instant::now(), 0));
     while at < content.len() {
+        last = (Instant::now(), at);
         let piece = content.slice(at..content.len().min(at + PIECE));
         let sending = ask(Method::PATCH, &url).header("upload-offset", &at.to_string());
         let sending = sending.header("content-type", "application/offset+octet-stream");
@@ -57,5 +63,5 @@ pub(super) async fn upload(endpoint: &str, metadata: &str, content: &Bytes) -> a
         ensure!(sent.status == StatusCode::NO_CONTENT, "at {at}: {sent:?}");
         at = sent.header("upload-offset").parse().context("no offset")?;
     }
-    Ok(())
+    Ok(last)
 }

@@ -1,0 +1,57 @@
+//! Room for the temporary files of large uploads whose ids are being computed.
+
+use std::sync::Arc;
+
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// Files of the largest size that have room at once; each takes half as much again as it has bytes, at most. The chart's
+/// `/tmp` is as large as follows from this.
+const FILES: u64 = 4;
+
+/// Counts the MiB of files.
+#[derive(Debug, Clone)]
+pub(super) struct Disk {
+    free: Arc<Semaphore>,
+    all: u32,
+}
+
+impl Disk {
+    pub(super) fn new(max_file: u64) -> Self {
+        let all = mebibytes(max_file).saturating_mul(FILES);
+        // More than that is no limit to any disk, and fits a semaphore everywhere.
+        let all = u32::try_from(all).unwrap_or(u32::MAX).clamp(1, 1 << 28);
+        Self { free: Arc::new(Semaphore::new(all as usize)), all }
+    }
+
+    /// Waits for room. One that is larger than all of it, as a key may bring them, has it alone.
+    pub(super) async fn take(&self, length: u64) -> OwnedSemaphorePermit {
+        let share = u32::try_from(mebibytes(length)).unwrap_or(u32::MAX).min(self.all);
+        Arc::clone(&self.free).acquire_many_owned(share).await.expect("nobody closes it")
+    }
+
+    /// Room, if there is enough now.
+    pub(super) fn try_take(&self, length: u64) -> Option<OwnedSemaphorePermit> {
+        let share = u32::try_from(mebibytes(length)).ok().filter(|share| *share <= self.all)?;
+        Arc::clone(&self.free).try_acquire_many_owned(share).ok()
+    }
+}
+
+fn mebibytes(bytes: u64) -> u64 {
+    bytes.div_ceil(1 << 20)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn four_of_the_largest_have_room_and_a_larger_one_has_it_alone_when_it_must() {
+        let (largest, disk) = (100_000_000, Disk::new(100_000_000));
+        assert!(disk.try_take(5 * largest).is_none());
+        let four: Vec<_> = (0..5).filter_map(|_| disk.try_take(largest)).collect();
+        assert_eq!(four.len(), 4);
+        drop(four);
+        let _huge = disk.take(u64::MAX).await;
+        assert!(disk.try_take(1).is_none());
+    }
+}

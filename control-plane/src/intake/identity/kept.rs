@@ -1,0 +1,61 @@
+//! A file that is not held while its id is computed, and room beside it for what extends its rows.
+
+use std::{
+    fs::File,
+    io,
+    os::unix::fs::FileExt as _,
+    sync::{Arc, OnceLock},
+};
+
+use wcdn_walrus::Place;
+
+/// Both files.
+#[derive(Debug)]
+pub(super) struct Kept {
+    pub(super) bytes: Arc<File>,
+    pub(super) room: File,
+    /// Whatever could not be read or written first.
+    pub(super) failed: Arc<OnceLock<io::Error>>,
+}
+
+impl Kept {
+    fn note(&self, done: io::Result<()>) {
+        if let Err(error) = done {
+            let _first = self.failed.set(error).is_ok();
+        }
+    }
+}
+
+impl Place for Kept {
+    fn read(&self, offset: u64, to: &mut [u8]) {
+        self.note(fill(&self.bytes, offset, to));
+    }
+
+    fn keep(&self, offset: u64, bytes: &[u8]) {
+        self.note(self.room.write_all_at(bytes, offset));
+    }
+
+    fn kept(&self, offset: u64, to: &mut [u8]) {
+        self.note(fill(&self.room, offset, to));
+    }
+}
+
+/// Reads from `offset` on, with zeros behind the end.
+fn fill(file: &File, mut offset: u64, to: &mut [u8]) -> io::Result<()> {
+    let mut filled = 0;
+    while filled < to.len() {
+        match file.read_at(&mut to[filled..], offset) {
+            Ok(0) => {
+                to[filled..].fill(0);
+                return Ok(());
+            }
+            Ok(count) => {
+                filled += count;
+                offset += count as u64;
+            }
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
