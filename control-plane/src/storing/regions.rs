@@ -1,6 +1,7 @@
 //! Regions fetch what was uploaded before anybody asks for it, and it is told which have.
 
 mod queue;
+mod stall;
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -12,7 +13,10 @@ use wcdn_proto::{
 };
 
 pub(super) use self::queue::Regions;
-use self::queue::{Lacking, Queue};
+use self::{
+    queue::{Lacking, Queue},
+    stall::Stall,
+};
 use super::Turn;
 use crate::{nodes::tracker::State, store::now_ms};
 
@@ -82,13 +86,13 @@ impl Turn {
             if blobs.is_empty() {
                 continue;
             }
-            let lacking = self.fetch(&blobs).await;
+            let lacking = self.fetch(&blobs, queue).await;
             self.regions.tried(queue, wanted, &lacking);
         }
     }
 
     /// Has every region fetch these, and notes which have. Those that one lacks.
-    async fn fetch(&self, blobs: &[BlobId]) -> Lacking {
+    async fn fetch(&self, blobs: &[BlobId], of: &Queue) -> Lacking {
         self.until_heard().await;
         let (preloads, began) = (&self.shared.nodes.preloads, Instant::now());
         let begun = preloads.lock().begin(blobs, Vec::new(), began, now_ms());
@@ -98,7 +102,7 @@ impl Turn {
             lacking.unasked.extend(blobs);
             return lacking;
         };
-        let mut updates = preloads.lock().updates();
+        let (mut updates, mut stall) = (preloads.lock().updates(), Stall::new(began));
         loop {
             updates.mark_unchanged();
             let standing = preloads.lock().standing(&job);
@@ -119,7 +123,8 @@ impl Turn {
             if !is_going_on(&standing, &there) {
                 break;
             }
-            if began.elapsed() > PATIENCE {
+            let is_stuck = stall.is_stuck(&standing.regions, Instant::now());
+            if began.elapsed() > PATIENCE || is_stuck && self.regions.is_waited_for(of) {
                 lacking.failed.extend(blobs);
                 break;
             }

@@ -79,6 +79,12 @@ impl Regions {
         self.again.push(more.map(|blob| Wanted { blob, from, tries }));
     }
 
+    /// Whether new ones wait for whoever is at some of this queue. Those who try again keep none waiting.
+    pub(super) fn is_waited_for(&self, queue: &Queue) -> bool {
+        let has_untried = || queue.waiting.lock().get(&0).is_some_and(|new| !new.is_empty());
+        std::ptr::eq(queue, &self.new) && has_untried()
+    }
+
     /// What was taken from a queue has been tried. What some region lacks waits once more, unless that was often enough.
     pub(super) fn tried(&self, queue: &Queue, wanted: Vec<Wanted>, lacking: &Lacking) {
         let from = Instant::now() + PAUSE;
@@ -187,6 +193,19 @@ mod tests {
         tokio::time::advance(PAUSE).await;
         assert_eq!(taken(&regions.again, 2).await, [(hopeless[299], 1), (next, 1)]);
         assert_eq!(taken(&regions.again, 2).await, [(hopeless[0], 2), (hopeless[1], 2)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_what_nobody_has_tried_ends_the_wait_for_a_slow_region() {
+        let regions = Regions::default();
+        let [first, second] = blobs(0);
+        let waited = || [&regions.new, &regions.again].map(|queue| regions.is_waited_for(queue));
+        regions.add(first);
+        let lacking = Lacking { unasked: BTreeSet::from([first]), ..Lacking::default() };
+        regions.tried(&regions.new, regions.new.take(1).await, &lacking);
+        assert_eq!(waited(), [false, false]);
+        regions.add(second);
+        assert_eq!(waited(), [true, false]);
     }
 
     #[tokio::test(start_paused = true)]
