@@ -64,6 +64,8 @@ struct Record {
     failures: u32,
     /// How often in a row it failed as it does with an empty wallet.
     broke: u32,
+    /// When somebody was told of that last.
+    told: Option<Instant>,
 }
 
 /// How healthy each is, as of then.
@@ -100,6 +102,9 @@ const BELIEVED: Duration = Duration::from_secs(10);
 
 /// Failures in a row before somebody is told: one alone may be the fault of what it was to store.
 const BROKE: u32 = 3;
+
+/// How long after that it is told again. The alert lasts an hour from each time, and uploads are tried every half hour at least.
+const REMINDER: Duration = Duration::from_secs(20 * 60);
 
 impl Publishers {
     pub(super) fn new(config: &Config, health: Monitor, secrets: PublisherSecrets) -> Self {
@@ -220,16 +225,8 @@ impl Publishers {
         records: &Records,
         metrics: &StoringMetrics,
     ) {
-        let broke = {
-            let mut known = self.known.lock();
-            let record = known.entry(name.clone()).or_default();
-            record.failed = Some(Instant::now());
-            record.failures += u32::from(reason != BUSY);
-            let is_broke = [NO_MONEY, QUOTA].contains(&reason);
-            record.broke = if is_broke { record.broke + 1 } else { 0 };
-            record.broke
-        };
-        if broke == BROKE {
+        let broke = self.known.lock().entry(name.clone()).or_default().fail(reason, Instant::now());
+        if let Some(broke) = broke {
             metrics.failing(name, true);
             tracing::warn!(
                 publisher = %name,
@@ -242,6 +239,19 @@ impl Publishers {
 }
 
 impl Record {
+    /// It failed for this reason. How often it seemed unable to pay, if somebody is to be told now.
+    fn fail(&mut self, reason: &str, now: Instant) -> Option<u32> {
+        self.failed = Some(now);
+        self.failures += u32::from(reason != BUSY);
+        let is_broke = [NO_MONEY, QUOTA].contains(&reason);
+        self.broke = if is_broke { self.broke + 1 } else { 0 };
+        let is_due = self.broke == BROKE || self.told.is_some_and(|told| now >= told + REMINDER);
+        (self.broke >= BROKE && is_due).then(|| {
+            self.told = Some(now);
+            self.broke
+        })
+    }
+
     /// Whether others come first.
     fn rests(&self, now: Instant) -> bool {
         let rest = if self.failures > 1 { LONG_REST } else { REST };
@@ -257,11 +267,21 @@ mod tests {
     fn one_that_failed_is_asked_once_more_before_others_are_for_long() {
         let failed = Instant::now();
         let rests = |failures, seconds| {
-            let record = Record { failed: Some(failed), failures, broke: 0 };
+            let record = Record { failed: Some(failed), failures, ..Record::default() };
             record.rests(failed + Duration::from_secs(seconds))
         };
         assert!(rests(1, 29) && !rests(1, 31) && rests(2, 31) && !rests(2, 601));
         assert!(!Record::default().rests(failed));
+    }
+
+    #[test]
+    fn an_empty_wallet_is_told_of_again_for_as_long_as_it_is_empty() {
+        let (mut record, began) = (Record::default(), Instant::now());
+        let mut fail =
+            |reason, minute: u64| record.fail(reason, began + Duration::from_secs(60 * minute));
+        let told = [0, 1, 2, 3, 21, 22, 52].map(|minute| fail(NO_MONEY, minute));
+        assert_eq!(told, [None, None, Some(3), None, None, Some(6), Some(7)]);
+        assert_eq!([fail(BUSY, 90), fail(NO_MONEY, 91)], [None, None]);
     }
 
     #[test]
