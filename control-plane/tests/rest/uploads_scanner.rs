@@ -111,11 +111,10 @@ async fn clamd_itself_is_asked_and_understood() {
         format!("LocalSocket {}\nDatabaseDirectory {}\n", socket.display(), signatures.display());
     std::fs::write(&config, text).unwrap();
     let mut command = Command::new("clamd");
+    // Debian has it where only root looks.
+    command.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
     command.arg("--foreground").arg("--config-file").arg(&config).kill_on_drop(true);
-    let Ok(_clamd) = command.stdout(Stdio::null()).spawn() else {
-        eprintln!("skipped: clamd is not installed");
-        return;
-    };
+    let _clamd = command.stdout(Stdio::null()).spawn().expect("`make test` installs clamd");
     let listening = async {
         while UnixStream::connect(&socket).await.is_err() {
             sleep(Duration::from_millis(10)).await;
