@@ -73,3 +73,31 @@ fn wanted(rule: &Rule) -> Option<(Figure, By)> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        alerting::defaults,
+        store::{
+            testing::Backend,
+            traffic::tests::{record, told},
+        },
+    };
+
+    #[tokio::test]
+    async fn what_is_usual_is_of_the_same_hour_of_former_weeks() {
+        let (_fresh, store) = Backend::Sqlite.store().await;
+        let now = wcdn_proto::moment_ms("2026-12-22T12:30:00Z").unwrap();
+        let usual_after = async |number, at_ms, per_second: u64| {
+            let records = vec![record(number, at_ms, &[(1, 3_600 * per_second)])];
+            store.add_traffic(told("a", 1, records), at_ms).await.unwrap();
+            let mut history = History::default();
+            history.refresh(&store, &defaults::rules(), BTreeSet::new(), now).await.unwrap();
+            history.usual.get(&(Figure::Requests, String::new())).map(|usual| usual.median)
+        };
+        assert_eq!(usual_after(1, now - 2 * WEEK_MS, 10).await, None, "one week says nothing");
+        assert_eq!(usual_after(2, now - WEEK_MS - 5 * HOUR_MS, 900).await, None, "another hour");
+        assert_eq!(usual_after(3, now - WEEK_MS, 20).await, Some(15.0));
+    }
+}

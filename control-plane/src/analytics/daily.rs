@@ -58,3 +58,33 @@ fn told(tally: &Tally, contents: Vec<Value>) -> Value {
         "contents": contents,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::{
+        testing::Backend,
+        traffic::tests::{record, told, turn},
+    };
+
+    #[tokio::test]
+    async fn webhooks_hear_of_a_day_once_when_nodes_have_told_all_of_it() {
+        let (_fresh, store) = Backend::Sqlite.store().await;
+        store.run("UPDATE audit_head SET wanted = 'report.*'").await;
+        let at = |time: &str| wcdn_proto::moment_ms(time).unwrap();
+        let (noon, fence) = (at("2026-12-22T12:00:00Z"), turn(&store).await);
+        let records = vec![record(1, noon, &[(1, 5), (2, 7)])];
+        store.add_traffic(told("a", 1, records), noon).await.unwrap();
+        for (time, count) in [("00:14", 0), ("00:16", 1), ("00:17", 1)] {
+            tell(&store, at(&format!("2026-12-23T{time}:00Z")), fence).await.unwrap();
+            assert_eq!(store.outbox().await.len(), count, "at {time}");
+        }
+        let event = &store.outbox().await[0];
+        assert_eq!(
+            (&event["type"], &event["data"]["id"]),
+            (&json!("report.daily"), &json!("2026-12-22"))
+        );
+        let data = &event["data"];
+        assert_eq!((&data["requests"], &data["contents"][0]["requests"]), (&json!(12), &json!(7)));
+    }
+}

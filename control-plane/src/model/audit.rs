@@ -44,7 +44,7 @@ pub(crate) enum Outcome {
 }
 
 /// What is written down, for whoever looks for it. A later version may have written something else.
-pub(crate) const ACTIONS: [&str; 78] = [
+pub(crate) const ACTIONS: [&str; 79] = [
     "alert.begin",
     "alert.end",
     "alert_channel.delete",
@@ -67,6 +67,7 @@ pub(crate) const ACTIONS: [&str; 78] = [
     "file.import",
     "file.restore",
     "file.serve",
+    "file.store",
     "file.trash",
     "file.update",
     "file.upload",

@@ -85,6 +85,13 @@ impl Store {
         sqlx::query(statement).execute(&self.writer).await.unwrap();
     }
 
+    /// What webhooks are to hear, in its order.
+    pub(crate) async fn outbox(&self) -> Vec<serde_json::Value> {
+        let bodies = sqlx::query_scalar("SELECT body FROM outbox ORDER BY number");
+        let bodies: Vec<String> = bodies.fetch_all(&self.readers).await.unwrap();
+        bodies.iter().map(|body| serde_json::from_str(body).unwrap()).collect()
+    }
+
     /// Another pool, past the log.
     pub(crate) async fn put_pool(&self, pool: &wcdn_proto::pb::edge::v1::OriginPool) {
         sqlx::query("INSERT INTO pool (one, bytes) VALUES (1, $1)")

@@ -83,7 +83,7 @@ impl Process {
     }
 
     /// As `kill -9` does.
-    async fn kill(mut self) {
+    pub(crate) async fn kill(mut self) {
         self.child.kill().await.unwrap();
     }
 }

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::{
     net::TcpListener,
+    process::Command,
     sync::mpsc,
     time::{sleep, timeout},
 };
@@ -18,7 +19,8 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use crate::{
     files::upload,
-    stage::{Answer, PATIENCE, Stage},
+    stage::{Answer, PATIENCE, Stage, blob},
+    uploads_killed::Process,
 };
 
 /// What arrived.
@@ -58,7 +60,10 @@ async fn receive(
 
 impl Receiver {
     async fn start(answers: &[(u16, &'static [u8])]) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        Self::at(TcpListener::bind("127.0.0.1:0").await.unwrap(), answers)
+    }
+
+    fn at(listener: TcpListener, answers: &[(u16, &'static [u8])]) -> Self {
         let url = format!("http://{}/in", listener.local_addr().unwrap());
         let answers: Answers = Arc::new(Mutex::new(answers.iter().copied().collect()));
         let (arrived, arriving) = mpsc::channel(1_000);
@@ -256,4 +261,62 @@ async fn what_stands_inside_is_not_asked_unless_the_configuration_says_so() {
         let told = refused.json()["detail"].as_str().unwrap().to_owned();
         assert!(told.contains("outgoing.allow_private"), "{told}");
     }
+}
+
+#[tokio::test]
+async fn what_is_done_to_caches_and_keys_arrives_and_the_end_of_a_key_at_its_maker() {
+    let (stage, mut receiver) = (stage().await, Receiver::start(&[]).await);
+    make(&stage, &stage.key, "ours", &receiver.url, &["cache.*", "key.*"]).await;
+    let id = blob(1);
+    let none = Value::Null;
+    for (method, path, body, kind) in [
+        ("DELETE", format!("/cache/{id}"), &none, "cache.purged"),
+        ("PUT", format!("/pins/{id}"), &none, "cache.pinned"),
+        ("DELETE", format!("/pins/{id}"), &none, "cache.unpinned"),
+        ("PUT", format!("/blocks/{id}"), &none, "cache.blocked"),
+        ("DELETE", format!("/blocks/{id}"), &none, "cache.unblocked"),
+        (
+            "POST",
+            "/keys".to_owned(),
+            &json!({"name": "ci", "scopes": ["cache:purge"]}),
+            "key.created",
+        ),
+        ("POST", "/keys/ci/rotate".to_owned(), &json!({"grace": "0s"}), "key.rotated"),
+        ("DELETE", "/keys/ci".to_owned(), &none, "key.revoked"),
+    ] {
+        let asking = stage.ask(method, &path);
+        let done = if body.is_null() { asking } else { asking.json(body) }.send().await;
+        assert!(done.status.is_success(), "{kind}: {done:?}");
+        let (arrived, data) = receiver.events(1).await.remove(0);
+        assert_eq!(arrived, kind);
+        match kind.starts_with("key.") {
+            true => assert_eq!(data["name"], "ci", "{kind}: {data}"),
+            false => assert_eq!(data["some"], json!([id]), "{kind}: {data}"),
+        }
+        assert!(!data.to_string().contains("wcdn_"), "no key travels: {kind}");
+    }
+}
+
+#[tokio::test]
+async fn what_happened_before_the_process_was_killed_arrives_after_it() {
+    let home = tempfile::tempdir().unwrap();
+    let start = || {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_wcdn-control-plane"));
+        command.env("WCDN_OUTGOING__ALLOW_PRIVATE", "true");
+        Process::start_by(command, home.path())
+    };
+    // Nobody takes it from the first process.
+    let (process, silent) = (start().await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let json = [("content-type", "application/json")];
+    let url = format!("http://{}", silent.local_addr().unwrap());
+    let webhook = json!({"name": "cms", "url": url, "events": ["vault.*"]}).to_string();
+    assert_eq!(process.ask("POST", "/webhooks", &json, webhook).await.0, 201);
+    assert_eq!(process.ask("POST", "/vaults", &json, "{\"name\":\"a\"}").await.0, 201);
+    let (under_way, _) = timeout(PATIENCE, silent.accept()).await.unwrap().unwrap();
+    assert_eq!(process.ask("DELETE", "/vaults/a", &[], "").await.0.as_u16() / 100, 2);
+    process.kill().await;
+    drop(under_way);
+    let (_process, mut receiver) = (start().await, Receiver::at(silent, &[]));
+    let events = receiver.events(2).await;
+    assert_eq!([events[0].0.as_str(), events[1].0.as_str()], ["vault.created", "vault.deleted"]);
 }

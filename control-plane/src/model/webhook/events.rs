@@ -5,7 +5,7 @@ use std::{fmt, str::FromStr};
 use wcdn_proto::Scope;
 
 /// What is written down, and the events that it may be. What is not here stays in the audit log.
-const TOLD: [(&str, &[&str]); 38] = [
+const TOLD: [(&str, &[&str]); 40] = [
     ("alert.begin", &["system.alert_began"]),
     ("alert.end", &["system.alert_ended"]),
     ("block", &["cache.blocked"]),
@@ -19,6 +19,7 @@ const TOLD: [(&str, &[&str]); 38] = [
     ("file.import", &["file.uploaded", "file.certified"]),
     ("file.restore", &["file.updated"]),
     ("file.serve", &["file.served"]),
+    ("file.store", &[STORING]),
     ("file.trash", &["file.updated"]),
     ("file.update", &["file.updated"]),
     ("file.upload", &["file.uploaded", "file.certified"]),
@@ -38,6 +39,7 @@ const TOLD: [(&str, &[&str]); 38] = [
     ("publisher.failing", &["system.publisher_failing"]),
     ("purge", &["cache.purged"]),
     ("region.scale", &["system.region_scaled"]),
+    ("report.daily", &["report.daily"]),
     ("unblock", &["cache.unblocked"]),
     ("unpin", &["cache.unpinned"]),
     ("vault.create", &["vault.created"]),
@@ -46,6 +48,9 @@ const TOLD: [(&str, &[&str]); 38] = [
     ("vault.update", &["vault.updated"]),
     ("webhook.disable", &["webhook.disabled"]),
 ];
+
+/// Told only to those who name it: receivers of all that happens to files rely on `file.certified` as what follows an upload.
+const STORING: &str = "file.storing";
 
 /// What somebody sends by a call begins so.
 const CUSTOM: &str = "custom.";
@@ -93,6 +98,7 @@ pub(crate) fn needed(kind: &str) -> Option<Scope> {
         "file" | "vault" => Some(Scope::FilesRead),
         "cache" => Some(Scope::CacheRead),
         "key" => Some(Scope::KeysAdmin),
+        "report" => Some(Scope::AnalyticsRead),
         "system" => Some(Scope::NodesRead),
         _ => None,
     }
@@ -104,10 +110,15 @@ impl Pattern {
         Self("*".to_owned())
     }
 
+    /// Whether an event of this type is told to those who want all, or all of its class.
+    pub(crate) fn is_of_all(kind: &str) -> bool {
+        kind != STORING
+    }
+
     /// Whether an event of this type is one of them.
     pub(crate) fn matches(&self, kind: &str) -> bool {
         match self.0.strip_suffix('*') {
-            Some(class) => kind.starts_with(class),
+            Some(class) => kind.starts_with(class) && Self::is_of_all(kind),
             None => self.0 == kind,
         }
     }
@@ -172,6 +183,9 @@ mod tests {
             ("file.certified", "file.deleted", false),
             ("file.*", "file.deleted", true),
             ("file.*", "vault.deleted", false),
+            ("file.storing", "file.storing", true),
+            ("file.*", "file.storing", false),
+            ("*", "file.storing", false),
             ("*", "custom.sold", true),
             ("custom.sold", "custom.sold", true),
             ("custom.*", "custom.sold", true),

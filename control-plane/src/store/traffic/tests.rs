@@ -39,7 +39,7 @@ fn noon() -> u64 {
 }
 
 /// So many requests for contents, of each 10 bytes, which took as many microseconds.
-fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record {
+pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record {
     let requests = contents.iter().map(|(_, requests)| requests).sum();
     let taken = |(n, requests): &(u8, u64)| Taken {
         content: vec![*n; 32],
@@ -61,7 +61,7 @@ fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record {
     Record { number, at_ms, until_ms, is_off: false, tally, contents, names, keys }
 }
 
-fn told(node: &str, series: u64, records: Vec<Record>) -> Told {
+pub(crate) fn told(node: &str, series: u64, records: Vec<Record>) -> Told {
     let (node, region) = (node.parse().unwrap(), "eu".parse().unwrap());
     Told { node, region, series, records }
 }
@@ -75,7 +75,7 @@ async fn requests(store: &Store, subject: Subject, step: Step) -> u64 {
     all(store, subject, step).await.iter().map(|line| line.figures.requests).sum()
 }
 
-async fn turn(store: &Store) -> Fence {
+pub(crate) async fn turn(store: &Store) -> Fence {
     store.take_job("analytics", "test", Duration::ZERO).await.unwrap().unwrap()
 }
 

@@ -1,6 +1,6 @@
 //! Bytes that are to be stored, and what becomes of them until they are.
 
-use serde_json::json;
+use serde_json::{Value, json};
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
 use super::{DAMAGED, Epochs, spent, stored};
@@ -229,6 +229,9 @@ impl Store {
             return Ok(Begun::TooDear);
         }
         if !of.is_empty() {
+            let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE attempts = 0 ");
+            select.push("AND state <> 3 AND spool <> '' AND id IN ").list(ids(of));
+            let untold: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
             let mut update = Statement::new(&tx, "UPDATE blobs SET attempts = ");
             update.bind(i64::from(*attempt)).push(", asked = ").bind((*publisher).to_owned());
             update.push(", next_at_ms = ").bind(sql(*until_ms));
@@ -239,6 +242,7 @@ impl Store {
             if update.build().execute(&mut *tx).await?.rows_affected() == 0 {
                 return Ok(Begun::Gone);
             }
+            tell(&mut tx, "file.store", blob, untold, json!({"publisher": publisher})).await?;
         }
         tx.commit().await?;
         Ok(Begun::Yes)
@@ -288,13 +292,8 @@ impl Store {
         select.list(ids(blobs));
         let untold: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
         postpone(&mut tx, blobs, problem, true, next_at_ms).await?;
-        if !untold.is_empty() {
-            let detail =
-                json!({"blobs": untold.len(), "problem": problem, "nextTryAtMs": next_at_ms});
-            let draft = Draft::system("file.delay", blob.to_string(), detail);
-            let files = untold.into_iter().map(Involved::Of).collect();
-            audit::append(&mut tx, &[Draft { files, ..draft }]).await?;
-        }
+        let detail = json!({"problem": problem, "nextTryAtMs": next_at_ms});
+        tell(&mut tx, "file.delay", blob, untold, detail).await?;
         Ok(tx.commit().await?)
     }
 
@@ -310,19 +309,18 @@ impl Store {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         spent::settle(&mut tx, blob, 0, now_ms()).await?;
-        let mut update = Statement::new(&tx, "UPDATE blobs SET spool = '', ");
-        update.push("problem = CASE WHEN state = 3 THEN '' ELSE ").bind(problem.to_owned());
+        // Failures of the last day are counted by this time, and these may have been tried for longer. Nothing else reads it
+        // before bytes come again, with another.
+        let mut update = Statement::new(&tx, "UPDATE blobs SET spool = '', received_at_ms = ");
+        update.bind(sql(now_ms()));
+        update.push(", problem = CASE WHEN state = 3 THEN '' ELSE ").bind(problem.to_owned());
         update.push(" END, state = CASE WHEN state = 3 THEN 3 ELSE ");
         update.bind(stored(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
         update.list(ids(blobs)).push(" RETURNING id, state");
         let rows: Vec<(Vec<u8>, i64)> = update.build_as().fetch_all(&mut *tx).await?;
         let failed = rows.into_iter().filter(|(_, state)| *state == stored(VersionState::Failed));
-        let files: Vec<Involved> = failed.map(|(id, _)| Involved::Of(id)).collect();
-        if !files.is_empty() {
-            let detail = json!({"blobs": files.len(), "problem": problem});
-            let draft = Draft::system("file.fail", blob.to_string(), detail);
-            audit::append(&mut tx, &[Draft { files, ..draft }]).await?;
-        }
+        let failed = failed.map(|(id, _)| id).collect();
+        tell(&mut tx, "file.fail", blob, failed, json!({"problem": problem})).await?;
         Ok(tx.commit().await?)
     }
 
@@ -374,6 +372,24 @@ async fn postpone(
     update.bind(stored(VersionState::Received)).push(" END WHERE spool <> '' AND id IN ");
     update.list(ids(blobs));
     update.build().execute(&mut **tx).await?;
+    Ok(())
+}
+
+/// Writes down what becomes of some, if there are any; `blob` is what they are to be on Walrus.
+async fn tell(
+    tx: &mut Tx,
+    action: &str,
+    blob: &BlobId,
+    blobs: Vec<Vec<u8>>,
+    mut detail: Value,
+) -> Result<(), StoreError> {
+    if blobs.is_empty() {
+        return Ok(());
+    }
+    detail["blobs"] = json!(blobs.len());
+    let files = blobs.into_iter().map(Involved::Of).collect();
+    let draft = Draft::system(action, blob.to_string(), detail);
+    audit::append(tx, &[Draft { files, ..draft }]).await?;
     Ok(())
 }
 

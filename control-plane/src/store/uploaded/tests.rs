@@ -5,6 +5,7 @@ mod found;
 mod refused;
 mod remote;
 mod served;
+mod told;
 mod withheld;
 
 use std::{collections::BTreeMap, time::Duration};

@@ -7,7 +7,10 @@ use crate::{
     model::{
         key::Key,
         vault::Reach,
-        webhook::{Event, Webhook, WebhookId, events::needed},
+        webhook::{
+            Event, Webhook, WebhookId,
+            events::{Pattern, needed},
+        },
     },
     store::{StoreError, Tx, keys, now_ms, sql, statement::Statement},
 };
@@ -69,8 +72,10 @@ impl Listener {
     /// Whether it wants an event, and may hear of it.
     pub(super) fn hears(&self, event: &Event) -> bool {
         let Webhook { events, vaults, .. } = &self.webhook;
-        let is_wanted =
-            events.is_empty() || events.iter().any(|pattern| pattern.matches(&event.kind));
+        let is_wanted = match events.is_empty() {
+            true => Pattern::is_of_all(&event.kind),
+            false => events.iter().any(|pattern| pattern.matches(&event.kind)),
+        };
         let is_of_vault =
             vaults.is_empty() || vaults.iter().any(|vault| vault.as_str() == event.vault);
         is_wanted && is_of_vault && self.may_hear(event)

@@ -94,7 +94,7 @@ async fn told(tx: &mut Tx, draft: &Draft) -> Result<Vec<Told>, StoreError> {
     let kind = kinds.first().copied().unwrap_or_default();
     let class = draft.action.split('.').next().unwrap_or_default();
     Ok(match (class, draft.action.as_str()) {
-        (_, "certify" | "file.delay" | "file.fail") => {
+        (_, "certify" | "file.store" | "file.delay" | "file.fail") => {
             let blobs = draft.files.iter().filter_map(|file| match file {
                 Involved::Of(blob) => Some(blob.clone()),
                 Involved::Gone { .. } | Involved::Version { .. } => None,

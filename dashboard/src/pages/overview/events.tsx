@@ -44,8 +44,8 @@ const ICONS: readonly (readonly [action: string, icon: LucideIcon])[] = [
   ["alert", Bell],
 ];
 
-/** Nobody did anything: a key was used. */
-const QUIET = "key.used";
+/** No news: a key was used, or an upload is on its way to Walrus. */
+const QUIET = ["key.used", "file.store"];
 
 const SHOWN = 8;
 
@@ -65,7 +65,7 @@ export const Events = memo(function Events() {
         {({ items }) => (
           <ul className="divide-y">
             {items
-              .filter(({ action }) => action !== QUIET)
+              .filter(({ action }) => !QUIET.includes(action))
               .slice(0, SHOWN)
               .map((entry) => (
                 <Entry key={entry.seq} entry={entry} />

@@ -109,6 +109,7 @@ export const words = translated({
       "cache.*": "Blobs are purged, pinned or withheld",
       "key.*": "Keys are made, rotated, revoked or expire",
       "system.*": "Nodes, origins and alerts",
+      "report.*": "The figures of each day",
       "webhook.*": "Another webhook is disabled",
       "custom.*": "Events of your own",
     },
