@@ -34,10 +34,13 @@ use crate::{
 };
 
 /// Rows and columns of the public networks' extended matrix.
+#[cfg(target_arch = "x86_64")]
 const CODE: usize = Encoding::PUBLIC.n_shards() as usize;
 /// Rows of its source.
+#[cfg(target_arch = "x86_64")]
 const ROWS: usize = Encoding::PUBLIC.rows() as usize;
 /// Columns of its source.
+#[cfg(target_arch = "x86_64")]
 const COLUMNS: usize = Encoding::PUBLIC.columns() as usize;
 
 /// The encoding type in ids and metadata.

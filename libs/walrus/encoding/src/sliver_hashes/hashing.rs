@@ -171,6 +171,7 @@ impl Hashing {
 }
 
 impl Work {
+    #[cfg_attr(not(target_arch = "x86_64"), expect(unused_variables, reason = "there is one"))]
     fn new(engine: Engine, encoding: Encoding, source: Source, size: usize) -> Self {
         #[cfg(target_arch = "x86_64")]
         if encoding == Encoding::PUBLIC {
