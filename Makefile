@@ -65,7 +65,7 @@ check: cargo-is-here ## formatting, lints, docs, file lengths
 
 bench: cargo-is-here ## micro benches, the edge beside other caches, and what was promised
 	@scripts/install bench
-	$(CARGO) bench --locked -p wcdn-bench
+	$(COMPILE) bench --locked -p wcdn-bench
 	$(COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn-bench
 	"$(TARGET)/release/wcdn-bench" $(ARGS)
 

@@ -1,10 +1,11 @@
 //! How fast a long audit log is read by REST, page by page, from either store.
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use futures_util::{StreamExt as _, stream};
+use http::Method;
 use tokio::runtime::Builder;
 use wcdn_dev::{Cluster, Topology};
-use wcdn_tests::{operator::Operator, storm::any_blob};
+use wcdn_tests::{client::Client, operator::Operator, storm::any_blob};
 
 use super::pages;
 use crate::figures::{Figures, Unit, quantile};
@@ -33,7 +34,7 @@ const LISTS: [(&str, &str); 14] = [
     ("of a time that has all", "audit?from=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z"),
     ("of a time long ago", "audit?until=2020-01-01T00:00:00Z"),
     ("of a time to come", "audit?from=2100-01-01T00:00:00Z"),
-    ("of a key named as an id is", "audit?key=0123456789"),
+    ("of a key that did nothing", "audit?key=idle"),
 ];
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
@@ -50,6 +51,11 @@ async fn of_store(store: &str, control_planes: u16, entries: usize) -> anyhow::R
     let topology = Topology { control_plane: true, control_planes, ..Topology::for_tests() };
     let cluster = Box::pin(Cluster::start(&topology)).await?;
     let control_plane = cluster.control_plane().context("there is a control plane")?;
+    let (client, url) = (Client::default(), format!("http://{}/api/v1/keys", control_plane.http));
+    let making = client.request(Method::POST, &url).header("x-api-key", &control_plane.key);
+    let making = making.header("content-type", "application/json");
+    let made = making.body(r#"{"name": "idle", "scopes": ["cache:read"]}"#).send().await;
+    ensure!(made.status.is_success(), "no key: {}", made.status);
     let operator = Operator::new(control_plane.grpc, &control_plane.key);
     stream::iter(0..entries)
         .for_each_concurrent(CALLS, async |_| {
