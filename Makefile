@@ -8,7 +8,7 @@ ARGS ?=
 PROGRAMS := wcdn-dev wcdn-node wcdn-control-plane wcdn
 TRIED := --locked --features wcdn-dev/as-tested
 
-# With huge pages, where Linux has them, the compiler is a tenth quicker: its tables are gigabytes.
+# With huge pages, where Linux has them, the compiler is quicker: its tables are gigabytes.
 COMPILE := $(if $(wildcard /sys/kernel/mm/transparent_hugepage),MALLOC_CONF=thp:always )$(CARGO)
 
 # Lints and documentation see the crates through one program, so that each is checked once for both.
