@@ -85,6 +85,8 @@ pub struct Faults {
     pub store_mib_s: f64,
     /// Publishers: buy, and hear of too few storage nodes.
     pub unconfirmed: bool,
+    /// Publishers: pay, then return 500, as when the certify transaction fails.
+    pub fail_after_payment: bool,
     /// Publishers: store, and never answer.
     pub silent: bool,
     /// Publishers: store other bytes than those that came.

@@ -228,6 +228,9 @@ impl Daemon {
         if faults.unconfirmed {
             return Err(UNCONFIRMED.into());
         }
+        if faults.fail_after_payment {
+            return Err(internal().into());
+        }
         let storing = self.store.put(blob, parameters.permanent_until()).await;
         let object = storing.map_err(|error| failed(&error))?.to_string();
         self.memory.wallets.certified(&id, &purchase);
