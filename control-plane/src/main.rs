@@ -34,6 +34,10 @@ struct Args {
     /// Ask the control plane that runs with this configuration whether it is ready; exit with 0 if it is.
     #[arg(long, conflicts_with = "check_config")]
     probe: bool,
+    /// With --check-config, do not read key, password and certificate files. Use it to validate a
+    /// configuration before its secrets exist.
+    #[arg(long, env = "WCDN_SKIP_SECRETS")]
+    skip_secrets: bool,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -70,6 +74,9 @@ enum Command {
     },
     /// Print the public key of cluster.signing_key_file: what edges need in gossip.issuer_keys.
     IssuerKey,
+    /// Wait for SIGTERM without opening the store. This keeps a container running, so that you can run
+    /// `restore` in it.
+    Idle,
 }
 
 impl HasCommon for Args {
@@ -83,9 +90,10 @@ fn main() -> ExitCode {
         let config: Config = config::load(args.common.config.as_deref(), config::variables())?;
         config.check()?;
         match args.command {
+            _ if args.common.check_config && args.skip_secrets => Ok(()),
             _ if args.common.check_config => Ok(Secrets::check(&config)?),
             _ if args.probe => probe::ready(config.listen.admin).await.map_err(Failure::other),
-            Some(command) => perform(command, &config).await,
+            Some(command) => perform(command, &config, signals).await,
             None => serve(config, signals).await,
         }
     })
@@ -109,7 +117,7 @@ async fn serve(config: Config, signals: Signals) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn perform(command: Command, config: &Config) -> Result<(), Failure> {
+async fn perform(command: Command, config: &Config, signals: Signals) -> Result<(), Failure> {
     let store = &config.store;
     match command {
         Command::CreateKey { name, scopes } => {
@@ -123,6 +131,10 @@ async fn perform(command: Command, config: &Config) -> Result<(), Failure> {
                     .map_or_else(|| store.path.display().to_string(), ToString::to_string);
                 eprintln!("it is good for the control plane whose store is {place}");
             }
+        }
+        Command::Idle => {
+            tracing::info!("idle for maintenance; the store is not open");
+            signals.shutdown.cancelled().await;
         }
         Command::IssuerKey => println!("{}", Secrets::issuer_key(config)?),
         Command::Backup { file } => {

@@ -28,6 +28,10 @@ struct Args {
     /// Ask the edge that runs with this configuration whether it is ready; exit with 0 if it is.
     #[arg(long, conflicts_with = "check_config")]
     probe: bool,
+    /// With --check-config, do not read key, password and certificate files. Use it to validate a
+    /// configuration before its secrets exist.
+    #[arg(long, env = "WCDN_SKIP_SECRETS")]
+    skip_secrets: bool,
 }
 
 impl HasCommon for Args {
@@ -43,7 +47,9 @@ fn main() -> ExitCode {
         if args.probe {
             return probe::ready(config.listen.admin).await.map_err(Failure::other);
         }
-        Secrets::read(&config)?;
+        if !(args.common.check_config && args.skip_secrets) {
+            Secrets::read(&config)?;
+        }
         if args.common.check_config {
             return Ok(());
         }
