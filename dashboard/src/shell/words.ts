@@ -61,7 +61,7 @@ export const words = translated({
       action: "Sign in",
       none: "No key yet?",
       first:
-        "The control plane shows its first one on its terminal, or writes it to first.key beside its store. Another one, where it runs:",
+        "With Helm, the key is api.key in the wcdn-keys Secret. Otherwise, see the control plane's terminal or its first.key file. To create another, run this on its host:",
       refused: "The control plane does not take this key",
       ofLink: (why: string) => `The link did not sign you in: ${why}`,
     },
