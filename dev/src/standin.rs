@@ -37,7 +37,10 @@ use http::{HeaderValue, Method, header};
 use hyper::{body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use tokio::net::TcpListener;
+use tokio::{
+    net::TcpListener,
+    sync::{Semaphore, SemaphorePermit},
+};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tower::ServiceExt;
 use wcdn_walrus::{BaseUrl, BlobId, Encoding};
@@ -49,7 +52,6 @@ use self::{
     identity::Identity,
     reading::Line,
     socket::{Cut, Socket},
-    storage_node::Shards,
     store::Store,
 };
 
@@ -87,6 +89,9 @@ pub const MAX_QUILT_BODY: usize = 100 << 20;
 /// The epoch it always is in.
 const EPOCH: u32 = 34;
 
+/// Number of `recoverySymbols` requests that all storage nodes together process at once. Further requests get 503.
+const SYMBOL_WORKERS: u32 = 256;
+
 /// A running stand-in.
 #[derive(Debug)]
 pub struct Standin {
@@ -102,6 +107,8 @@ pub struct Standin {
     pub full_node: Arc<FullNode>,
     /// What it tells of.
     pub chain: Arc<Chain>,
+    storage_node_rtt: RoundTrip,
+    symbol_workers: Arc<Semaphore>,
     tasks: TaskTracker,
 }
 
@@ -110,6 +117,8 @@ pub struct Standin {
 struct Daemon {
     kind: Kind,
     store: Arc<Store>,
+    chain: Arc<Chain>,
+    symbol_workers: Arc<Semaphore>,
     faults: Mutex<Faults>,
     /// How often each blob was missing that is to be so at first.
     missed: Mutex<HashMap<BlobId, u64>>,
@@ -125,7 +134,21 @@ struct Daemon {
 enum Kind {
     Publisher,
     Aggregator,
-    StorageNode(Shards),
+    /// A storage node, with its index in [`chain::State::nodes`].
+    StorageNode(usize),
+}
+
+/// The simulated network round-trip time to a daemon. Clones share the value.
+#[derive(Debug, Clone, Default)]
+struct RoundTrip(Arc<Mutex<Duration>>);
+
+impl RoundTrip {
+    async fn wait(&self, round_trips: u32) {
+        let delay = *self.0.lock() * round_trips;
+        if !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+        }
+    }
 }
 
 impl Standin {
@@ -137,10 +160,27 @@ impl Standin {
         let store = Store::open(options.encoding, options.dir, options.visible_after).await?;
         let store = Arc::new(store);
         let tasks = TaskTracker::new();
+        let (mut identities, mut on_chain) = (Vec::new(), Vec::new());
+        for (number, listener) in (1..).zip(&options.storage_nodes) {
+            let address = listener.local_addr()?;
+            let identity = Identity::new(&address.ip().to_string())?;
+            on_chain.push(ChainNode {
+                name: format!("stand-in {number}"),
+                address: address.to_string(),
+                network_key: identity.network_key.clone(),
+            });
+            identities.push(identity);
+        }
+        let n_shards = options.encoding.n_shards();
+        let chain = Arc::new(Chain::new(on_chain, n_shards, options.epoch_duration));
+        let storage_node_rtt = RoundTrip::default();
+        let symbol_workers = Arc::new(Semaphore::new(SYMBOL_WORKERS as usize));
         let serve = |listener: TcpListener, kind: Kind, identity| -> io::Result<BaseUrl> {
             let daemon = Daemon {
                 kind,
                 store: Arc::clone(&store),
+                chain: Arc::clone(&chain),
+                symbol_workers: Arc::clone(&symbol_workers),
                 faults: Mutex::default(),
                 missed: Mutex::default(),
                 stats: Mutex::default(),
@@ -151,28 +191,23 @@ impl Standin {
             };
             let url = format!("http://{}", listener.local_addr()?);
             let router = with_manners(Arc::new(daemon));
-            tasks.spawn(accept(listener, identity, router, tasks.clone(), shutdown.clone()));
+            let rtt = match kind {
+                Kind::StorageNode(_) => storage_node_rtt.clone(),
+                Kind::Publisher | Kind::Aggregator => RoundTrip::default(),
+            };
+            tasks.spawn(accept(listener, identity, rtt, router, tasks.clone(), shutdown.clone()));
             url.parse().map_err(io::Error::other)
         };
         let publisher_url = serve(options.publisher, Kind::Publisher, None)?;
         let aggregators = options.aggregators.into_iter();
         let aggregator_urls = aggregators.map(|listener| serve(listener, Kind::Aggregator, None));
         let aggregator_urls = aggregator_urls.collect::<io::Result<_>>()?;
-        let nodes = u16::try_from(options.storage_nodes.len()).map_err(io::Error::other)?;
-        let (mut storage_node_urls, mut on_chain) = (Vec::new(), Vec::new());
-        for (first, listener) in (0..nodes).zip(options.storage_nodes) {
-            let address = listener.local_addr()?;
-            let identity = Identity::new(&address.ip().to_string())?;
-            on_chain.push(ChainNode {
-                name: format!("stand-in {}", first + 1),
-                address: address.to_string(),
-                network_key: identity.network_key.clone(),
-            });
-            let kind = Kind::StorageNode(Shards { first, nodes });
-            storage_node_urls.push(serve(listener, kind, Some(identity))?);
+        let mut storage_node_urls = Vec::new();
+        for (index, (listener, identity)) in
+            options.storage_nodes.into_iter().zip(identities).enumerate()
+        {
+            storage_node_urls.push(serve(listener, Kind::StorageNode(index), Some(identity))?);
         }
-        let n_shards = options.encoding.n_shards();
-        let chain = Arc::new(Chain::new(on_chain, n_shards, options.epoch_duration));
         let full_node = FullNode::new(Arc::clone(&chain));
         let full_node_url = format!("http://{}", options.full_node.local_addr()?);
         let full_node_url = full_node_url.parse().map_err(io::Error::other)?;
@@ -186,8 +221,27 @@ impl Standin {
             full_node_url,
             full_node,
             chain,
+            storage_node_rtt,
+            symbol_workers,
             tasks,
         })
+    }
+
+    /// Sets the round-trip time to all storage nodes. A new connection takes two round trips, for TCP and TLS, and
+    /// each request takes one.
+    pub fn set_storage_node_rtt(&self, rtt: Duration) {
+        *self.storage_node_rtt.0.lock() = rtt;
+    }
+
+    /// Makes all storage nodes respond to `recoverySymbols` with 503 until the permit is dropped.
+    ///
+    /// # Panics
+    /// Never: the semaphore is not closed.
+    pub async fn occupy_symbol_workers(&self) -> SemaphorePermit<'_> {
+        self.symbol_workers
+            .acquire_many(SYMBOL_WORKERS)
+            .await
+            .expect("the semaphore is never closed")
     }
 
     /// Waits until all daemons have stopped.
@@ -203,7 +257,7 @@ pub(crate) async fn serve(
     tasks: TaskTracker,
     shutdown: CancellationToken,
 ) {
-    accept(listener, None, router, tasks, shutdown).await;
+    accept(listener, None, RoundTrip::default(), router, tasks, shutdown).await;
 }
 
 /// Serves connections until `shutdown`. By hand, because a daemon that refuses must be able to
@@ -211,6 +265,7 @@ pub(crate) async fn serve(
 async fn accept(
     listener: TcpListener,
     identity: Option<Identity>,
+    rtt: RoundTrip,
     router: Router,
     tasks: TaskTracker,
     shutdown: CancellationToken,
@@ -221,15 +276,23 @@ async fn accept(
             continue;
         };
         let (router, identity, stop) = (router.clone(), identity.clone(), shutdown.clone());
+        let rtt = rtt.clone();
         tasks.spawn(async move {
             let cut = Cut::default();
-            let opening = Socket::open(stream, identity.as_ref(), cut.clone());
+            let opening = async {
+                rtt.wait(2).await;
+                Socket::open(stream, identity.as_ref(), cut.clone()).await
+            };
             let Some(Ok(socket)) = stop.run_until_cancelled(opening).await else { return };
             let socket = TokioIo::new(socket);
             let service = service_fn(move |mut request: http::Request<Incoming>| {
                 request.extensions_mut().insert(cut.clone());
                 let answer = router.clone().oneshot(request.map(Body::new));
-                async move { faults::unless_refused(answer.await) }
+                let rtt = rtt.clone();
+                async move {
+                    rtt.wait(1).await;
+                    faults::unless_refused(answer.await)
+                }
             });
             let connection = http1::Builder::new().serve_connection(socket, service);
             // Broken connections are this daemon's trade, and nobody reads of them.

@@ -5,6 +5,7 @@ mod layout;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use wcdn_proto::ObjectId;
 use wcdn_walrus::field_id;
 
@@ -36,6 +37,8 @@ pub struct State {
     /// Of the contract: the rest stands in a field of this number.
     pub contract: u64,
     started_ms: u64,
+    /// The start of the epoch on the clock that the blob store uses.
+    started: Instant,
     /// Rises with each change.
     version: u64,
 }
@@ -78,6 +81,7 @@ impl Chain {
             n_shards,
             contract: CONTRACT,
             started_ms: now_ms(),
+            started: Instant::now(),
             version: 1,
         };
         Self { state: Mutex::new(state) }
@@ -90,8 +94,29 @@ impl Chain {
         change(&mut state);
         state.version += 1;
         if state.epoch != epoch {
-            state.started_ms = now_ms();
+            (state.started_ms, state.started) = (now_ms(), Instant::now());
         }
+    }
+
+    /// Returns the current epoch.
+    pub(super) fn epoch(&self) -> u32 {
+        self.state.lock().epoch
+    }
+
+    /// Whether a shard is assigned to a node in the current epoch.
+    pub(super) fn is_owner(&self, node: usize, shard: u16) -> bool {
+        owner(&self.state.lock().committee, shard) == Some(node)
+    }
+
+    /// Whether a node has a shard's slivers of a blob that was stored at `stored_at`. `None` if it does not have the shard.
+    ///
+    /// During an epoch change, older blobs are still at the previous owner, and newer blobs only at the new one.
+    pub(super) fn has_slivers(&self, node: usize, shard: u16, stored_at: Instant) -> Option<bool> {
+        let state = self.state.lock();
+        let current = owner(&state.committee, shard);
+        let previous = if state.is_changing { owner(&state.previous, shard) } else { current };
+        let holder = if stored_at < state.started { previous } else { current };
+        [current, previous].contains(&Some(node)).then_some(holder == Some(node))
     }
 
     /// An object, if there is one of this id.
@@ -107,6 +132,11 @@ impl Chain {
         };
         Some(Stored { version: state.version, contents })
     }
+}
+
+/// Returns the member of a committee that a shard is assigned to.
+fn owner(committee: &[usize], shard: u16) -> Option<usize> {
+    Some(committee[usize::from(shard).checked_rem(committee.len())?])
 }
 
 /// The object of a node, by its number.

@@ -33,21 +33,6 @@ pub(super) fn health_route() -> Router<Arc<Daemon>> {
     Router::new().route("/v1/health", get(health))
 }
 
-/// Which shards a node has: of N nodes, each has every Nth.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Shards {
-    /// The first one.
-    pub(super) first: u16,
-    /// How many nodes share them all.
-    pub(super) nodes: u16,
-}
-
-impl Shards {
-    pub(super) fn contain(self, shard: u16) -> bool {
-        shard % self.nodes == self.first
-    }
-}
-
 const DOMAIN: &str = "storage.walrus.space";
 
 pub(super) const METADATA_NOT_FOUND: Aip = Aip {
@@ -66,13 +51,13 @@ pub(super) const FORBIDDEN: Aip = Aip {
     message: "the requested metadata is blocked",
 };
 
-const SLIVER_NOT_FOUND: Aip = Aip {
+pub(super) const SLIVER_NOT_FOUND: Aip = Aip {
     reason: "SLIVER_NOT_FOUND",
     message: "the requested sliver is unavailable",
     ..METADATA_NOT_FOUND
 };
 
-const SHARD_NOT_ASSIGNED: Aip = Aip {
+pub(super) const SHARD_NOT_ASSIGNED: Aip = Aip {
     status: StatusCode::BAD_REQUEST,
     word: "FAILED_PRECONDITION",
     reason: "SHARD_NOT_ASSIGNED",
@@ -80,7 +65,7 @@ const SHARD_NOT_ASSIGNED: Aip = Aip {
     message: "the shard is not assigned to this node",
 };
 
-const INDEX_OUT_OF_RANGE: Aip = Aip {
+pub(super) const INDEX_OUT_OF_RANGE: Aip = Aip {
     status: StatusCode::BAD_REQUEST,
     word: "INVALID_ARGUMENT",
     reason: "INDEX_OUT_OF_RANGE",
@@ -155,9 +140,13 @@ async fn sliver(
     }
     let blob = daemon.store.registered(&id).ok_or(SLIVER_NOT_FOUND)?;
     let shard = shard_of(&id, pair, n);
-    if !matches!(daemon.kind, Kind::StorageNode(shards) if shards.contain(shard)) {
-        let why = format!("shard {shard} is not assigned to this node in epoch {EPOCH}");
+    let Some(has_slivers) = daemon.has_slivers(&id, shard) else {
+        let epoch = daemon.chain.epoch();
+        let why = format!("shard {shard} is not assigned to this node in epoch {epoch}");
         return Err(SHARD_NOT_ASSIGNED.saying(&why).into());
+    };
+    if !has_slivers {
+        return Err(SLIVER_NOT_FOUND.into());
     }
     if daemon.faults.lock().has_lost(&id, pair.into()) {
         // Its node would not answer at all.
@@ -176,11 +165,10 @@ async fn sliver(
 }
 
 async fn health(State(daemon): State<Arc<Daemon>>) -> Response {
-    let Kind::StorageNode(shards) = daemon.kind else { return internal() };
     let all = 0..daemon.store.encoding().n_shards();
-    let owned = all.filter(|shard| shards.contain(*shard)).count();
+    let owned = all.filter(|shard| daemon.owns(*shard)).count();
     success(&json!({
-        "epoch": EPOCH,
+        "epoch": daemon.chain.epoch(),
         "nodeStatus": "Active",
         "eventProgress": {"persisted": 0, "pending": 0, "highestFinishedEventIndex": null},
         "shardSummary": {
@@ -200,6 +188,17 @@ pub(super) fn bcs(bytes: Vec<u8>) -> Response {
 }
 
 impl Daemon {
+    /// Whether a shard is assigned to this node in the current epoch.
+    pub(super) fn owns(&self, shard: u16) -> bool {
+        matches!(self.kind, Kind::StorageNode(node) if self.chain.is_owner(node, shard))
+    }
+
+    /// Whether this node has a shard's slivers of a blob. `None` if it does not have the shard.
+    pub(super) fn has_slivers(&self, id: &BlobId, shard: u16) -> Option<bool> {
+        let Kind::StorageNode(node) = self.kind else { return None };
+        self.chain.has_slivers(node, shard, self.store.stored_at(id)?)
+    }
+
     /// Whether this node gives what it has of a blob. Nobody gives a blob marked invalid.
     pub(super) fn serves(&self, id: &BlobId) -> bool {
         let is_invalid = self.faults.lock().inconsistent;

@@ -35,6 +35,7 @@ pub(super) struct Store {
 #[derive(Debug)]
 struct Blob {
     bytes: Bytes,
+    stored_at: Instant,
     /// When aggregators see it.
     visible_at: Instant,
     /// Computed when the blob is stored, or else when somebody first asks.
@@ -84,7 +85,10 @@ impl Store {
                 if let Some(id) = name.to_str().and_then(|name| name.parse().ok()) {
                     let bytes = fs::read(file.path()).await?.into();
                     let (visible_at, metadata) = (Instant::now(), OnceCell::new());
-                    blobs.insert(id, Arc::new(Blob { bytes, visible_at, metadata }));
+                    blobs.insert(
+                        id,
+                        Arc::new(Blob { bytes, stored_at: visible_at, visible_at, metadata }),
+                    );
                 }
             }
         }
@@ -123,6 +127,11 @@ impl Store {
     /// A blob as storage nodes have it: from the moment it is stored.
     pub(super) fn registered(&self, id: &BlobId) -> Option<Bytes> {
         Some(self.blob(id)?.bytes.clone())
+    }
+
+    /// Returns when a blob was first stored.
+    pub(super) fn stored_at(&self, id: &BlobId) -> Option<Instant> {
+        Some(self.blob(id)?.stored_at)
     }
 
     /// The hashes of a blob, as storage nodes send them.
@@ -175,9 +184,12 @@ impl Store {
             if let Some(dir) = &self.dir {
                 write(dir, &id, &bytes).await?;
             }
-            let visible_at = Instant::now() + self.visible_after;
+            let stored_at = Instant::now();
+            let visible_at = stored_at + self.visible_after;
             let metadata = OnceCell::new_with(Some(metadata));
-            self.blobs.write().insert(id, Arc::new(Blob { bytes, visible_at, metadata }));
+            self.blobs
+                .write()
+                .insert(id, Arc::new(Blob { bytes, stored_at, visible_at, metadata }));
         }
         if permanent_until.is_some() {
             let mut objects = self.objects.write();

@@ -1,10 +1,7 @@
-//! Single symbols as storage nodes send them, to whoever has lost a row or a column (BCS):
+//! The two symbol routes of a storage node. `wcdn_walrus` documents their BCS formats.
 //!
-//! ```text
-//! ULEB128 count of symbols, and for each
-//!   00 ‖ column u16 LE ‖ ULEB128 count of bytes ‖ bytes ‖ row u16 LE
-//!   ‖ ULEB128 count of hashes ‖ hashes from the leaf up, each 01 ‖ 32 bytes, or 00 for 32 zeros
-//! ```
+//! `recoverySymbols` returns symbols with Merkle proofs and needs a free worker. `decodingSymbols` returns symbols
+//! of source rows without proofs. Both serve only the shards that the node owns in the current epoch.
 
 use std::sync::Arc;
 
@@ -19,90 +16,193 @@ use tokio::time::sleep;
 use wcdn_walrus::{BlobId, shard_of, symbols::Symbol};
 
 use super::{
-    Daemon, Kind,
+    Daemon,
     answer::{Aip, Refusal},
     path_id::Id,
     reading::DEAD_ROW,
     slivers::put_length,
-    storage_node::{METADATA_NOT_FOUND, bcs},
+    storage_node::{INDEX_OUT_OF_RANGE, SHARD_NOT_ASSIGNED, SLIVER_NOT_FOUND, bcs},
 };
 
 pub(super) fn routes() -> Router<Arc<Daemon>> {
-    Router::new().route("/v1/blobs/{blob_id}/recoverySymbols", get(symbols))
+    Router::new()
+        .route("/v1/blobs/{blob_id}/recoverySymbols", get(recovery_symbols))
+        .route("/v1/blobs/{blob_id}/decodingSymbols", get(decoding_symbols))
 }
 
-const NOT_FOUND: Aip = Aip {
-    reason: "SYMBOL_NOT_FOUND",
-    message: "the requested recovery symbols are unavailable",
-    ..METADATA_NOT_FOUND
+const NOT_AT_SHARDS: Aip = Aip {
+    reason: "SYMBOL_NOT_PRESENT_AT_SHARDS",
+    message: "none of this node's shards has the requested symbols",
+    ..SHARD_NOT_ASSIGNED
 };
 
-/// A row and a column.
-#[derive(Debug, Clone, Copy)]
-struct Place(u16, u16);
+const BUSY: Aip = Aip {
+    status: StatusCode::SERVICE_UNAVAILABLE,
+    word: "UNAVAILABLE",
+    reason: "UNAVAILABLE",
+    domain: "global",
+    message: "all symbol workers are busy",
+};
 
-impl Place {
-    fn parse(text: &str) -> Option<Self> {
-        let (row, column) = text.split_once('-')?;
-        Some(Self(row.parse().ok()?, column.parse().ok()?))
-    }
+type Parameters = Vec<(String, String)>;
+
+/// The sliver that a symbol is cut from and proved by.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Axis {
+    Row,
+    Column,
 }
 
-/// Gives those that lie in columns of this node, and says nothing of the others.
-async fn symbols(
+/// Returns the requested symbols that this node has. Without `proofAxis`, it prefers row proofs.
+async fn recovery_symbols(
     State(daemon): State<Arc<Daemon>>,
     Path(Id(id)): Path<Id<BlobId>>,
-    Query(query): Query<Vec<(String, String)>>,
+    Query(query): Query<Parameters>,
 ) -> Result<Response, Refusal> {
-    let ids = query.iter().filter(|(name, _)| name == "id");
-    let places: Option<Vec<_>> = ids.map(|(_, place)| Place::parse(place)).collect();
-    let places = places.ok_or_else(|| {
-        let why = "Failed to deserialize query string";
-        Refusal::from((StatusCode::BAD_REQUEST, why).into_response())
+    let places: Vec<(u16, u16)> = required(&query, "id", |text| {
+        let (row, column) = text.split_once('-')?;
+        Some((row.parse().ok()?, column.parse().ok()?))
     })?;
-    let blob = daemon.store.registered(&id).filter(|_| daemon.serves(&id)).ok_or(NOT_FOUND)?;
-    let n = daemon.store.encoding().n_shards();
-    let is_here = |Place(_, column): &Place| {
-        let Kind::StorageNode(own) = daemon.kind else { return false };
-        *column < n && own.contain(shard_of(&id, n - 1 - column, n))
+    let axes: &[Axis] = match values(&query, "proofAxis").next() {
+        None => &[Axis::Row, Axis::Column],
+        Some("primary") => &[Axis::Row],
+        Some("secondary") => &[Axis::Column],
+        Some(_) => return Err(bad_query()),
     };
-    let mut places: Vec<_> = places.into_iter().filter(is_here).collect();
-    let had = places.len();
-    {
-        let faults = daemon.faults.lock();
-        // The nodes of these would not answer at all.
-        places.retain(|Place(_, column)| !faults.has_lost(&id, (n - 1 - column).into()));
-    }
-    if places.is_empty() {
-        if had > 0 {
-            sleep(DEAD_ROW).await;
+    let _worker = daemon.symbol_workers.try_acquire().map_err(|_| BUSY)?;
+    let blob =
+        daemon.store.registered(&id).filter(|_| daemon.serves(&id)).ok_or(SLIVER_NOT_FOUND)?;
+    let n = daemon.store.encoding().n_shards();
+    let (mut held, mut error) = (Vec::new(), NOT_AT_SHARDS);
+    for (row, column) in places {
+        if row >= n || column >= n {
+            error = INDEX_OUT_OF_RANGE;
+            continue;
         }
-        return Err(NOT_FOUND.into());
-    }
-    let all = daemon.store.symbols(&id, &blob).await.ok_or(NOT_FOUND)?;
-    let found: Vec<_> =
-        places.iter().filter_map(|Place(row, column)| all.get(*row, *column)).collect();
-    if found.is_empty() { Err(NOT_FOUND.into()) } else { Ok(bcs(written(&found))) }
-}
-
-fn written(symbols: &[Symbol]) -> Vec<u8> {
-    let mut out = Vec::new();
-    put_length(&mut out, symbols.len());
-    for symbol in symbols {
-        out.push(0);
-        out.extend(symbol.column.to_le_bytes());
-        put_length(&mut out, symbol.bytes.len());
-        out.extend_from_slice(&symbol.bytes);
-        out.extend(symbol.row.to_le_bytes());
-        put_length(&mut out, symbol.path.len());
-        for hash in &symbol.path {
-            if *hash == [0; 32] {
-                out.push(0);
-            } else {
-                out.push(1);
-                out.extend(hash);
+        for axis in axes {
+            let pair = if *axis == Axis::Row { row } else { n - 1 - column };
+            if daemon.serves_symbols(&id, pair) {
+                held.push((pair, (*axis, row, column)));
+                break;
+            } else if daemon.owns(shard_of(&id, pair, n)) {
+                error = SLIVER_NOT_FOUND;
             }
         }
     }
-    out
+    let held = without_dead(&daemon, &id, held).await;
+    if held.is_empty() {
+        return Err(error.into());
+    }
+    let all = daemon.store.symbols(&id, &blob).await.ok_or(SLIVER_NOT_FOUND)?;
+    let mut out = Vec::new();
+    put_length(&mut out, held.len());
+    for (axis, row, column) in held {
+        let (symbol, target) = match axis {
+            Axis::Row => (all.get_with_row_proof(row, column), column),
+            Axis::Column => (all.get(row, column), row),
+        };
+        let symbol = symbol.ok_or(SLIVER_NOT_FOUND)?;
+        put_symbol(&mut out, axis, &symbol);
+        out.extend(target.to_le_bytes());
+        put_proof(&mut out, &symbol.path);
+    }
+    Ok(bcs(out))
+}
+
+/// Returns the symbols of the requested source rows in all columns that this node has. Column targets are not simulated.
+async fn decoding_symbols(
+    State(daemon): State<Arc<Daemon>>,
+    Path(Id(id)): Path<Id<BlobId>>,
+    Query(query): Query<Parameters>,
+) -> Result<Response, Refusal> {
+    let mut rows: Vec<u16> = required(&query, "targetSlivers", |text| text.parse().ok())?;
+    required(&query, "targetType", |text| (text == "primary").then_some(()))?;
+    let blob =
+        daemon.store.registered(&id).filter(|_| daemon.serves(&id)).ok_or(SLIVER_NOT_FOUND)?;
+    let encoding = daemon.store.encoding();
+    if rows.iter().any(|row| *row >= encoding.rows()) {
+        return Err(INDEX_OUT_OF_RANGE.into());
+    }
+    let n = encoding.n_shards();
+    let held = (0..n).filter(|pair| daemon.serves_symbols(&id, *pair));
+    let held = held.map(|pair| (pair, n - 1 - pair)).collect();
+    let columns = without_dead(&daemon, &id, held).await;
+    if columns.is_empty() {
+        rows.clear();
+    }
+    // BCS sorts a map by the bytes of its keys.
+    rows.sort_by_key(|row| row.to_le_bytes());
+    rows.dedup();
+    let all = daemon.store.symbols(&id, &blob).await.ok_or(SLIVER_NOT_FOUND)?;
+    let mut out = Vec::new();
+    put_length(&mut out, rows.len());
+    for row in rows {
+        out.extend(row.to_le_bytes());
+        put_length(&mut out, columns.len());
+        for column in &columns {
+            put_symbol(&mut out, Axis::Column, &all.get(row, *column).ok_or(SLIVER_NOT_FOUND)?);
+        }
+    }
+    Ok(bcs(out))
+}
+
+impl Daemon {
+    /// Whether this node owns the shard of a sliver pair in the current epoch and has the slivers.
+    fn serves_symbols(&self, id: &BlobId, pair: u16) -> bool {
+        let shard = shard_of(id, pair, self.store.encoding().n_shards());
+        self.owns(shard) && self.has_slivers(id, shard) == Some(true)
+    }
+}
+
+/// Drops the items whose sliver pair is lost to the `dead_rows` fault. If all are, it hangs as a dead node would.
+async fn without_dead<T>(daemon: &Daemon, id: &BlobId, items: Vec<(u16, T)>) -> Vec<T> {
+    let (faults, count) = (daemon.faults.lock().clone(), items.len());
+    let alive = items.into_iter().filter(|(pair, _)| !faults.has_lost(id, (*pair).into()));
+    let alive: Vec<_> = alive.map(|(_, item)| item).collect();
+    if alive.is_empty() && count > 0 {
+        sleep(DEAD_ROW).await;
+    }
+    alive
+}
+
+fn values<'a>(query: &'a Parameters, name: &'a str) -> impl Iterator<Item = &'a str> {
+    query.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
+}
+
+/// Parses all values of a parameter that must occur at least once.
+fn required<T>(
+    query: &Parameters,
+    name: &str,
+    parse: impl Fn(&str) -> Option<T>,
+) -> Result<Vec<T>, Refusal> {
+    let parsed: Option<Vec<T>> = values(query, name).map(parse).collect();
+    parsed.filter(|values| !values.is_empty()).ok_or_else(bad_query)
+}
+
+fn bad_query() -> Refusal {
+    (StatusCode::BAD_REQUEST, "Failed to deserialize query string").into_response().into()
+}
+
+/// Writes a symbol with the index of the sliver that it is cut from.
+fn put_symbol(out: &mut Vec<u8>, axis: Axis, symbol: &Symbol) {
+    let (tag, source) = match axis {
+        Axis::Column => (0, symbol.column),
+        Axis::Row => (1, symbol.row),
+    };
+    out.push(tag);
+    out.extend(source.to_le_bytes());
+    put_length(out, symbol.bytes.len());
+    out.extend_from_slice(&symbol.bytes);
+}
+
+fn put_proof(out: &mut Vec<u8>, path: &[[u8; 32]]) {
+    put_length(out, path.len());
+    for hash in path {
+        if *hash == [0; 32] {
+            out.push(0);
+        } else {
+            out.push(1);
+            out.extend(hash);
+        }
+    }
 }

@@ -30,7 +30,7 @@ pub struct Member {
     pub url: BaseUrl,
     /// The key that it holds. Without one it is believed by the certificate of a public authority.
     pub key: Option<NetworkKey>,
-    /// Which parts of each blob it has.
+    /// Which parts of each blob it has. During an epoch change, two members can list the same shard.
     pub shards: Vec<u16>,
 }
 

@@ -13,7 +13,7 @@ mod headers;
 mod layout;
 pub mod messages;
 
-use std::{collections::HashSet, time::Duration};
+use std::time::Duration;
 
 use bytes::Bytes;
 use http::uri::PathAndQuery;
@@ -50,8 +50,8 @@ struct Line<'a> {
 /// What the chain says of a committee.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OnChain {
-    /// The present one. While the epoch changes, those of the one before are in it as well, and the shards are
-    /// where they were: older blobs are still there.
+    /// The current committee. During an epoch change it also contains the previous one, and a shard that moves is
+    /// listed for both owners: the previous owner has the older blobs, and the new owner those of the new epoch.
     pub committee: Committee,
     /// Its number.
     pub epoch: u32,
@@ -172,9 +172,16 @@ impl Staking {
             return self.committee;
         }
         let mut seats = self.previous;
-        let known: HashSet<_> = seats.iter().map(|seat| seat.node).collect();
-        let new = self.committee.into_iter().filter(|seat| !known.contains(&seat.node));
-        seats.extend(new.map(|seat| Seat { shards: Vec::new(), ..seat }));
+        for new in self.committee {
+            match seats.iter_mut().find(|seat| seat.node == new.node) {
+                Some(seat) => {
+                    seat.shards.extend(new.shards);
+                    seat.shards.sort_unstable();
+                    seat.shards.dedup();
+                }
+                None => seats.push(new),
+            }
+        }
         seats
     }
 }

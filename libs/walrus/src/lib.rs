@@ -46,7 +46,7 @@ pub use publisher::{
     InvalidTokenSecret, Publisher, PublisherError, QuiltPart, StoreOptions, Stored, StoredPatch,
     StoredQuilt, TokenSecret,
 };
-pub use storage_node::{StorageNode, StorageNodeError, shard_of};
+pub use storage_node::{BlobStatus, StorageNode, StorageNodeError, shard_of};
 pub use wcdn_encoding::{
     BlobTooLarge, ColumnMismatch, Encoding, Engine, Hashing, InvalidMetadata, InvalidShards, Place,
     Proving, Rope, RowMismatch, SliverHashes, Turn, blob_id, recovery, symbols,

@@ -12,9 +12,10 @@ use crate::{
 };
 
 mod row;
+mod status;
 mod symbols;
 
-pub use self::row::shard_of;
+pub use self::{row::shard_of, status::BlobStatus};
 
 /// One storage node. Cheap to clone.
 ///

@@ -72,7 +72,7 @@ async fn the_committee_is_that_of_the_storage_nodes_which_prove_their_keys() {
 }
 
 #[tokio::test]
-async fn during_a_change_the_nodes_before_have_the_shards_and_new_ones_are_asked_too() {
+async fn during_an_epoch_change_a_shard_is_listed_for_its_previous_and_its_new_owner() {
     let others = [listener().await, listener().await];
     let walrus = walrus(|options| options.storage_nodes.extend(others)).await;
     walrus.standin.chain.change(|state| {
@@ -83,7 +83,7 @@ async fn during_a_change_the_nodes_before_have_the_shards_and_new_ones_are_asked
     let shards = |found: &OnChain| -> Vec<_> {
         found.committee.members().iter().map(|member| member.shards.len()).collect()
     };
-    assert_eq!((found.epoch, found.ends_at_ms, shards(&found)), (35, None, vec![50, 50, 0]));
+    assert_eq!((found.epoch, found.ends_at_ms, shards(&found)), (35, None, vec![50, 100, 50]));
     walrus.standin.chain.change(|state| state.is_changing = false);
     let settled = read(&walrus).await.unwrap();
     assert_eq!(shards(&settled), [50, 50]);

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use wcdn_walrus::{
-    InvalidMetadata, SliverHashes, StorageNode, StorageNodeError, shard_of, symbols,
+    BlobStatus, InvalidMetadata, SliverHashes, StorageNode, StorageNodeError, shard_of, symbols,
 };
 
 use super::*;
@@ -96,15 +96,21 @@ async fn a_status_tells_how_long_a_blob_stays() {
     let walrus = walrus(|_| {}).await;
     let id = walrus.store("a blob").await;
     assert_eq!(status(&walrus, &BlobId::from_bytes([7; 32])).await, "nonexistent");
+    let node = StorageNode::new(HttpClient::new(HttpOptions::default()), walrus.node().clone());
+    assert_eq!(node.status(&BlobId::from_bytes([7; 32])).await.unwrap(), BlobStatus::Nonexistent);
+    assert_eq!(node.status(&id).await.unwrap(), BlobStatus::Deletable { is_certified: true });
     let deletable = status(&walrus, &id).await;
     assert_eq!(deletable["deletable"]["deletableCounts"]["count_deletable_certified"], 1);
     for (epochs, end) in [(5, 39), (2, 39), (6, 40)] {
         let path = format!("/v1/blobs?permanent=true&epochs={epochs}");
         ask(&walrus.standin.publisher_url, "PUT", &path, "a blob").await;
         assert_eq!(status(&walrus, &id).await["permanent"]["endEpoch"], end);
+        let expected = BlobStatus::Permanent { end_epoch: end, is_certified: true };
+        assert_eq!(node.status(&id).await.unwrap(), expected);
     }
     fault(walrus.node(), json!({"inconsistent": true})).await;
     assert!(status(&walrus, &id).await["invalid"]["event"]["txDigest"].is_string());
+    assert_eq!(node.status(&id).await.unwrap(), BlobStatus::Invalid);
     assert_eq!(of(&walrus, &id, "metadata").await.0, 404);
     let (_, health) = get(walrus.node(), "/v1/health", "").await;
     let health: Value = serde_json::from_slice(&health).unwrap();
@@ -277,15 +283,73 @@ async fn a_row_whose_node_is_down_follows_from_the_symbols_of_the_others() {
         assert_eq!(bytes[..66], blob[start..start + 66]);
     }
 
-    let (status, body) = of(&walrus, &id, &format!("recoverySymbols?id=0-{one}")).await;
+    let (status, body) =
+        of(&walrus, &id, &format!("recoverySymbols?proofAxis=secondary&id=0-{one}")).await;
     assert_eq!((status, body.len()), (200, 1 + 1 + 2 + 1 + 2 + 2 + 1 + 7 * 33));
     assert_eq!(body[..5], [1, 0, one.to_le_bytes()[0], 0, 2]);
     assert_eq!(body[7..11], [0, 0, 7, 1], "its row, and seven hashes");
-    for (query, status) in [("id=x", 400), ("id=0-100", 404), ("", 404)] {
+    for (query, status) in [("id=x", 400), ("id=0-100", 400), ("", 400)] {
         assert_eq!(
             of(&walrus, &id, &format!("recoverySymbols?{query}")).await.0,
             status,
             "{query}"
         );
     }
+}
+
+#[tokio::test]
+async fn a_node_that_holds_the_row_returns_row_proofs_unless_the_axis_is_given() {
+    let walrus = walrus(|_| {}).await;
+    let id = walrus.store("a blob").await;
+    let (_, by_row) = of(&walrus, &id, "recoverySymbols?id=2-5").await;
+    assert_eq!((&by_row[..5], &by_row[7..10]), (&[1, 1, 2, 0, 2][..], &[5, 0, 7][..]));
+    let node = StorageNode::new(HttpClient::new(HttpOptions::default()), walrus.node().clone());
+    let hashes = node.hashes(Encoding::new(100).unwrap(), &id).await.unwrap();
+    assert_eq!(node.symbols(&id, &hashes, &[2], &[5]).await.unwrap().len(), 1);
+}
+
+#[tokio::test]
+async fn a_busy_node_rejects_recovery_symbols_but_serves_decoding_symbols() {
+    let walrus = walrus(|_| {}).await;
+    let id = walrus.store("a blob").await;
+    let node = StorageNode::new(HttpClient::new(HttpOptions::default()), walrus.node().clone());
+    let hashes = node.hashes(Encoding::new(100).unwrap(), &id).await.unwrap();
+    let _busy = walrus.standin.occupy_symbol_workers().await;
+    assert_eq!(of(&walrus, &id, "recoverySymbols?id=0-0").await.0, 503);
+    let found = node.unverified_symbols(&id, &hashes, &[0], 100).await.unwrap();
+    let found: Vec<_> = found.into_iter().map(|symbol| (symbol.column, symbol.bytes)).collect();
+    assert!(symbols::row(hashes.encoding(), &found).unwrap().starts_with(b"a blob"));
+    let extended = node.unverified_symbols(&id, &hashes, &[34], 100).await;
+    assert!(matches!(extended, Err(StorageNodeError::Elsewhere)), "only source rows are served");
+}
+
+#[tokio::test]
+async fn during_an_epoch_change_old_blobs_are_at_the_previous_owner_and_new_ones_at_the_next() {
+    let others = [listener().await, listener().await];
+    let walrus = walrus(|options| options.storage_nodes.extend(others)).await;
+    let statuses = async |id: BlobId| {
+        let mut statuses = Vec::new();
+        for node in &walrus.standin.storage_node_urls {
+            statuses.push(get(node, &format!("/v1/blobs/{id}/slivers/0/primary"), "").await.0);
+        }
+        statuses
+    };
+    let old = walrus.store("old").await;
+    walrus.standin.chain.change(|state| {
+        (state.epoch, state.is_changing) = (35, true);
+        (state.previous, state.committee) = (vec![0], vec![1]);
+    });
+    assert_eq!(statuses(old).await, [200, 404, 400]);
+    assert_eq!(statuses(walrus.store("new").await).await, [404, 200, 400]);
+    walrus.standin.chain.change(|state| state.is_changing = false);
+    assert_eq!(statuses(old).await, [400, 200, 400]);
+}
+
+#[tokio::test]
+async fn a_request_on_a_new_connection_takes_three_round_trips() {
+    let walrus = walrus(|_| {}).await;
+    walrus.standin.set_storage_node_rtt(Duration::from_millis(200));
+    let started = tokio::time::Instant::now();
+    assert_eq!(get(walrus.node(), "/v1/health", "").await.0, 200);
+    assert!(started.elapsed() >= Duration::from_millis(600));
 }

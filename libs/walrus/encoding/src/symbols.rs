@@ -124,6 +124,17 @@ impl Symbols {
         Some(Symbol { row, column, bytes: bytes.into(), path })
     }
 
+    /// Returns a symbol with the path to the root of its row instead of its column.
+    pub fn get_with_row_proof(&self, row: u16, column: u16) -> Option<Symbol> {
+        let symbol = self.get(row, column)?;
+        let mut symbols = Vec::new();
+        for column in 0..self.encoding.n_shards() {
+            symbols.extend_from_slice(&self.get(row, column)?.bytes);
+        }
+        let path = Tree::over(merkle::leaves(&symbols, self.size)).path(usize::from(column))?;
+        Some(Symbol { path, ..symbol })
+    }
+
     /// All symbols of a column.
     fn column(&self, column: u16) -> Vec<u8> {
         let rows = 0..self.encoding.rows();

@@ -6,6 +6,13 @@
 //!   01 ‖ its row u16 LE ‖ ULEB128 count of bytes ‖ bytes ‖ its column u16 LE, proved by its row;
 //!   ULEB128 count of hashes ‖ hashes, each 01 ‖ 32 bytes, or 00 for nothing
 //! ```
+//!
+//! `decodingSymbols` returns symbols without proofs:
+//!
+//! ```text
+//! ULEB128 count of rows, and for each: row u16 LE ‖ ULEB128 count of symbols, and for each
+//!   00 ‖ its column u16 LE ‖ ULEB128 count of bytes ‖ bytes
+//! ```
 
 use std::fmt::Write as _;
 
@@ -33,11 +40,11 @@ impl StorageNode {
         rows: &[u16],
         columns: &[u16],
     ) -> Result<Vec<Symbol>, StorageNodeError> {
-        let mut path = format!("/v1/blobs/{id}/recoverySymbols");
-        for (index, row) in rows.iter().enumerate() {
-            for (at, column) in columns.iter().enumerate() {
-                let sign = if index + at == 0 { '?' } else { '&' };
-                let _infallible = write!(path, "{sign}id={row}-{column}");
+        // Without `proofAxis`, a node that also holds the row returns row proofs.
+        let mut path = format!("/v1/blobs/{id}/recoverySymbols?proofAxis=secondary");
+        for row in rows {
+            for column in columns {
+                let _infallible = write!(path, "&id={row}-{column}");
             }
         }
         let height = usize::from(hashes.encoding().n_shards()).next_power_of_two().ilog2() as usize;
@@ -52,6 +59,48 @@ impl StorageNode {
         symbols.retain(|symbol| is_wanted(symbol) && hashes.is_symbol(symbol));
         if symbols.is_empty() { Err(StorageNodeError::NoSymbols) } else { Ok(symbols) }
     }
+
+    /// Requests the symbols of these source rows in every column that the node holds, without proofs.
+    ///
+    /// This is much cheaper for the node than [`Self::symbols`], which makes it extend and hash each column. The
+    /// symbols have the right size and an empty path; the caller must verify the rows that it decodes from them.
+    /// `max_columns` limits the size of the response.
+    ///
+    /// # Errors
+    /// [`StorageNodeError`]. A node that holds none of the symbols returns an empty list.
+    pub async fn unverified_symbols(
+        &self,
+        id: &BlobId,
+        hashes: &SliverHashes,
+        rows: &[u16],
+        max_columns: usize,
+    ) -> Result<Vec<Symbol>, StorageNodeError> {
+        let mut path = format!("/v1/blobs/{id}/decodingSymbols?targetType=primary");
+        for row in rows {
+            let _infallible = write!(path, "&targetSlivers={row}");
+        }
+        let (n_shards, size) = (hashes.encoding().n_shards(), hashes.symbol_len());
+        let limit =
+            FRAME + rows.len() * (FRAME + max_columns.min(n_shards.into()) * (FRAME + size));
+        let body = read_most(self.open(&path).await?, limit).await;
+        let body = body.ok_or(StorageNodeError::Length { expected: limit })?;
+        parse_unverified(&body, rows, n_shards, size).ok_or(StorageNodeError::NoSymbols)
+    }
+}
+
+/// Parses a `decodingSymbols` response. Rejects rows that were not requested, and symbols that cannot be decoded.
+fn parse_unverified(body: &[u8], rows: &[u16], n_shards: u16, size: usize) -> Option<Vec<Symbol>> {
+    let mut reader = Reader::new(body);
+    let by_row = reader.list(|reader| {
+        let row = reader.u16().filter(|row| rows.contains(row))?;
+        reader.list(|reader| {
+            reader.u8().filter(|axis| *axis == 0)?;
+            let column = reader.u16().filter(|column| *column < n_shards)?;
+            let bytes = reader.bytes().filter(|bytes| bytes.len() == size)?;
+            Some(Symbol { row, column, bytes: Bytes::copy_from_slice(bytes), path: Vec::new() })
+        })
+    })?;
+    reader.is_at_end().then(|| by_row.into_iter().flatten().collect())
 }
 
 /// Those that are proved by their columns, of `most` at most, each with `height` hashes.
@@ -77,4 +126,37 @@ fn parse(answer: &[u8], most: usize, height: usize) -> Option<Vec<Symbol>> {
         }
     }
     reader.is_at_end().then_some(symbols)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// Row 3 with one symbol of two bytes, in column 9.
+    const RESPONSE: [u8; 10] = [1, 3, 0, 1, 0, 9, 0, 2, 0xaa, 0xbb];
+
+    #[test]
+    fn unverified_symbols_must_fit_the_request() {
+        let bytes = Bytes::from_static(&[0xaa, 0xbb]);
+        let symbol = Symbol { row: 3, column: 9, bytes, path: Vec::new() };
+        assert_eq!(parse_unverified(&RESPONSE, &[3], 10, 2), Some(vec![symbol]));
+        assert_eq!(parse_unverified(&[0], &[3], 10, 2), Some(Vec::new()));
+        assert_eq!(parse_unverified(&RESPONSE, &[2], 10, 2), None, "another row");
+        assert_eq!(parse_unverified(&RESPONSE, &[3], 9, 2), None, "column out of range");
+        assert_eq!(parse_unverified(&RESPONSE, &[3], 10, 4), None, "another size");
+        assert_eq!(parse_unverified(&RESPONSE[..9], &[3], 10, 2), None, "truncated");
+    }
+
+    proptest! {
+        #[test]
+        fn a_damaged_response_yields_only_decodable_symbols(at in 0..RESPONSE.len(), byte: u8) {
+            let mut body = RESPONSE;
+            body[at] = byte;
+            for symbol in parse_unverified(&body, &[3], 10, 2).unwrap_or_default() {
+                prop_assert!(symbol.row == 3 && symbol.column < 10 && symbol.bytes.len() == 2);
+            }
+        }
+    }
 }
