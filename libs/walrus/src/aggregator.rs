@@ -1,15 +1,17 @@
 //! A client of an aggregator: the HTTP daemon that reads blobs from the storage nodes.
 
 mod error;
+mod parts;
 mod response;
 
-use std::ops::RangeInclusive;
+use std::{ops::RangeInclusive, sync::Arc};
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt as _, Full};
 use wcdn_proto::{BlobId, ObjectId, QuiltPatchId};
 
+use self::parts::RangeSupport;
 pub use self::{
     error::{AggregatorError, BodyError, InvalidAnswer},
     response::{BlobResponse, content_range},
@@ -20,13 +22,15 @@ use crate::{
     quilt::{QuiltError, QuiltIndex, Tags},
 };
 
-/// One aggregator. Cheap to clone.
+/// One aggregator. Cheap to clone; clones share what was learned about its range support.
 ///
 /// No deadline but that of connecting: whoever asks knows how long it can wait.
 #[derive(Debug, Clone)]
 pub struct Aggregator {
     http: HttpClient,
     base: BaseUrl,
+    ranges: Arc<RangeSupport>,
+    bypasses_cached_404: bool,
 }
 
 /// What a Sui object leads to.
@@ -54,7 +58,16 @@ const MAX_LIST: usize = 4 << 20;
 impl Aggregator {
     /// The aggregator at this URL.
     pub fn new(http: HttpClient, base: BaseUrl) -> Self {
-        Self { http, base }
+        Self { http, base, ranges: Arc::default(), bypasses_cached_404: false }
+    }
+
+    /// Returns a client that repeats a request with `Cache-Control: no-cache` after a 404.
+    ///
+    /// Use it for blobs that are known to exist. The nginx configuration in the Walrus operator
+    /// guide caches a 404 for a minute, and bypasses its cache when this header is present.
+    #[must_use]
+    pub fn bypassing_cached_404(&self) -> Self {
+        Self { bypasses_cached_404: true, ..self.clone() }
     }
 
     /// Asks for a whole blob.
@@ -69,25 +82,6 @@ impl Aggregator {
         }
     }
 
-    /// Asks for the bytes `range` of a blob.
-    ///
-    /// Aggregators know no other form: both ends given, the last one within the blob.
-    ///
-    /// # Errors
-    /// [`AggregatorError`]; also when the whole is sent instead.
-    pub async fn blob_range(
-        &self,
-        id: &BlobId,
-        range: RangeInclusive<u64>,
-    ) -> Result<BlobResponse, AggregatorError> {
-        let response = self.get(&format!("/v1/blobs/{id}"), Some(&range)).await?;
-        match response.status() {
-            StatusCode::PARTIAL_CONTENT => BlobResponse::part(response, &range),
-            StatusCode::OK => Err(InvalidAnswer::IgnoredRange.into()),
-            _ => Err(AggregatorError::read(response).await),
-        }
-    }
-
     /// Asks whether there is a blob, by HEAD: the status of the answer. An aggregator reads the whole
     /// blob for that, so ask for one that does not exist.
     ///
@@ -96,29 +90,6 @@ impl Aggregator {
     pub async fn presence(&self, id: &BlobId) -> Result<StatusCode, AggregatorError> {
         let path = format!("/v1/blobs/{id}");
         Ok(self.send(Method::HEAD, &path, None).await?.status())
-    }
-
-    /// Asks for the first byte of a blob, the least that a read can cost. Who sends the whole instead,
-    /// as old aggregators and some caches do, is let off after its head.
-    ///
-    /// # Errors
-    /// [`AggregatorError`]; also when a page comes instead of a blob.
-    pub async fn first_byte(&self, id: &BlobId) -> Result<(), AggregatorError> {
-        let path = format!("/v1/blobs/{id}");
-        let response = self.get(&path, Some(&(0..=0))).await?;
-        let media = response.headers().get(header::CONTENT_TYPE);
-        if media.is_some_and(|media| media.as_bytes().starts_with(b"text/html")) {
-            return Err(InvalidAnswer::Page.into());
-        }
-        match response.status() {
-            StatusCode::OK => BlobResponse::whole(response).map(drop),
-            StatusCode::PARTIAL_CONTENT => {
-                let mut part = BlobResponse::part(response, &(0..=0))?;
-                while part.chunk().await.map_err(|_| InvalidAnswer::Short)?.is_some() {}
-                Ok(())
-            }
-            _ => Err(AggregatorError::read(response).await),
-        }
     }
 
     /// Asks for a file of a quilt, of which it reads only the columns. This route knows no ranges.
@@ -169,15 +140,16 @@ impl Aggregator {
         let path = format!("/v1/blobs/by-object-id/{object}");
         // The first byte is the least that can be asked for; an empty blob has none.
         let mut response = self.get(&path, Some(&(0..=0))).await?;
+        self.ranges.observe_range_response(response.status());
         if response.status() == StatusCode::RANGE_NOT_SATISFIABLE {
             response = self.get(&path, None).await?;
         }
         if !response.status().is_success() {
             return Err(AggregatorError::read(response).await);
         }
-        let etag = text(response.headers(), &header::ETAG).unwrap_or_default();
+        let etag = etag(response.headers()).unwrap_or_default();
         // An edge has the blob's id first, and more behind it where attributes count.
-        let id = etag.trim_matches('"').split('.').next().unwrap_or_default();
+        let id = etag.split('.').next().unwrap_or_default();
         let blob = id.parse().map_err(|_| InvalidAnswer::Etag)?;
         let said = DESCRIBING.iter().filter_map(|name| {
             Some((name.to_string(), text(response.headers(), name)?.to_owned()))
@@ -213,16 +185,34 @@ impl Aggregator {
         path: &str,
         range: Option<&RangeInclusive<u64>>,
     ) -> Result<Response<Body>, AggregatorError> {
-        let mut request = Request::new(Full::<Bytes>::default());
-        *request.method_mut() = method;
-        *request.uri_mut() = self.base.join(path);
-        if let Some(range) = range {
-            let value = format!("bytes={}-{}", range.start(), range.end());
-            let value = HeaderValue::try_from(value).expect("digits are visible ASCII");
-            request.headers_mut().insert(header::RANGE, value);
+        let request = || {
+            let mut request = Request::new(Full::<Bytes>::default());
+            *request.method_mut() = method.clone();
+            *request.uri_mut() = self.base.join(path);
+            if let Some(range) = range {
+                let value = format!("bytes={}-{}", range.start(), range.end());
+                let value = HeaderValue::try_from(value).expect("digits are visible ASCII");
+                request.headers_mut().insert(header::RANGE, value);
+            }
+            request
+        };
+        let mut next = request();
+        loop {
+            let may_repeat =
+                self.bypasses_cached_404 && !next.headers().contains_key(header::CACHE_CONTROL);
+            let response = self.http.send(next).await.map_err(AggregatorError::from_send)?;
+            if !may_repeat || response.status() != StatusCode::NOT_FOUND {
+                return Ok(response);
+            }
+            next = request();
+            next.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
         }
-        self.http.send(request).await.map_err(AggregatorError::from_send)
     }
+}
+
+/// Returns the `ETag` without its quotes and weakness prefix. Walrus sends neither; proxies add both.
+fn etag(headers: &HeaderMap) -> Option<&str> {
+    Some(text(headers, &header::ETAG)?.trim_start_matches("W/").trim_matches('"'))
 }
 
 fn text<'a>(headers: &'a HeaderMap, name: &header::HeaderName) -> Option<&'a str> {

@@ -49,7 +49,7 @@ pub enum AggregatorError {
     /// 404 without a reason: the path is unknown, so this is no aggregator, or an old one.
     #[error("does not know the path; is it an aggregator?")]
     UnknownPath,
-    /// 416: the range lies outside the blob.
+    /// 416, or 400 `INVALID_BYTE_RANGE` from `/byte-range`: the range is outside the blob.
     #[error("says that the range lies outside the blob")]
     RangeNotSatisfiable,
     /// 429: shedding load.
@@ -190,13 +190,13 @@ impl AggregatorError {
     pub fn from_parts(status: StatusCode, headers: &HeaderMap, body: &str) -> Self {
         let (reason, message) = reason(body);
         match (status.as_u16(), reason.as_str()) {
+            (400, "INVALID_BYTE_RANGE") | (416, _) => Self::RangeNotSatisfiable,
             (400, _) => Self::BadRequest { message },
             (403, "BLOB_TOO_LARGE") => Self::TooLarge,
             (404, "BLOB_NOT_FOUND") => Self::BlobNotFound,
             (404, "QUILT_PATCH_NOT_FOUND") => Self::PatchNotFound,
             (404, "OBJECT_ID_RESOLUTION_FAILED") => Self::ObjectNotFound,
             (404, _) => Self::UnknownPath,
-            (416, _) => Self::RangeNotSatisfiable,
             (429, _) => Self::TooManyRequests { retry_after: retry_after(headers) },
             (451, _) => Self::Blocked,
             (500, _) => Self::Internal { reason },
@@ -229,6 +229,19 @@ impl AggregatorError {
                 | Self::ObjectNotFound
                 | Self::RangeNotSatisfiable
                 | Self::Blocked
+                | Self::Invalid(InvalidAnswer::IgnoredRange | InvalidAnswer::Etag)
+        )
+    }
+
+    /// Returns true if, as the result of a `/byte-range` request, this means that the aggregator is
+    /// too old to have the route or that its proxy blocks or mishandles it.
+    pub fn is_byte_range_unusable(&self) -> bool {
+        matches!(
+            self,
+            Self::UnknownPath
+                | Self::BadRequest { .. }
+                | Self::Unexpected { .. }
+                | Self::Invalid(InvalidAnswer::IgnoredRange)
         )
     }
 
@@ -258,7 +271,7 @@ impl AggregatorError {
 }
 
 /// Reason and message of an error's body: of JSON as AIP-193 has it, or the text as it is.
-fn reason(body: &str) -> (String, String) {
+pub(super) fn reason(body: &str) -> (String, String) {
     match serde_json::from_str::<Aip193>(body) {
         Ok(Aip193 { error }) => {
             let reason = error.details.into_iter().map(|detail| detail.reason);

@@ -13,6 +13,7 @@ use crate::http::Body;
 #[derive(Debug)]
 pub struct BlobResponse {
     total: u64,
+    offset: u64,
     length: u64,
     received: u64,
     body: Body,
@@ -21,7 +22,7 @@ pub struct BlobResponse {
 impl BlobResponse {
     pub(super) fn whole(response: Response<Body>) -> Result<Self, AggregatorError> {
         let length = content_length(response.headers()).ok_or(InvalidAnswer::LengthUnknown)?;
-        Ok(Self { total: length, length, received: 0, body: response.into_body() })
+        Ok(Self { total: length, offset: 0, length, received: 0, body: response.into_body() })
     }
 
     pub(super) fn part(
@@ -39,7 +40,30 @@ impl BlobResponse {
         if content_length(response.headers()).is_some_and(|said| said != length) {
             return Err(InvalidAnswer::Contradiction.into());
         }
-        Ok(Self { total, length, received: 0, body: response.into_body() })
+        Ok(Self { total, offset: range.start, length, received: 0, body: response.into_body() })
+    }
+
+    /// Wraps a response of `/byte-range`, which states neither its position nor the blob's length.
+    pub(super) fn byte_range(
+        response: Response<Body>,
+        offset: u64,
+        length: u64,
+        total: u64,
+    ) -> Result<Self, AggregatorError> {
+        if content_length(response.headers()).is_some_and(|stated| stated != length) {
+            return Err(InvalidAnswer::IgnoredRange.into());
+        }
+        Ok(Self { total, offset, length, received: 0, body: response.into_body() })
+    }
+
+    /// Returns the position in the blob of the body's first byte.
+    pub fn offset(&self) -> u64 {
+        self.offset
+    }
+
+    /// Returns the length of the body.
+    pub fn body_length(&self) -> u64 {
+        self.length
     }
 
     /// Bytes of the whole blob, as the aggregator says.

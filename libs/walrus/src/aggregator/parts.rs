@@ -1,0 +1,265 @@
+//! Reading part of a blob, and its length, from an aggregator that may be behind a cache.
+//!
+//! Most public aggregators are behind a caching proxy. The proxy removes the `Range` header, so the
+//! aggregator reads the whole blob and the proxy returns all of it with status 200. The
+//! `/byte-range` route (Walrus 1.38 and later) has the range in its URL and works through any cache.
+
+use std::{
+    ops::RangeInclusive,
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use http::{Response, StatusCode, header};
+use tokio::time::{Instant, sleep};
+use wcdn_proto::BlobId;
+
+use super::{Aggregator, AggregatorError, BlobResponse, InvalidAnswer, error::reason, etag};
+use crate::http::{Body, error_text};
+
+/// What responses have revealed about an aggregator's support for partial reads.
+#[derive(Debug, Default)]
+pub(super) struct RangeSupport {
+    ignores_range: AtomicBool,
+    /// When `/byte-range` was last found to be unusable.
+    route_missing_at: Mutex<Option<Instant>>,
+}
+
+/// Time until a missing `/byte-range` route is tried again. The operator may have upgraded.
+const ROUTE_RETRY: Duration = Duration::from_secs(600);
+
+/// Time after which a `Range` request is assumed to have become a read of a whole large blob. A cold
+/// read of a small blob takes about 2.3 s on mainnet.
+const SLOW_RANGE: Duration = Duration::from_secs(3);
+
+/// An offset beyond the end of every blob. The largest has about 14 GB.
+const BEYOND_ANY_BLOB: u64 = 1 << 40;
+
+impl Aggregator {
+    /// Reads `range` of a blob in the cheapest way that the aggregator supports. `total` is the
+    /// blob's length, if the caller knows it.
+    ///
+    /// If no partial read works, the response carries the whole blob, and
+    /// [`BlobResponse::offset`] is 0 instead of the start of `range`.
+    ///
+    /// # Errors
+    /// [`AggregatorError`].
+    pub async fn blob_part(
+        &self,
+        id: &BlobId,
+        range: RangeInclusive<u64>,
+        total: Option<u64>,
+    ) -> Result<BlobResponse, AggregatorError> {
+        let total = match total {
+            Some(total) => Some(total),
+            None if self.ignores_range() => self.reported_length(id).await?,
+            // A 206 has both the bytes and the length, so `Range` saves a request where it works.
+            None => tokio::select! {
+                response = self.range_or_whole(id, &range) => return response,
+                Ok(Some(total)) = async {
+                    sleep(SLOW_RANGE).await;
+                    self.reported_length(id).await
+                } => {
+                    self.ranges.ignores_range.store(true, Relaxed);
+                    Some(total)
+                }
+            },
+        };
+        if let Some(total) = total.filter(|_| self.has_byte_range()) {
+            match self.byte_range(id, range.clone(), total).await {
+                Err(error) if error.is_byte_range_unusable() => {}
+                response => return response,
+            }
+        }
+        self.range_or_whole(id, &range).await
+    }
+
+    /// Reads `range` of a blob of `total` bytes through `/v1/blobs/{id}/byte-range`, with no fallback.
+    ///
+    /// The response does not state the blob's length; [`BlobResponse::total`] returns `total`.
+    ///
+    /// # Errors
+    /// [`AggregatorError`]. [`AggregatorError::is_byte_range_unusable`] is true if the aggregator
+    /// or its proxy does not support the route.
+    pub async fn byte_range(
+        &self,
+        id: &BlobId,
+        range: RangeInclusive<u64>,
+        total: u64,
+    ) -> Result<BlobResponse, AggregatorError> {
+        if range.is_empty() || *range.end() >= total {
+            return Err(AggregatorError::RangeNotSatisfiable);
+        }
+        let (start, length) = (*range.start(), range.end() - range.start() + 1);
+        let response = self.get_byte_range(id, start, length).await?;
+        let status = response.status();
+        let result = match status {
+            StatusCode::OK if is_other_part(&response, id, start, length) => {
+                Err(InvalidAnswer::IgnoredRange.into())
+            }
+            StatusCode::OK => BlobResponse::byte_range(response, start, length, total),
+            _ => Err(AggregatorError::read(response).await),
+        };
+        // A proxy's size limit applies to this request only.
+        if status != StatusCode::PAYLOAD_TOO_LARGE {
+            let is_missing = result.as_ref().is_err_and(AggregatorError::is_byte_range_unusable);
+            self.ranges.set_route_missing(is_missing);
+        }
+        result
+    }
+
+    /// Reads `range` of a blob with a `Range` header, with no fallback. The range must end within
+    /// the blob.
+    ///
+    /// # Errors
+    /// [`AggregatorError`]; [`InvalidAnswer::IgnoredRange`] if the response carries the whole blob.
+    pub async fn blob_range(
+        &self,
+        id: &BlobId,
+        range: RangeInclusive<u64>,
+    ) -> Result<BlobResponse, AggregatorError> {
+        let response = self.get_range(id, &range).await?;
+        match response.status() {
+            StatusCode::PARTIAL_CONTENT => BlobResponse::part(response, &range),
+            StatusCode::OK => Err(InvalidAnswer::IgnoredRange.into()),
+            _ => Err(AggregatorError::read(response).await),
+        }
+    }
+
+    /// Returns the length of a blob, if possible without making the aggregator read the blob.
+    ///
+    /// # Errors
+    /// [`AggregatorError`].
+    pub async fn blob_length(&self, id: &BlobId) -> Result<u64, AggregatorError> {
+        if let Some(length) = self.reported_length(id).await? {
+            return Ok(length);
+        }
+        match self.range_or_whole(id, &(0..=0)).await {
+            // An empty blob has no first byte.
+            Err(AggregatorError::RangeNotSatisfiable) => Ok(self.blob(id).await?.total()),
+            response => Ok(response?.total()),
+        }
+    }
+
+    /// Reads the first byte of a blob, as a health check. If the response carries the whole blob,
+    /// its body is not read.
+    ///
+    /// # Errors
+    /// [`AggregatorError`]; [`InvalidAnswer::Page`] if the response is an HTML page.
+    pub async fn first_byte(&self, id: &BlobId) -> Result<(), AggregatorError> {
+        // The length is not needed here: any blob that has a first byte is at least one byte long.
+        let mut part = match self.byte_range(id, 0..=0, 1).await {
+            Err(error) if error.is_byte_range_unusable() => {
+                let response = self.get_range(id, &(0..=0)).await?;
+                let media = response.headers().get(header::CONTENT_TYPE);
+                if media.is_some_and(|media| media.as_bytes().starts_with(b"text/html")) {
+                    return Err(InvalidAnswer::Page.into());
+                }
+                match response.status() {
+                    StatusCode::OK => return BlobResponse::whole(response).map(drop),
+                    StatusCode::PARTIAL_CONTENT => BlobResponse::part(response, &(0..=0))?,
+                    _ => return Err(AggregatorError::read(response).await),
+                }
+            }
+            part => part?,
+        };
+        while part.chunk().await.map_err(|_| InvalidAnswer::Short)?.is_some() {}
+        Ok(())
+    }
+
+    /// Returns false if `/byte-range` was found to be unusable in the last ten minutes.
+    pub fn has_byte_range(&self) -> bool {
+        let missing_at = self.ranges.route_missing_at.lock();
+        missing_at
+            .unwrap_or_else(PoisonError::into_inner)
+            .is_none_or(|at| at.elapsed() >= ROUTE_RETRY)
+    }
+
+    /// Returns true if the last `Range` request appeared to cause a read of the whole blob.
+    pub fn ignores_range(&self) -> bool {
+        self.ranges.ignores_range.load(Relaxed)
+    }
+
+    /// Requests a byte beyond the end of the blob. The aggregator rejects that after reading only
+    /// the blob's status and metadata, and its error message ends with the length.
+    ///
+    /// Returns `None` if the route is missing or the message has another format.
+    async fn reported_length(&self, id: &BlobId) -> Result<Option<u64>, AggregatorError> {
+        if !self.has_byte_range() {
+            return Ok(None);
+        }
+        let response = self.get_byte_range(id, BEYOND_ANY_BLOB, 1).await?;
+        if response.status() == StatusCode::BAD_REQUEST {
+            let (_, message) = reason(&error_text(response.into_body()).await);
+            return Ok(message
+                .rsplit_once("blob size is ")
+                .and_then(|(_, size)| size.parse().ok()));
+        }
+        match AggregatorError::read(response).await {
+            error if error.is_byte_range_unusable() => Ok(None),
+            error => Err(error),
+        }
+    }
+
+    async fn range_or_whole(
+        &self,
+        id: &BlobId,
+        range: &RangeInclusive<u64>,
+    ) -> Result<BlobResponse, AggregatorError> {
+        let response = self.get_range(id, range).await?;
+        match response.status() {
+            StatusCode::PARTIAL_CONTENT => BlobResponse::part(response, range),
+            StatusCode::OK => match BlobResponse::whole(response)? {
+                whole if *range.end() < whole.total() => Ok(whole),
+                _ => Err(AggregatorError::RangeNotSatisfiable),
+            },
+            _ => Err(AggregatorError::read(response).await),
+        }
+    }
+
+    async fn get_range(
+        &self,
+        id: &BlobId,
+        range: &RangeInclusive<u64>,
+    ) -> Result<Response<Body>, AggregatorError> {
+        let response = self.get(&format!("/v1/blobs/{id}"), Some(range)).await?;
+        self.ranges.observe_range_response(response.status());
+        Ok(response)
+    }
+
+    async fn get_byte_range(
+        &self,
+        id: &BlobId,
+        start: u64,
+        length: u64,
+    ) -> Result<Response<Body>, AggregatorError> {
+        self.get(&format!("/v1/blobs/{id}/byte-range?start={start}&length={length}"), None).await
+    }
+}
+
+impl RangeSupport {
+    /// Records the status of a response to a request with a `Range` header.
+    pub(super) fn observe_range_response(&self, status: StatusCode) {
+        if status.is_success() {
+            self.ignores_range.store(status == StatusCode::OK, Relaxed);
+        }
+    }
+
+    fn set_route_missing(&self, is_missing: bool) {
+        let mut missing_at = self.route_missing_at.lock().unwrap_or_else(PoisonError::into_inner);
+        *missing_at = is_missing.then(Instant::now);
+    }
+}
+
+/// Detects a cache whose key omits the query string. Walrus tags a part `{id}-{start}-{length}`.
+fn is_other_part(response: &Response<Body>, id: &BlobId, start: u64, length: u64) -> bool {
+    let tagged = etag(response.headers()).and_then(|tag| tag.strip_prefix(&format!("{id}-")));
+    let mut numbers = tagged.into_iter().flat_map(|tag| tag.split('-')).map(str::parse::<u64>);
+    matches!((numbers.next(), numbers.next()), (Some(Ok(a)), Some(Ok(b))) if (a, b) != (start, length))
+}
+
+#[cfg(test)]
+mod tests;
