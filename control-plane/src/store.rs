@@ -22,6 +22,7 @@ pub(crate) mod hooks;
 mod imports;
 pub(crate) mod jobs;
 pub(crate) mod keys;
+mod lineage;
 pub(crate) mod links;
 mod listen;
 mod location;
@@ -58,7 +59,7 @@ use tokio::time::timeout;
 use wcdn_daemon::secret::SecretError;
 use wcdn_proto::Position;
 
-use self::location::Pools;
+use self::{lineage::HeadQueries, location::Pools};
 pub(crate) use self::{
     location::Location,
     lock::{StoreLock, create_folder},
@@ -66,24 +67,6 @@ pub(crate) use self::{
 
 /// A transaction on either database.
 pub(crate) type Tx = Transaction<'static, Any>;
-
-/// Takes the lock of the log's head, and says where the log ends, the time by the database's clock, and
-/// which history of the database the log belongs to, and which one this is.
-const LOCK_FILE: &str = "UPDATE head SET seq = seq WHERE one = 1 RETURNING epoch, seq, \
-    CAST(unixepoch('subsec') * 1000 AS BIGINT), COALESCE(lineage, ''), ''";
-const LOCK_SERVER: &str = "UPDATE head SET seq = seq WHERE one = 1 RETURNING epoch, seq, \
-    CAST(unixepoch('subsec') * 1000 AS BIGINT), COALESCE(lineage, ''), \
-    substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) || ' ' || \
-    CAST(CAST(CAST('head' AS regclass) AS oid) AS TEXT) || ' ' || \
-    (SELECT CAST(system_identifier AS TEXT) FROM pg_control_system())";
-
-/// The same without the lock.
-const LOOK_FILE: &str = "SELECT epoch, seq, CAST(unixepoch('subsec') * 1000 AS BIGINT), \
-    COALESCE(lineage, ''), '' FROM head";
-const LOOK_SERVER: &str = "SELECT epoch, seq, CAST(unixepoch('subsec') * 1000 AS BIGINT), \
-    COALESCE(lineage, ''), substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) || ' ' || \
-    CAST(CAST(CAST('head' AS regclass) AS oid) AS TEXT) || ' ' || \
-    (SELECT CAST(system_identifier AS TEXT) FROM pg_control_system()) FROM head";
 
 /// Rows of one statement; SQLite takes 32,766 values, PostgreSQL 65,535.
 const ROWS: usize = 1_000;
@@ -97,6 +80,7 @@ pub(crate) struct Store {
     writer: AnyPool,
     readers: AnyPool,
     traffic: Arc<traffic::Turns>,
+    head_queries: HeadQueries,
 }
 
 /// The end of the log, and what is known of it at one moment.
@@ -201,7 +185,9 @@ impl Store {
     pub(crate) async fn open(location: &Location) -> Result<Self, StoreError> {
         let Pools { writer, readers } = location.open().await?;
         let (teller, traffic) = (rand::random(), Arc::default());
-        let store = Self { location: location.clone(), teller, writer, readers, traffic };
+        let head_queries = HeadQueries::probe(location, &writer).await?;
+        let store =
+            Self { location: location.clone(), teller, writer, readers, traffic, head_queries };
         store.begin_log().await?;
         Ok(store)
     }
@@ -269,15 +255,13 @@ impl Store {
     /// The same, whichever history this is.
     pub(crate) async fn lock_log(&self) -> Result<(Tx, End), StoreError> {
         let mut tx = self.write().await?;
-        let lock = if self.location.is_shared() { LOCK_SERVER } else { LOCK_FILE };
-        let end = sqlx::query_as(lock).fetch_one(&mut *tx).await?;
+        let end = sqlx::query_as(self.head_queries.lock()).fetch_one(&mut *tx).await?;
         Ok((tx, End::of(end)))
     }
 
     /// Where the log ends.
     async fn look_at_end(&self, connection: &mut AnyConnection) -> Result<End, StoreError> {
-        let look = if self.location.is_shared() { LOOK_SERVER } else { LOOK_FILE };
-        let end = End::of(sqlx::query_as(look).fetch_one(connection).await?);
+        let end = End::of(sqlx::query_as(self.head_queries.read()).fetch_one(connection).await?);
         end.check()?;
         Ok(end)
     }
