@@ -29,7 +29,7 @@ use self::{
     identity::Arrived,
     inlet::{Inlet, next},
     media::MediaRules,
-    scanner::Scanner,
+    scanner::{MAX_SCANNABLE, Scanner},
     writers::Writers,
 };
 pub(crate) use self::{
@@ -145,7 +145,7 @@ impl Intake {
 
     /// Bytes of the largest file.
     pub(crate) fn max_file(&self) -> u64 {
-        self.0.config.max_file.bytes()
+        self.largest(0)
     }
 
     /// How long a client may send nothing.
@@ -236,7 +236,13 @@ impl Intake {
     /// Whether so many bytes are not too many for one file of an uploader who may bring `max_file`.
     fn is_small(&self, max_file: u64, length: u64) -> Result<(), Refusal> {
         let most = self.largest(max_file);
-        if length > most { Err(Refusal::FileTooLarge { most }) } else { Ok(()) }
+        if length <= most {
+            Ok(())
+        } else if self.0.scanner.is_some() && most == MAX_SCANNABLE {
+            Err(Refusal::TooLargeToScan { most })
+        } else {
+            Err(Refusal::FileTooLarge { most })
+        }
     }
 
     /// The same of a file in a vault. What else is in there counts when it is added: the same bytes once more take no room.
@@ -278,7 +284,8 @@ impl Intake {
 
     /// Bytes of the largest file of an uploader who has such a limit; 0 is none.
     fn largest(&self, max_file: u64) -> u64 {
-        if max_file > 0 { max_file } else { self.max_file() }
+        let configured = if max_file > 0 { max_file } else { self.0.config.max_file.bytes() };
+        if self.0.scanner.is_some() { configured.min(MAX_SCANNABLE) } else { configured }
     }
 
     /// Removes bytes that nobody needs; what cannot be removed now is found later.

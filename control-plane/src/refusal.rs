@@ -189,6 +189,10 @@ refusals! {
     MediaRefused { media: String } => FailedPrecondition, "MEDIA_TYPE_REFUSED",
     /// The scanner found something in it.
     Infected { found: String } => FailedPrecondition, "FILE_INFECTED",
+    /// The scanner skipped part of the file because of one of its limits.
+    Unscannable { finding: String } => FailedPrecondition, "FILE_UNSCANNABLE",
+    /// The file is larger than the scanner accepts.
+    TooLargeToScan { most: u64 } => OutOfRange, "FILE_TOO_LARGE",
     /// The scanner does not answer, and nothing is taken without it.
     ScannerFailed => Unavailable, "SCANNER_FAILED",
     /// A Tusky endpoint does not answer.

@@ -4,14 +4,20 @@ set -eu
 
 home=/var/lib/clamav
 mkdir -p "$home/tmp"
-# What is larger would pass without a look. Two sets of signatures at once would take twice the memory.
+# Bytes scanned per upload, including unpacked archive members. ClamAV cannot scan a file above 2147483645 bytes.
+scan_size=$((4 * SCANNER_MAX_FILE * 1024 * 1024))
+[ "$scan_size" -le 2147483645 ] || scan_size=2147483645
+# AlertExceedsMax reports content that was skipped because of a limit; without it, clamd answers OK.
+# MaxFileSize must not be below MaxScanSize: clamd truncates larger ZIP members without an alert.
+# Loading two sets of signatures at once would take twice the memory.
 cat >"$home/clamd.conf" <<END
 DatabaseDirectory $home
 TemporaryDirectory $home/tmp
 TCPSocket 3310
 StreamMaxLength ${SCANNER_MAX_FILE}M
-MaxFileSize ${SCANNER_MAX_FILE}M
-MaxScanSize $((4 * SCANNER_MAX_FILE))M
+MaxFileSize $scan_size
+MaxScanSize $scan_size
+AlertExceedsMax yes
 ConcurrentDatabaseReload no
 END
 printf '%s\n' "DatabaseDirectory $home" "DatabaseMirror database.clamav.net" "TestDatabases no" >"$home/freshclam.conf"

@@ -182,7 +182,8 @@ impl<'a> Shared<'a> {
 
 /// Whether others may be taken all the same.
 fn is_of_one_file(failure: &Failure) -> bool {
-    const REASONS: [&str; 3] = ["FILE_TOO_LARGE", "MEDIA_TYPE_REFUSED", "FILE_INFECTED"];
+    const REASONS: [&str; 4] =
+        ["FILE_TOO_LARGE", "MEDIA_TYPE_REFUSED", "FILE_INFECTED", "FILE_UNSCANNABLE"];
     matches!(failure, Failure::Upload(_))
         || failure.is_about("name")
         || REASONS.iter().any(|reason| failure.is_refused_for(reason))

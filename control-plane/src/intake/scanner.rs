@@ -33,6 +33,8 @@ enum Word {
     Harmless,
     /// What it is.
     Found(String),
+    /// Part of the file was skipped because it exceeds the named clamd limit.
+    LimitExceeded(String),
     /// It takes no files as large.
     TooLarge,
     /// What the scanner says instead.
@@ -48,17 +50,30 @@ const ANSWER: u64 = 4 << 10;
 /// How an answer begins to a file that is too large.
 const TOO_LARGE: &str = "INSTREAM size limit exceeded";
 
+/// Prefix of the finding that clamd reports for skipped content when `AlertExceedsMax` is set.
+const LIMIT_EXCEEDED: &str = "Heuristics.Limits.Exceeded";
+
+/// Largest file that ClamAV scans, whatever its configuration. It skips larger files.
+pub(super) const MAX_SCANNABLE: u64 = (2 << 30) - 3;
+
 impl Scanner {
     /// The one that is configured, if one is.
     pub(super) fn new(config: &Uploads) -> Option<Self> {
         let place = config.scanner.clone()?;
+        if config.max_file.bytes() > MAX_SCANNABLE {
+            tracing::warn!(
+                max_file = %config.max_file,
+                limit_bytes = MAX_SCANNABLE,
+                "uploads.max_file exceeds what ClamAV can scan; files above the limit are rejected"
+            );
+        }
         Some(Self { place, patience: config.scanner_timeout.duration() })
     }
 
     /// Shows it a file.
     ///
     /// # Errors
-    /// [`Refusal::Infected`], [`Refusal::FileTooLarge`], or that it does not answer.
+    /// [`Refusal::Infected`], [`Refusal::Unscannable`], [`Refusal::TooLargeToScan`], or that it does not answer.
     pub(super) async fn admit(&self, spool: &Spool, name: &str) -> Result<(), Refusal> {
         let asked = timeout(self.patience, self.ask(spool, name)).await;
         let failed = |problem: &dyn std::fmt::Display| {
@@ -69,7 +84,8 @@ impl Scanner {
             Ok((Word::Harmless, _)) => Ok(()),
             Ok((Word::Found(found), _)) => Err(Refusal::Infected { found }),
             // It does not say how much it takes: what came before the last piece is close to it.
-            Ok((Word::TooLarge, most)) => Err(Refusal::FileTooLarge { most }),
+            Ok((Word::TooLarge, most)) => Err(Refusal::TooLargeToScan { most }),
+            Ok((Word::LimitExceeded(finding), _)) => Err(Refusal::Unscannable { finding }),
             Ok((Word::None(said), _)) => Err(failed(&said)),
             Err(SpoolError::File(error)) => Err(failed(&error)),
             Err(other) => Err(other.into()),
@@ -126,7 +142,14 @@ fn word(answer: &str) -> Word {
     let said = answer.trim_end_matches(['\0', '\n']);
     let of_file = said.strip_prefix("stream: ");
     match (of_file, of_file.and_then(|said| said.strip_suffix(" FOUND"))) {
-        (_, Some(found)) => Word::Found(found.chars().filter(|c| !c.is_control()).collect()),
+        (_, Some(found)) => {
+            let found: String = found.chars().filter(|c| !c.is_control()).collect();
+            if found.starts_with(LIMIT_EXCEEDED) {
+                Word::LimitExceeded(found)
+            } else {
+                Word::Found(found)
+            }
+        }
         (Some("OK"), None) => Word::Harmless,
         (None, _) if said.starts_with(TOO_LARGE) => Word::TooLarge,
         (_, None) => Word::None(said.chars().take(200).collect()),

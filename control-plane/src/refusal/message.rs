@@ -225,6 +225,13 @@ impl Refusal {
                 format!("by its content or its name the file is {media}, which is not taken here")
             }
             Self::Infected { found } => format!("the scanner found {found:?} in the file"),
+            Self::Unscannable { finding } => format!(
+                "the file cannot be scanned for viruses because it exceeds a scanner limit ({finding}); \
+                if it is an archive, upload its contents separately"
+            ),
+            Self::TooLargeToScan { most } => {
+                format!("the file is too large for the virus scanner; the most is {}", ByteSize::new(*most))
+            }
             Self::ScannerFailed => {
                 "the virus scanner does not answer, and nothing is taken without it; try again"
                     .into()

@@ -166,7 +166,7 @@ pub(super) fn status(reason: &str, code: Code) -> StatusCode {
         }
         ("FILE_TOO_LARGE", _) => StatusCode::PAYLOAD_TOO_LARGE,
         ("MEDIA_TYPE_REFUSED", _) => StatusCode::UNSUPPORTED_MEDIA_TYPE,
-        ("FILE_INFECTED", _) => StatusCode::UNPROCESSABLE_ENTITY,
+        ("FILE_INFECTED" | "FILE_UNSCANNABLE", _) => StatusCode::UNPROCESSABLE_ENTITY,
         ("UPLOADS_FULL", _) => StatusCode::INSUFFICIENT_STORAGE,
         ("UPLOAD_BUSY", _) => StatusCode::LOCKED,
         ("UPLOAD_EXPIRED", _) => StatusCode::GONE,

@@ -1,11 +1,12 @@
 //! Files before a virus scanner: one that finds, one that hangs, and one that is gone.
 
-use std::{future::pending, net::SocketAddr, process::Stdio, time::Duration};
+use std::{future::pending, net::SocketAddr, path::Path, process::Stdio, time::Duration};
 
+use serde_json::json;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::{TcpListener, TcpStream, UnixStream},
-    process::Command,
+    process::{Child, Command},
     time::{sleep, timeout},
 };
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
@@ -98,35 +99,101 @@ async fn nothing_is_taken_without_the_word_of_a_scanner_that_hangs_or_is_gone() 
 }
 
 #[tokio::test]
-async fn clamd_itself_is_asked_and_understood() {
-    let home = tempfile::tempdir().unwrap();
-    let (config, socket) = (home.path().join("clamd.conf"), home.path().join("socket"));
-    let signatures = home.path().join("signatures");
-    std::fs::create_dir(&signatures).unwrap();
-    let sick = b"what every scanner is to find here";
+async fn a_file_above_the_clamav_limit_is_rejected_before_it_is_sent() {
+    const LIMIT: u64 = 2_147_483_645;
+    let (address, _serving) = scanner(true).await;
+    let (stage, _) = with_vault(|config| {
+        config.uploads.scanner = Some(format!("tcp://{address}").parse().unwrap());
+        config.uploads.max_file = "4 GiB".parse().unwrap();
+    })
+    .await;
+    let options = stage.bare("OPTIONS", "/api/v1/uploads").send().await;
+    assert_eq!(options.header("tus-max-size"), LIMIT.to_string());
+    let large = json!({"name": "large", "scopes": ["files:write"], "maxFile": 3_u64 << 30});
+    let large = stage.ask("POST", "/keys").json(&large).send().await.json();
+    for key in [stage.key.as_str(), large["key"].as_str().unwrap()] {
+        let request = stage.ask("POST", "/uploads").header("x-api-key", key);
+        let request = request.header("tus-resumable", "1.0.0");
+        let request = request.header("upload-metadata", "vault YQ==,filename YQ==");
+        let rejected = request.header("upload-length", &(LIMIT + 1).to_string()).send().await;
+        assert_eq!((rejected.status.as_u16(), rejected.code()), (413, "FILE_TOO_LARGE".into()));
+        assert!(rejected.json()["detail"].as_str().unwrap().contains("virus scanner"));
+    }
+}
+
+/// Starts clamd with the configuration that `scanner.sh` writes for uploads of up to 2 MiB. Returns the process and its address.
+async fn start_clamd(home: &Path) -> (Child, String) {
+    let (config, socket) = (home.join("clamd.conf"), home.join("socket"));
     // MD5, length and name.
     let line = "3e6918737675828ed9c5f79811a41020:34:Wcdn.Test\n";
-    std::fs::write(signatures.join("test.hdb"), line).unwrap();
-    let text =
-        format!("LocalSocket {}\nDatabaseDirectory {}\n", socket.display(), signatures.display());
-    std::fs::write(&config, text).unwrap();
+    std::fs::write(home.join("test.hdb"), line).unwrap();
+    // The rest of the script downloads signatures.
+    let (script, _) =
+        include_str!("../../../deploy/config/scanner.sh").split_once("\nEND\n").unwrap();
+    let script = script.replace("/var/lib/clamav", home.to_str().unwrap());
+    let script = script.replace("TCPSocket 3310", &format!("LocalSocket {}", socket.display()));
+    let mut shell = Command::new("sh");
+    shell.arg("-c").arg(script + "\nEND\n").env("SCANNER_MAX_FILE", "2");
+    assert!(shell.status().await.unwrap().success());
     let mut command = Command::new("clamd");
     // Debian has it where only root looks.
     command.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
     command.arg("--foreground").arg("--config-file").arg(&config).kill_on_drop(true);
-    let _clamd = command.stdout(Stdio::null()).spawn().expect("`make test` installs clamd");
+    let clamd = command.stdout(Stdio::null()).spawn().expect("`make test` installs clamd");
     let listening = async {
         while UnixStream::connect(&socket).await.is_err() {
             sleep(Duration::from_millis(10)).await;
         }
     };
     timeout(PATIENCE, listening).await.expect("clamd listens");
-    let place = format!("unix:{}", socket.display());
+    (clamd, format!("unix:{}", socket.display()))
+}
+
+/// Returns a file of `mebibytes` of zeros inside `depth` nested ZIP archives.
+async fn zip(mebibytes: u32, depth: u32) -> Vec<u8> {
+    const SCRIPT: &str = "
+import io, sys, zipfile
+data = bytes(int(sys.argv[1]) << 20)
+for _ in range(int(sys.argv[2])):
+    archive = io.BytesIO()
+    with zipfile.ZipFile(archive, 'w', zipfile.ZIP_DEFLATED) as writer:
+        writer.writestr('member', data)
+    data = archive.getvalue()
+sys.stdout.buffer.write(data)";
+    let mut python = Command::new("python3");
+    python.args(["-c", SCRIPT, &mebibytes.to_string(), &depth.to_string()]);
+    let output = python.output().await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+    output.stdout
+}
+
+#[tokio::test]
+async fn clamd_itself_is_asked_and_understood() {
+    let home = tempfile::tempdir().unwrap();
+    let (_clamd, place) = start_clamd(home.path()).await;
+    let sick = b"what every scanner is to find here";
     let (stage, spool) =
         with_vault(|config| config.uploads.scanner = Some(place.parse().unwrap())).await;
     assert_eq!(send(&stage, "a.bin", &noise(700_000)).await.status, 201);
     let refused = send(&stage, "b.txt", sick).await;
     assert_eq!((refused.status.as_u16(), refused.code()), (422, "FILE_INFECTED".into()));
     assert!(refused.json()["detail"].as_str().unwrap().contains("Wcdn.Test"), "{refused:?}");
+    until(&spool, |lengths| lengths.len() == 1).await;
+}
+
+#[tokio::test]
+async fn an_archive_that_clamd_cannot_scan_completely_is_rejected() {
+    let home = tempfile::tempdir().unwrap();
+    let (_clamd, place) = start_clamd(home.path()).await;
+    let (stage, spool) =
+        with_vault(|config| config.uploads.scanner = Some(place.parse().unwrap())).await;
+    assert_eq!(send(&stage, "within-limits.zip", &zip(3, 2).await).await.status, 201);
+    for (archive, limit) in [(zip(9, 1).await, "MaxScanSize"), (zip(1, 20).await, "MaxRecursion")] {
+        let rejected = send(&stage, "a.zip", &archive).await;
+        assert_eq!(rejected.status, 422, "{limit}: {rejected:?}");
+        assert_eq!(rejected.code(), "FILE_UNSCANNABLE");
+        let detail = rejected.json()["detail"].to_string();
+        assert!(detail.contains("cannot be scanned") && detail.contains(limit), "{detail}");
+    }
     until(&spool, |lengths| lengths.len() == 1).await;
 }
