@@ -1,7 +1,8 @@
 //! What can be wrong with an answer, by who must do something about it.
 
-use std::{error::Error, time::Duration};
+use std::time::Duration;
 
+pub(crate) use wcdn_daemon::with_causes;
 use wcdn_walrus::{AggregatorError, Outage, PublisherError};
 
 /// What was wrong with an answer.
@@ -160,20 +161,6 @@ fn of_outage(outage: Outage) -> FaultKind {
         Outage::Broken => FaultKind::Broken,
         Outage::Private => FaultKind::Skipped,
     }
-}
-
-/// An error with its causes, on one line.
-pub(crate) fn with_causes(error: &dyn Error) -> String {
-    let (mut told, mut cause) = (error.to_string(), error.source());
-    while let Some(error) = cause {
-        let text = error.to_string();
-        // Libraries like to repeat their causes.
-        if !told.contains(&text) {
-            told = format!("{told}: {text}");
-        }
-        cause = error.source();
-    }
-    told
 }
 
 #[cfg(test)]

@@ -47,7 +47,8 @@ pub async fn when_free<T>(bind: impl Fn() -> Result<T, BindError>) -> Result<T, 
         match bind() {
             Err(error) if error.is_taken() && Instant::now() < end => {
                 if !std::mem::replace(&mut is_told, true) {
-                    tracing::warn!(%error, "trying again for {LET_GO:?}");
+                    let error: &dyn std::error::Error = &error;
+                    tracing::warn!(error, "trying again for {LET_GO:?}");
                 }
                 sleep(PAUSE).await;
             }

@@ -1,11 +1,14 @@
 //! The program's own log, on standard error.
 
+mod json;
+
 use std::io::IsTerminal;
 
 use tracing_subscriber::{
     EnvFilter, Layer, Registry, fmt, layer::SubscriberExt, util::SubscriberInitExt,
 };
 
+use self::json::Json;
 use crate::args::LogFormat;
 
 /// Starts logging for the whole process. What the log leaves out `beside` may still see.
@@ -25,7 +28,7 @@ pub(crate) fn start(
     let lines = if text {
         lines.with_ansi(is_terminal).with_target(false).boxed()
     } else {
-        lines.json().flatten_event(true).boxed()
+        lines.json().flatten_event(true).map_event_format(Json).boxed()
     };
     tracing_subscriber::registry().with(beside).with(lines.with_filter(filter)).try_init()?;
     Ok(())
