@@ -2,7 +2,7 @@
 
 use std::{
     fs::OpenOptions,
-    io::Write as _,
+    io::{Read, Write},
     os::unix::fs::OpenOptionsExt as _,
     path::{Path, PathBuf},
 };
@@ -115,6 +115,28 @@ pub async fn backup(store: &config::Store, to: &Path) -> Result<(), CommandError
 /// [`CommandError`].
 pub async fn restore(from: &Path, store: &config::Store) -> Result<Option<PathBuf>, CommandError> {
     Ok(copies::restore(from, Location::of(store)?.file()?).await?)
+}
+
+/// Writes a copy of an SQLite store, which may be in use, to a stream.
+///
+/// # Errors
+/// [`CommandError`]. The output may then be incomplete.
+pub async fn backup_to(
+    store: &config::Store,
+    output: impl Write + Send + 'static,
+) -> Result<(), CommandError> {
+    Ok(copies::backup_to(Location::of(store)?.file()?, output).await?)
+}
+
+/// Restores like [`restore`], from a stream.
+///
+/// # Errors
+/// [`CommandError`]. A truncated or invalid stream leaves the store unchanged.
+pub async fn restore_from(
+    input: impl Read + Send + 'static,
+    store: &config::Store,
+) -> Result<Option<PathBuf>, CommandError> {
+    Ok(copies::restore_from(input, Location::of(store)?.file()?).await?)
 }
 
 /// Begins a new log in a store that is an older one, since it was copied back by other means than

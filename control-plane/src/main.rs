@@ -1,8 +1,8 @@
 //! `wcdn-control-plane`: the control plane as a program.
 
 use std::{
-    io::{self, IsTerminal as _},
-    path::PathBuf,
+    io::{self, IsTerminal},
+    path::{Path, PathBuf},
     process::ExitCode,
 };
 
@@ -17,6 +17,9 @@ use wcdn_daemon::{
     supervisor::Supervisor,
 };
 use wcdn_proto::{Scope, Scopes};
+
+/// The file name that means standard input or output.
+const STDIO: &str = "-";
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -52,16 +55,16 @@ enum Command {
         #[arg(long = "scope", value_name = "SCOPE")]
         scopes: Vec<Scope>,
     },
-    /// Copy the SQLite file to one that does not exist, also while a control plane runs on it.
+    /// Back up the SQLite store. The control plane may be running. Key files and pending uploads are not included.
     Backup {
-        /// The file.
+        /// The file to create, or - for standard output.
         file: PathBuf,
     },
     /// Replace the SQLite file by a copy, while no control plane runs on it. A new epoch begins: edges take all
     /// they hold as unproven. A copy that is put into place by hand does not begin one, and is noticed
     /// only once an edge reports more than it holds: always use this command.
     Restore {
-        /// The copy.
+        /// The backup file, or - for standard input.
         file: PathBuf,
     },
     /// Begin a new epoch, once a PostgreSQL database was brought back with pg_restore, or a standby
@@ -137,13 +140,25 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
             signals.shutdown.cancelled().await;
         }
         Command::IssuerKey => println!("{}", Secrets::issuer_key(config)?),
+        Command::Backup { file } if file == Path::new(STDIO) => {
+            refuse_terminal(&io::stdout(), "standard output", "backup - > FILE")?;
+            interruptible(commands::backup_to(store, io::stdout()), &signals).await?;
+            eprintln!("copied {} to standard output", store.path.display());
+        }
         Command::Backup { file } => {
             commands::backup(store, &file).await.map_err(Failure::other)?;
             println!("copied {} to {}", store.path.display(), file.display());
         }
         Command::Restore { file } => {
-            let replaced = commands::restore(&file, store).await.map_err(Failure::other)?;
-            println!("restored {} from {}", store.path.display(), file.display());
+            let (replaced, source) = if file == Path::new(STDIO) {
+                refuse_terminal(&io::stdin(), "standard input", "restore - < FILE")?;
+                let restoring = commands::restore_from(io::stdin(), store);
+                (interruptible(restoring, &signals).await?, "standard input".to_owned())
+            } else {
+                let replaced = commands::restore(&file, store).await.map_err(Failure::other)?;
+                (replaced, file.display().to_string())
+            };
+            println!("restored {} from {source}", store.path.display());
             if let Some(replaced) = replaced {
                 println!("what was there is in {}", replaced.display());
             }
@@ -154,6 +169,28 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
         }
     }
     Ok(())
+}
+
+/// Fails if a stream is a terminal, which would corrupt binary data.
+fn refuse_terminal(stream: &impl IsTerminal, name: &str, example: &str) -> Result<(), Failure> {
+    if !stream.is_terminal() {
+        return Ok(());
+    }
+    Err(Failure::other(io::Error::other(format!(
+        "{name} is a terminal, and a backup is binary; run `wcdn-control-plane {example}`, and do not \
+         pass -t to kubectl or docker"
+    ))))
+}
+
+/// Runs a transfer until SIGINT or SIGTERM. Cancelling it deletes its temporary files.
+async fn interruptible<T>(
+    transfer: impl Future<Output = Result<T, commands::CommandError>>,
+    signals: &Signals,
+) -> Result<T, Failure> {
+    match signals.shutdown.run_until_cancelled(Box::pin(transfer)).await {
+        Some(result) => result.map_err(Failure::other),
+        None => Err(Failure::other(io::Error::other("interrupted; the store is unchanged"))),
+    }
 }
 
 /// Tells whoever sits at a terminal. Elsewhere output ends up in journals, which many read, so that the key goes

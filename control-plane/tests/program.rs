@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests are tests")]
 
+#[path = "program/backup.rs"]
+mod backup;
 #[path = "program/postgres.rs"]
 mod postgres;
 

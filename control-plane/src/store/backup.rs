@@ -1,10 +1,37 @@
 //! Copies of a store, and stores made of copies.
 
+mod stream;
+mod validate;
+
 use std::path::{Path, PathBuf};
 
 use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
 
+pub(crate) use self::stream::{backup_to, restore_from};
 use super::{Location, Store, StoreError, StoreLock, create_folder, lock::own};
+
+/// A temporary SQLite file, deleted on drop.
+#[derive(Debug)]
+struct Scratch(PathBuf);
+
+impl Scratch {
+    /// Reserves a path next to the store, and deletes what a killed process left there. The caller must hold a
+    /// lock that excludes other users of `suffix`.
+    fn beside(store: &Path, suffix: &str) -> Result<Self, StoreError> {
+        let path = beside(store, suffix);
+        remove(&path)?;
+        Ok(Self(path))
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        if let Err(error) = remove(&self.0) {
+            let error: &dyn std::error::Error = &error;
+            tracing::warn!(error, "cannot delete a temporary file");
+        }
+    }
+}
 
 /// Writes a copy of a store that may be in use to a file that does not exist.
 pub(crate) async fn backup(store: &Path, to: &Path) -> Result<(), StoreError> {
@@ -23,28 +50,34 @@ pub(crate) async fn restore(from: &Path, store: &Path) -> Result<Option<PathBuf>
         return Err(missing(from));
     }
     let _claim = StoreLock::take(store).await?;
+    validate::complete(from).await?;
+    install(from, store).await
+}
+
+/// Replaces the store with a validated backup. The caller holds the store's lock.
+async fn install(from: &Path, store: &Path) -> Result<Option<PathBuf>, StoreError> {
+    let fresh = Scratch::beside(store, ".restoring")?;
+    copy(from, &fresh.0).await?;
+    let restored = Store::open(&Location::File(fresh.0.clone())).await?;
+    // The existing store is opened only now that the backup is known to be usable.
     let is_present = store.exists();
     let least = if is_present { next_epoch(store).await } else { 0 };
-    let fresh = beside(store, ".restoring");
-    remove(&fresh)?;
-    copy(from, &fresh).await?;
-    let restored = Store::open(&Location::File(fresh.clone())).await?;
-    restored.raise_epoch(least).await?;
+    let raised = restored.raise_epoch(least).await;
     restored.close().await;
+    raised?;
     let replaced = is_present.then(|| beside(store, ".replaced"));
     if let Some(replaced) = &replaced {
         remove(replaced)?;
         rename(store, replaced)?;
     }
-    rename(&fresh, store)?;
+    rename(&fresh.0, store)?;
     sync_folder(store)?;
     Ok(replaced)
 }
 
 /// Names are on the disk only once their folder is.
 fn sync_folder(path: &Path) -> Result<(), StoreError> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let folder = folder.unwrap_or(Path::new("."));
+    let folder = folder_of(path);
     let synced = std::fs::File::open(folder).and_then(|folder| folder.sync_all());
     synced.map_err(|cause| StoreError::File { path: folder.to_owned(), cause })
 }
@@ -65,8 +98,10 @@ async fn next_epoch(store: &Path) -> u64 {
 
 /// A copy of the whole, consistent whoever writes meanwhile.
 async fn copy(from: &Path, to: &Path) -> Result<(), StoreError> {
-    let exists = std::io::Error::from(std::io::ErrorKind::AlreadyExists);
     if to.exists() {
+        let advice =
+            "the file already exists; choose another name, or pass - to write to standard output";
+        let exists = std::io::Error::new(std::io::ErrorKind::AlreadyExists, advice);
         return Err(StoreError::File { path: to.to_owned(), cause: exists });
     }
     let options = SqliteConnectOptions::new().filename(from);
@@ -96,6 +131,10 @@ async fn epoch(path: &Path) -> Result<u64, StoreError> {
     Ok(head.epoch)
 }
 
+fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
 fn beside(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
@@ -104,7 +143,7 @@ fn beside(path: &Path, suffix: &str) -> PathBuf {
 
 /// Removes a store, if it is there, with what SQLite keeps beside it.
 fn remove(path: &Path) -> Result<(), StoreError> {
-    for file in [path.to_owned(), beside(path, "-wal"), beside(path, "-shm")] {
+    for file in ["", "-wal", "-shm", "-journal"].map(|suffix| beside(path, suffix)) {
         match std::fs::remove_file(&file) {
             Err(cause) if cause.kind() != std::io::ErrorKind::NotFound => {
                 return Err(StoreError::File { path: file, cause });
