@@ -3,6 +3,7 @@
 //! - [`endpoint`]: where control planes are, and how this node shows who it is
 //! - [`sessions`]: which there are at present
 //! - [`session`]: one of them, as long as it is listed: reports go up, origins and questions come down
+//! - `join_status`: why there is no session, for the log and for `/readyz/control-plane`
 //! - [`report`]: what is told to each of them
 //! - [`origins`]: which of their origin pools is in force
 //! - [`committee`]: which storage nodes are asked, of those that they name
@@ -19,6 +20,7 @@ pub mod catchup;
 pub mod committee;
 pub mod endpoint;
 pub mod inspect;
+pub(crate) mod join_status;
 mod keys;
 mod old_names;
 pub mod open_sessions;

@@ -159,6 +159,7 @@ pub fn start(
     let admin = admin::Admin::new(registry, health.clone())
         .cordon(move || cordon.reason())
         .remark(move || acme.as_ref()?.remark())
+        .check("/readyz/control-plane", follow::session_check(following.as_ref()))
         .page("/debug/origins", move || format!("{:#}\n", pool.describe()));
     // Where the port is shared with the process that takes over, it is left to that one at once.
     let leave = if config.listen.reuse_port { shutdown.clone() } else { close.clone() };

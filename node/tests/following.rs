@@ -15,6 +15,8 @@ mod blocks;
 mod control_plane;
 #[path = "following/control_planes.rs"]
 mod control_planes;
+#[path = "following/joining.rs"]
+mod joining;
 #[path = "following/names.rs"]
 mod names;
 #[path = "following/origin.rs"]

@@ -25,6 +25,8 @@ pub struct NameServer {
 #[derive(Debug, Default)]
 struct State {
     is_silent: bool,
+    /// Overrides [`TTL`].
+    ttl: Option<u32>,
     names: HashMap<String, Vec<IpAddr>>,
 }
 
@@ -87,6 +89,16 @@ impl NameServer {
         self.state().names.insert(name.to_owned(), addresses.collect());
     }
 
+    /// Deletes a name, so that queries for it return NXDOMAIN.
+    pub fn remove(&self, name: &str) {
+        self.state().names.remove(name);
+    }
+
+    /// Sets the TTL of all records, in seconds.
+    pub fn set_ttl(&self, ttl: u32) {
+        self.state().ttl = Some(ttl);
+    }
+
     /// Makes it answer nothing, or answer again.
     pub fn silent(&self, is_silent: bool) {
         self.state().is_silent = is_silent;
@@ -117,9 +129,9 @@ impl State {
         let (name, end) = name(question)?;
         let kind = question.get(end..end + TYPE_AND_CLASS)?;
         let kind = u16::from_be_bytes([kind[0], kind[1]]);
-        let known = self.names.get(&name);
+        let (known, ttl) = (self.names.get(&name), self.ttl.unwrap_or(TTL));
         let records: Vec<_> =
-            known.into_iter().flatten().filter_map(|address| record(*address, kind)).collect();
+            known.into_iter().flatten().filter_map(|address| record(*address, kind, ttl)).collect();
         let flags = if known.is_some() { FOUND } else { NO_SUCH_NAME };
         let count = u16::try_from(records.len()).ok()?.to_be_bytes();
         let mut answer = [&question[..2], &flags, &[0, 1], &count, &[0; 4]].concat();
@@ -145,12 +157,12 @@ fn name(question: &[u8]) -> Option<(String, usize)> {
 }
 
 /// The record of an address, if it is of the kind asked for. The name is the question's.
-fn record(address: IpAddr, kind: u16) -> Option<Vec<u8>> {
+fn record(address: IpAddr, kind: u16, ttl: u32) -> Option<Vec<u8>> {
     let (own, data) = match address {
         IpAddr::V4(ip) => (A, ip.octets().to_vec()),
         IpAddr::V6(ip) => (AAAA, ip.octets().to_vec()),
     };
     let len = u16::try_from(data.len()).ok()?.to_be_bytes();
-    let head = [&[0xc0, 0x0c][..], &own.to_be_bytes(), &[0, 1], &TTL.to_be_bytes(), &len].concat();
+    let head = [&[0xc0, 0x0c][..], &own.to_be_bytes(), &[0, 1], &ttl.to_be_bytes(), &len].concat();
     (own == kind).then(|| [head, data].concat())
 }

@@ -36,7 +36,7 @@ type Say = Box<dyn Fn() -> Option<String> + Send + Sync>;
 
 struct Page {
     path: &'static str,
-    show: Box<dyn Fn() -> String + Send + Sync>,
+    show: Box<dyn Fn() -> Response<Full<Bytes>> + Send + Sync>,
 }
 
 /// Connections at once; probes and scrapers need few.
@@ -92,7 +92,23 @@ impl Admin {
         path: &'static str,
         show: impl Fn() -> String + Send + Sync + 'static,
     ) -> Self {
-        let show = Box::new(show);
+        let show = Box::new(move || respond(StatusCode::OK, JSON, show()));
+        self.pages.push(Page { path, show });
+        self
+    }
+
+    /// Adds a plain-text check that returns 200 for `Ok` and 503 for `Err`. It does not affect `/readyz`.
+    /// `check` must not block.
+    #[must_use]
+    pub fn check(
+        mut self,
+        path: &'static str,
+        check: impl Fn() -> Result<String, String> + Send + Sync + 'static,
+    ) -> Self {
+        let show = Box::new(move || match check() {
+            Ok(text) => respond(StatusCode::OK, TEXT, text + "\n"),
+            Err(text) => respond(StatusCode::SERVICE_UNAVAILABLE, TEXT, text + "\n"),
+        });
         self.pages.push(Page { path, show });
         self
     }
@@ -110,7 +126,7 @@ impl Admin {
             "/readyz" => self.ready(),
             "/metrics" => self.metrics(),
             _ => match self.pages.iter().find(|page| page.path == path) {
-                Some(page) => respond(StatusCode::OK, JSON, (page.show)()),
+                Some(page) => (page.show)(),
                 None => self.missing(),
             },
         }

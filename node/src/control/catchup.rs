@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tonic::{Code, Status, Streaming};
 use wcdn_gossip::seam::{Catchup, CatchupError, CaughtUp};
 use wcdn_proto::{
@@ -47,6 +47,10 @@ enum Trouble {
 /// Between two messages.
 const PATIENCE: Duration = Duration::from_secs(10);
 
+/// How long a replay runs alone before it is also requested from another session. Keep-alives take up to 10 s to
+/// detect a dead connection, and a block must not wait for that.
+const HEDGE_AFTER: Duration = Duration::from_secs(1);
+
 /// Bytes of frames that are taken at once; the rest is asked for again.
 const MAX_FRAMES: usize = 4 << 20;
 
@@ -68,7 +72,10 @@ impl ControlCatchup {
         for (number, mut client) in clients {
             let frames = match after.epoch {
                 0 => Ok(None),
-                _ => self.replay(&mut client, after).await,
+                _ => tokio::select! {
+                    frames = self.replay(&mut client, after) => frames,
+                    Some(frames) = self.hedge(number, after) => return Ok(CaughtUp::Frames(frames)),
+                },
             };
             match frames {
                 Ok(Some(frames)) => {
@@ -90,6 +97,18 @@ impl ControlCatchup {
             }
         }
         Err(trouble)
+    }
+
+    /// Replays from another session, including one that opens later, while session `slow` does not respond.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a replay only reads.
+    async fn hedge(&self, slow: u64, after: Position) -> Option<Vec<Bytes>> {
+        sleep(HEDGE_AFTER).await;
+        let (number, mut client) = self.open_sessions.other_than(slow).await?;
+        let frames = self.replay(&mut client, after).await.ok()??;
+        self.open_sessions.prefer(number);
+        Some(frames)
     }
 
     async fn take_snapshot(&self, client: &mut Client) -> Result<Position, Trouble> {

@@ -122,7 +122,8 @@ impl Endpoint {
         self.named.uri().host().unwrap_or_default().trim_matches(['[', ']'])
     }
 
-    /// How each control plane of this name is reached, at present.
+    /// How each control plane of this name is reached, at present. The DNS cache is bypassed: a replaced
+    /// control plane must be found before the TTL of its old address expires.
     ///
     /// # Errors
     /// [`Unresolved`] when nobody says which addresses the name has.
@@ -133,7 +134,7 @@ impl Endpoint {
         }
         let port = self.named.uri().port_u16();
         let port = port.unwrap_or(if self.tls.is_some() { 443 } else { 80 });
-        let addresses = resolver.all(host).await?;
+        let addresses = resolver.uncached(host).await?;
         let routes: BTreeSet<_> =
             addresses.iter().map(|ip| Route::Address(SocketAddr::new(*ip, port))).collect();
         Ok(routes.into_iter().take(MAX_ROUTES).collect())

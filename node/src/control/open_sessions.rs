@@ -58,6 +58,23 @@ impl OpenSessions {
         });
     }
 
+    /// Returns whether no session is open.
+    pub(super) fn is_empty(&self) -> bool {
+        self.open.borrow().is_empty()
+    }
+
+    /// Waits for a session other than `number`, and returns the newest.
+    ///
+    /// # Cancel safety
+    /// Cancel safe.
+    pub(super) async fn other_than(&self, number: u64) -> Option<(u64, Client)> {
+        let is_other = |open: &&Open| open.number != number;
+        let mut open = self.open.subscribe();
+        let open = open.wait_for(|open| open.iter().any(|open| is_other(&open))).await.ok()?;
+        let newest = open.iter().filter(is_other).max_by_key(|open| open.number)?;
+        Some((newest.number, newest.client.clone()))
+    }
+
     /// A session is open, and counts.
     pub(super) fn open(&self, client: Client, instance: u64, count: Gauge) -> Place {
         let mut number = 0;

@@ -13,6 +13,7 @@ use tokio::{
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
+use wcdn_daemon::with_causes;
 use wcdn_gossip::driver::EdgePlane;
 use wcdn_proto::{
     Position,
@@ -29,6 +30,7 @@ use super::{
     committee::Committees,
     endpoint::{Endpoint, Route},
     inspect::Inspector,
+    join_status::{FailureReporter, JoinStatus},
     keys::ToldKeys,
     origins::PoolSelection,
     report::{Marks, Reporter, Sources},
@@ -65,6 +67,8 @@ pub struct Context {
     pub preloads: Arc<PreloadMetrics>,
     /// Whether the node is to take viewers.
     pub(crate) cordon: Cordon,
+    /// Where failures to connect are reported.
+    pub(crate) join_status: JoinStatus,
 }
 
 /// A session with one control plane.
@@ -77,6 +81,7 @@ pub(super) struct Session {
     instance: u64,
     /// How far it was told.
     marks: Marks,
+    failures: FailureReporter,
 }
 
 /// Why a session ended.
@@ -84,12 +89,24 @@ pub(super) struct Session {
 enum Ended {
     #[error("cannot connect")]
     Unreachable(#[from] tonic::transport::Error),
-    #[error("the control plane refuses, or is gone")]
-    Refused(#[from] Status),
-    #[error("the control plane does not answer")]
+    #[error("the connection failed: {0}")]
+    Broken(String),
+    #[error("the control plane returned {:?}: {}", .0.code(), .0.message())]
+    Refused(Status),
+    #[error("timed out waiting for the control plane to accept the session")]
     Silent,
     #[error("the control plane ended the session")]
     Closed,
+}
+
+impl From<Status> for Ended {
+    fn from(status: Status) -> Self {
+        // Only a status that the client made from a transport error has a source.
+        match std::error::Error::source(&status) {
+            Some(cause) => Self::Broken(with_causes(cause)),
+            None => Self::Refused(status),
+        }
+    }
 }
 
 /// Both directions of a session.
@@ -121,9 +138,9 @@ const MAX_PRELOADED: usize = 500;
 const WELCOME_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Between two attempts: twice as long after each, and anything from half of it, so that nodes do not
-/// come back all at once.
+/// come back all at once. The limit is low enough for a block to arrive within 5 s of a control plane's return.
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 
 /// A session that lasts for so long has succeeded: the next attempt is a first one.
 const STEADY: Duration = Duration::from_secs(5);
@@ -131,18 +148,16 @@ const STEADY: Duration = Duration::from_secs(5);
 impl Session {
     /// None yet.
     pub(super) fn new(endpoint: Arc<Endpoint>, route: Route, context: Arc<Context>) -> Self {
-        Self { endpoint, route, context, instance: 0, marks: Marks::default() }
+        let failures = context.join_status.reporter(endpoint.url(), Some(route));
+        Self { endpoint, route, context, instance: 0, marks: Marks::default(), failures }
     }
 
     /// Keeps it until it ends after `unlisted`; rings the bell whenever it ends.
     pub(super) async fn keep(mut self, unlisted: CancellationToken, bell: Arc<Notify>) {
-        let (mut pause, mut was_told) = (FIRST_PAUSE, false);
+        let mut pause = FIRST_PAUSE;
         while !unlisted.is_cancelled() {
             let (ended, lasted) = self.converse().await;
             bell.notify_one();
-            if lasted.is_some() {
-                was_told = false;
-            }
             if lasted.is_some_and(|lasted| lasted >= STEADY) {
                 pause = FIRST_PAUSE;
             }
@@ -156,8 +171,8 @@ impl Session {
                 self.tell_of_another();
                 let alone = self.context.open_sessions.without(self.instance);
                 let _unlisted = unlisted.run_until_cancelled(alone).await.is_none();
-            } else if !std::mem::replace(&mut was_told, true) {
-                self.warn(&ended);
+            } else {
+                self.failures.failed(&ended);
             }
         }
         tracing::info!(endpoint = self.endpoint.url(), way = %self.route, "this control plane is no longer listed");
@@ -167,14 +182,6 @@ impl Session {
         tracing::info!(
             endpoint = self.endpoint.url(), way = %self.route,
             "another address leads to the same control plane; waiting for that session to end"
-        );
-    }
-
-    fn warn(&self, ended: &Ended) {
-        let error: &dyn std::error::Error = ended;
-        tracing::warn!(
-            endpoint = self.endpoint.url(), way = %self.route, error,
-            "no session with a control plane; serving goes on"
         );
     }
 
@@ -191,6 +198,7 @@ impl Session {
         let count = sources.log.metrics.sessions(self.endpoint.url());
         let _place = open_sessions.open(opened.client.clone(), welcome.instance, count);
         self.instance = welcome.instance;
+        self.failures.succeeded();
         let mut reporter = Reporter::new(sources.clone(), welcome, self.marks);
         tracing::info!(
             endpoint = self.endpoint.url(), way = %self.route, version = welcome.version,

@@ -1,15 +1,16 @@
 //! Which sessions there are: one with each control plane that is listed, by itself or among those of a
 //! name.
 //!
-//! Names are looked up again from time to time, and when a session ends. An address that its name no
-//! longer has keeps the session that is open, and gets no other: DNS may be wrong, and a control plane
-//! that leaves ends it itself.
+//! Names are resolved again every 30 s, when a session ends, and every second while no control plane
+//! responds. An address that its name no longer has keeps the session that is open, and gets no other:
+//! DNS may be wrong, and a control plane that leaves ends it itself.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
+use futures_util::FutureExt as _;
 use tokio::{
     sync::Notify,
-    time::{sleep, timeout},
+    time::{Instant, sleep},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_walrus::Resolver;
@@ -46,7 +47,11 @@ struct Listed {
 const LOOK_UP: Duration = Duration::from_secs(30);
 
 /// The same if it failed, and at least.
-const LOOK_UP_SOON: Duration = Duration::from_secs(2);
+const LOOK_UP_SOON: Duration = Duration::from_secs(1);
+
+/// How long the log's head may go unconfirmed before the control plane is suspected to have moved. It is
+/// normally confirmed every second.
+const UNCONFIRMED: Duration = Duration::from_secs(2);
 
 impl Sessions {
     /// Keeps them, on `tasks`, until `shutdown`.
@@ -71,26 +76,35 @@ impl Sessions {
 
 impl Listed {
     async fn follow(mut self, resolver: Resolver) {
-        let (ended, mut was_told) = (Arc::clone(&self.ended), false);
+        let mut failures = self.context.join_status.reporter(self.endpoint.url(), None);
         loop {
-            let pause = match self.endpoint.routes(&resolver).await {
+            match self.endpoint.routes(&resolver).await {
                 Ok(routes) => {
+                    failures.succeeded();
                     self.lead_to(routes);
-                    was_told = false;
-                    LOOK_UP
+                    self.until_lookup_is_due().await;
                 }
+                // The known addresses stay in use.
                 Err(error) => {
-                    if !std::mem::replace(&mut was_told, true) {
-                        let (endpoint, error) =
-                            (self.endpoint.url(), &error as &dyn std::error::Error);
-                        tracing::warn!(endpoint, error, "the name of a control plane is not found");
-                    }
-                    LOOK_UP_SOON
+                    failures.failed(&error);
+                    sleep(LOOK_UP_SOON).await;
                 }
-            };
+            }
+        }
+    }
+
+    async fn until_lookup_is_due(&self) {
+        let Context { open_sessions, sources, .. } = &*self.context;
+        let due = Instant::now() + LOOK_UP;
+        loop {
             sleep(LOOK_UP_SOON).await;
-            // Whichever is first.
-            drop(timeout(pause - LOOK_UP_SOON, ended.notified()).await);
+            let has_ended = self.ended.notified().now_or_never().is_some();
+            // A session whose packets are dropped still looks open.
+            let is_silent =
+                sources.log.positions.confirmed_ago().is_none_or(|ago| ago >= UNCONFIRMED);
+            if has_ended || is_silent || open_sessions.is_empty() || Instant::now() >= due {
+                return;
+            }
         }
     }
 

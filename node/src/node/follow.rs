@@ -25,6 +25,7 @@ use crate::{
         committee::Committees,
         endpoint,
         inspect::Inspector,
+        join_status::JoinStatus,
         origins::PoolSelection,
         report::Sources,
         session::Context,
@@ -63,6 +64,7 @@ pub struct Following {
     pub incarnation: u64,
     /// The plane, once it runs.
     pub(super) gossip: Arc<OnceLock<EdgePlane>>,
+    join_status: JoinStatus,
 }
 
 /// How long each of several control planes has at least to answer for a viewer: it looks into its store. As long is waited for a
@@ -146,6 +148,7 @@ pub(super) fn start(
     metrics.edge.begin_to_tell(Counters::new(config.traffic.country_header(), key.expose()));
     let (meters, machine) =
         tell_traffic(config, (edge, metrics), open_sessions.clone(), tasks, shutdown);
+    let join_status = JoinStatus::new(open_sessions.clone());
     let context = Context {
         register,
         open_sessions,
@@ -167,11 +170,25 @@ pub(super) fn start(
         prefetcher,
         preloads: Arc::clone(&metrics.preloads),
         cordon: edge.viewers.cordon.clone(),
+        join_status: join_status.clone(),
     };
     let resolver = Resolver::new(config.dns.options());
     Sessions { endpoints, resolver, context }.start(tasks, shutdown);
     let view = edge.view.clone();
-    Ok(Some(Following { sink, catchup, log, pins, view, incarnation, gossip }))
+    Ok(Some(Following { sink, catchup, log, pins, view, incarnation, gossip, join_status }))
+}
+
+/// Returns the check behind `/readyz/control-plane`.
+pub(super) fn session_check(
+    following: Option<&Following>,
+) -> impl Fn() -> Result<String, String> + use<> {
+    let status = following.map(|following| following.join_status.clone());
+    move || match &status {
+        Some(status) => status.check(),
+        None => {
+            Err("not connected\nno control plane is configured; set control.endpoints".to_owned())
+        }
+    }
 }
 
 /// Keeps what is known of the log and of names. The names are written last of all, so that all of them are proven at the next

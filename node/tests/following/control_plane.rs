@@ -65,6 +65,8 @@ pub struct Said {
     pub traffic: BTreeMap<u64, BTreeMap<u64, Traffic>>,
     /// So many reports of traffic are stored, and their answers do not arrive.
     pub lost_answers: u32,
+    /// Whether replay requests get no response.
+    pub replay_hangs: bool,
     down: Option<mpsc::Sender<Result<SessionResponse, Status>>>,
 }
 
@@ -246,6 +248,9 @@ impl EdgeService for ControlPlane {
         request: Request<ReplayRequest>,
     ) -> Result<Response<Self::ReplayStream>, Status> {
         self.admit(&request)?;
+        if self.said(|said| said.replay_hangs) {
+            std::future::pending::<()>().await;
+        }
         let after = request.into_inner().after.unwrap_or_default();
         let (head, frames) = self.said(|said| (said.head, said.frames.clone()));
         if after.epoch != head.0 {

@@ -154,3 +154,25 @@ async fn of_the_pools_of_several_control_planes_that_of_the_newest_log_is_in_for
     scene.control_plane.send(pool(3, &scene.origin.url)).await;
     eventually("that of the restored log is", async || status().await == 200).await;
 }
+
+#[tokio::test]
+async fn a_replay_that_hangs_is_served_by_a_session_that_opens_later() {
+    let scene = Scene::new().await;
+    let late = tokio::net::TcpSocket::new_v4().unwrap();
+    late.set_reuseaddr(true).unwrap();
+    late.bind(super::any()).unwrap();
+    let address = late.local_addr().unwrap();
+    let node = scene.start(|config| config.control.endpoints.push(format!("http://{address}")));
+    node.is_ready().await;
+    scene.control_plane.said(|said| said.replay_hangs = true);
+    let replay = node.node.following().unwrap().catchup.catch_up(Position { epoch: 1, seq: 10 });
+    let replacement = async {
+        let second = ControlPlane::start_at(&CLUSTER_KEY, address).await;
+        second
+            .said(|said| (said.head, said.frames) = ((1, 11), vec![Bytes::from_static(b"frame")]));
+    };
+    let (replayed, ()) = tokio::join!(biased; replay, replacement);
+    assert!(
+        matches!(replayed, Ok(CaughtUp::Frames(frames)) if frames == [Bytes::from_static(b"frame")])
+    );
+}

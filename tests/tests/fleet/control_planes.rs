@@ -1,7 +1,12 @@
 //! Edges keep a session with every way to a control plane, and what they tell is told once.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::{
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    time::Duration,
+};
 
+use http::StatusCode;
+use tokio::time::Instant;
 use wcdn_proto::{
     Span,
     pb::{
@@ -14,7 +19,7 @@ use wcdn_tests::{
     control_plane::quiet_ports,
     dns::NameServer,
     eventually,
-    far::Far,
+    far::{CONTROL_PLANE, Far},
     operator::{Operator, line},
     relay::Relay,
     wan::Weather,
@@ -147,4 +152,46 @@ async fn a_name_leads_to_all_of_its_addresses_and_is_looked_up_again() {
     one_session_each(&fleet, &endpoint).await;
     let ids = fleet.held_everywhere(0..1).await;
     is_told_once(&operator, &operator.begin_purge(&ids).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_reaches_every_edge_soon_after_the_control_plane_moves() {
+    let (grpc, admin) = quiet_ports();
+    let at = |last| SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, last)), grpc);
+    let [old, new] = [Relay::bind_at(at(2)).await.unwrap(), Relay::bind_at(at(3)).await.unwrap()];
+    old.lead_to(at(1));
+    new.lead_to(at(1));
+    let dns = NameServer::start().await;
+    dns.set_ttl(30);
+    dns.name("control.test", &["127.0.0.2"]);
+    let far = Far::start(Weather::fine(), 1, |topology| {
+        topology.control_ports = Some((grpc, admin));
+        topology.control_ways.clear();
+        topology.edge.control.endpoints = vec![format!("http://control.test:{grpc}")];
+        topology.edge.dns.servers = vec![dns.address()];
+    })
+    .await;
+    let (fleet, operator) = (&far.fleet, far.fleet.operator());
+    let ids = fleet.held_everywhere(0..1).await;
+
+    // The old address drops TCP and gossip silently, and the name does not exist for a while.
+    old.cut();
+    far.wan.isolate(&[CONTROL_PLANE]);
+    dns.remove("control.test");
+    let before = dns.questions();
+    eventually("edges receive NXDOMAIN", async || dns.questions() >= before + 2 * EDGES).await;
+
+    dns.name("control.test", &["127.0.0.3"]);
+    let moved = Instant::now();
+    let change = operator.begin_block(&ids).await;
+    for edge in 0..EDGES {
+        let url = fleet.edge(edge, &format!("/cdn/{}", ids[0]));
+        eventually("the edge blocks it", async || {
+            fleet.client.get(&url).await.status == StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS
+        })
+        .await;
+    }
+    // It takes about 2 s. The limit leaves room for a busy host, and is well below the TTL.
+    assert!(moved.elapsed() < Duration::from_secs(10), "{:?}", moved.elapsed());
+    operator.complete(&change).await;
 }

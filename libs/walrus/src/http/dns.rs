@@ -114,6 +114,17 @@ impl Resolver {
         let found = Shared::find(&self.shared, host).await;
         found.map_err(|why| Unresolved { host: host.to_owned(), why })
     }
+
+    /// Queries the name servers for every address of a host, without reading or updating the cache.
+    ///
+    /// # Errors
+    /// [`Unresolved`] when the host has no address or the query times out.
+    pub async fn uncached(&self, host: &str) -> Result<Vec<IpAddr>, Unresolved> {
+        match self.shared.lookup.ask(host).await {
+            Ok((addresses, _ttl)) => Ok(addresses),
+            Err(why) => Err(Unresolved { host: host.to_owned(), why: why.into() }),
+        }
+    }
 }
 
 impl Shared {
