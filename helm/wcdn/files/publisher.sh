@@ -58,7 +58,9 @@ held() {
         while (at < end) {
           tag = number(); value = number()
           if (tag % 8 == 2) at += value
-          else if (tag == 24 || tag == 40) coins = value
+          # Field 3 is the total and field 4 the address balance. Field 5, the coins, is omitted when it is zero.
+          else if (tag == 24) coins += value
+          else if (tag == 32) coins -= value
         }
         printf "%.2f\n", coins / 1000000000
       }'

@@ -54,9 +54,12 @@ fn field(tag: u8, mut value: u64) -> Vec<u8> {
     bytes
 }
 
-/// The answer of a full node: so much in all, five of which came as an address balance.
+/// The answer of a full node: so much in all, fifty of which came as an address balance.
 fn balance(coins: u64) -> Vec<u8> {
-    let all = [field(24, coins + 5 * ONE), field(32, 5 * ONE), field(40, coins)].concat();
+    let fields = [(24, coins + 50 * ONE), (32, 50 * ONE), (40, coins)].into_iter();
+    // Sui omits fields that are zero.
+    let fields = fields.filter(|(_, value)| *value > 0);
+    let all: Vec<u8> = fields.flat_map(|(tag, value)| field(tag, value)).collect();
     let message = [field(10, all.len() as u64), all].concat();
     let length = u32::try_from(message.len()).unwrap().to_be_bytes();
     let status: &[u8] = b"\x80\0\0\0\x0fgrpc-status:0\r\n";
@@ -183,6 +186,16 @@ async fn it_tells_what_can_be_spent() {
     container.says(" publisher --bind-address").await;
     let Output { stdout, .. } = container.script().arg("wallets").output().unwrap();
     let expected = format!("{} WAL 1234567.25 SUI 1234567.25\n", container.address());
+    assert_eq!(String::from_utf8(stdout).unwrap(), expected);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_address_balance_without_coins_is_not_counted() {
+    let container = Container::with(0).await;
+    let _started = container.start();
+    container.says("the wallet waits for money").await;
+    let Output { stdout, .. } = container.script().arg("wallets").output().unwrap();
+    let expected = format!("{} WAL 0.00 SUI 0.00\n", container.address());
     assert_eq!(String::from_utf8(stdout).unwrap(), expected);
 }
 
