@@ -1,6 +1,7 @@
 //! Where a store is, and how it is connected to.
 
 mod server;
+mod spool_storage;
 
 use std::{
     fmt,
@@ -117,6 +118,9 @@ impl Location {
                 Self::Server(server) => {
                     let mut connection = server.seek().await?;
                     let migrated = self.migrate(&mut connection).await;
+                    if migrated.is_ok() {
+                        spool_storage::disable_compression(&mut connection).await;
+                    }
                     connection.close().await?;
                     Ok((migrated, server.pools()?))
                 }
