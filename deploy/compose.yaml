@@ -327,7 +327,7 @@ services:
     networks:
       backbone: {ipv4_address: 10.77.0.5}
     ports: ["127.0.0.1:4590:4590", "127.0.0.1:4591:4591", "127.0.0.1:4592:4592", "127.0.0.1:4593:4593"]
-    # Edges alone ask its storage nodes.
+    # Only edges and the control plane query its storage nodes.
     expose: ["4594", "4595", "4596"]
     volumes: ["walrus:/var/lib/wcdn"]
     deploy:

@@ -123,6 +123,20 @@ pub(crate) fn plain(text: &str) -> String {
     visible.map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
+/// Formats an amount of FROST (10⁻⁹ WAL) in WAL.
+pub(crate) fn wal(frost: u64) -> String {
+    format!("{}.{:04} WAL", frost / 1_000_000_000, frost % 1_000_000_000 / 100_000)
+}
+
+/// Formats a cost in FROST, and the part of it that is an estimate.
+pub(crate) fn cost(frost: u64, estimated: u64) -> String {
+    match estimated {
+        0 => wal(frost),
+        _ if estimated == frost => format!("{} (estimated)", wal(frost)),
+        _ => format!("{} ({} estimated)", wal(frost), wal(estimated)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -160,6 +174,13 @@ mod tests {
     fn what_is_shown_is_what_was_said() {
         assert_eq!(plain("a\u{202e}b\u{200b}c\u{2066}d\u{feff}"), "abcd");
         assert_eq!(plain("\u{1b}[2Jé 日本"), " [2Jé 日本");
+    }
+
+    #[test]
+    fn an_estimated_cost_is_marked() {
+        assert_eq!(cost(180_100_000, 0), "0.1801 WAL");
+        assert_eq!(cost(180_100_000, 180_100_000), "0.1801 WAL (estimated)");
+        assert_eq!(cost(360_200_000, 180_100_000), "0.3602 WAL (0.1801 WAL estimated)");
     }
 
     #[test]

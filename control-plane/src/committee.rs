@@ -2,11 +2,13 @@
 //!
 //! - `source`: from where it is read
 //! - `schedule`: when it is read again
+//! - `blob_status`: queries to its storage nodes
 //!
 //! Each control plane reads for all edges, which public full nodes would not answer, and tells them by their
 //! sessions. Nothing proves what is read: a full node that lies, or whoever writes the file, sends edges to the wrong
 //! nodes, and so costs time. Hashes prove themselves against the id of their blob, so no wrong byte comes of it.
 
+mod blob_status;
 mod schedule;
 mod source;
 
@@ -22,6 +24,7 @@ use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
 use wcdn_walrus::{Headers, Member, Network};
 
 use self::{
+    blob_status::StatusClient,
     schedule::Schedule,
     source::{Chain, Source},
 };
@@ -42,6 +45,7 @@ struct Shared {
     network: Option<Network>,
     /// Whether it is read at all.
     is_read: bool,
+    statuses: StatusClient,
     metrics: CommitteeMetrics,
 }
 
@@ -101,6 +105,7 @@ impl Committees {
             allow_private: config.health.allow_private,
             network: config.walrus.network.public(),
             is_read: source.is_some(),
+            statuses: StatusClient::new(config.health.allow_private),
             metrics,
         });
         let this = Self { shared };
@@ -191,6 +196,7 @@ impl Committees {
     fn take(&self, read: &source::Read) {
         let Shared { known, problem, allow_private, network, metrics, .. } = &*self.shared;
         problem.lock().clear();
+        self.shared.statuses.set_members(read.committee.members());
         let told = edge::Committee {
             epoch: read.epoch,
             read_at_ms: read.at_ms,

@@ -28,10 +28,13 @@ use tokio::{
 };
 use wcdn_proto::pb::admin::v1::ImportState;
 use wcdn_tusky::{Tusky, TuskyError, in_time};
+use wcdn_walrus::Encoding;
 
+pub(crate) use self::linking::Linkable;
 use self::presence::Sources;
 use crate::{
     committee::Committees,
+    config::Config,
     health::Monitor,
     intake::Intake,
     jobs::Jobs,
@@ -60,6 +63,10 @@ struct Shared {
     store: Store,
     intake: Intake,
     ends: Ends,
+    committees: Committees,
+    encoding: Encoding,
+    /// `storing.epochs`.
+    default_epochs: u32,
     sources: Sources,
     wake: Notify,
 }
@@ -97,11 +104,22 @@ const PATIENCE: Duration = Duration::from_secs(3_600);
 
 impl Importing {
     /// Imports whenever no other control plane does.
-    pub(crate) fn start(parts: Parts, jobs: &Jobs) -> Self {
+    pub(crate) fn start(config: &Config, parts: Parts, jobs: &Jobs) -> Self {
         let Parts { accounts, store, intake, committees, nodes, health } = parts;
-        let (ends, sources) = (Ends::new(committees), Sources::new(nodes, health));
+        let (ends, sources) = (Ends::new(committees.clone()), Sources::new(nodes, health));
         let wake = Notify::new();
-        let shared = Arc::new(Shared { accounts, store, intake, ends, sources, wake });
+        let (encoding, default_epochs) = (config.walrus.encoding(), config.storing.epochs);
+        let shared = Arc::new(Shared {
+            accounts,
+            store,
+            intake,
+            ends,
+            committees,
+            encoding,
+            default_epochs,
+            sources,
+            wake,
+        });
         let importing = Self(Arc::clone(&shared));
         jobs.run_as_singleton("importing", move |fence| {
             let turn = Turn { shared: Arc::clone(&shared), fence };

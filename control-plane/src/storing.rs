@@ -4,6 +4,7 @@
 //! - `work`: one thing after the other, from the spool to what edges hear of it
 //! - `quilts`: small files that share a blob
 //! - `asking`: one publisher after the other
+//! - `payments`: attempts that may have been paid, and where they are retried
 //! - `publishers`: who is asked first
 //! - `endpoints`, `tusky`: accounts at Tusky, and the files of vaults that are stored there
 //! - `ends`: with which epoch they end there
@@ -23,6 +24,7 @@ mod ends;
 mod fetching;
 mod lifetimes;
 mod metrics;
+mod payments;
 mod plan;
 mod price;
 mod publishers;
@@ -48,11 +50,13 @@ use wcdn_walrus::Encoding;
 pub(crate) use self::{
     endpoints::{TuskyAccount, TuskyEndpoints},
     ends::Ends,
+    price::Price,
     publishers::PublisherSecrets,
+    renewals::renewal_epochs,
 };
 use self::{
-    metrics::StoringMetrics, plan::Batching, price::Price, publishers::Publishers,
-    regions::Regions, tusky::Remotes, work::Queue,
+    metrics::StoringMetrics, plan::Batching, publishers::Publishers, regions::Regions,
+    tusky::Remotes, work::Queue,
 };
 use crate::{
     committee::Committees,

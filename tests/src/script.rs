@@ -99,7 +99,9 @@ async fn converse(
             }
         }
     }
-    stream.shutdown().await
+    stream.shutdown().await?;
+    // Closing with an unread request body would reset the connection before the client has the response.
+    tokio::io::copy(&mut stream, &mut tokio::io::sink()).await.map(drop)
 }
 
 /// A 200 with these bytes and a `Content-Length` that is true.

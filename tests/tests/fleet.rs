@@ -53,6 +53,8 @@ mod keys;
 mod large;
 #[path = "fleet/limits.rs"]
 mod limits;
+#[path = "fleet/linked_renewals.rs"]
+mod linked_renewals;
 #[path = "fleet/links.rs"]
 mod links;
 #[path = "fleet/linters.rs"]
@@ -81,6 +83,8 @@ mod preload;
 mod proofs;
 #[path = "fleet/protocols.rs"]
 mod protocols;
+#[path = "fleet/purchases.rs"]
+mod purchases;
 #[path = "fleet/purge.rs"]
 mod purge;
 #[path = "fleet/quilts.rs"]

@@ -92,8 +92,8 @@ adds the new public key, or `wcdn vaults recover` is given the recovery code.";
 
 pub(crate) const FILES: &str = "\
 JSON: {files: [{id, vaultId, vault, name, tags, metadata, version, versions, blobId, status, problem, size,
-contentType, cid, urls, served, endEpoch, endsAt, costFrost, publisher, uploadedAt, uploadedBy, urlsByName,
-createdAt, changedAt, trashedAt}]}; of one file, such an object; of versions, {versions: [{version, blobId, …}]};
+contentType, cid, urls, served, endEpoch, endsAt, costFrost, estimatedCostFrost, publisher, uploadedAt, uploadedBy,
+urlsByName, createdAt, changedAt, trashedAt}]}; of one file, such an object; of versions, {versions: [{version, blobId, …}]};
 of trash, restore and rm, {results: [{file, id, problem}], change}. What moves a name has a change, too, by which
 edges hear of it; with --wait there is only its receipt, as `wcdn receipt` has it.
 
@@ -260,7 +260,8 @@ pub(crate) const STATS: &str = "\
 JSON: {total, before, points: [{at, figures}], stepS, completeUntil}, each with {requests, memoryHits, redisHits, misses,
 redirects, clientErrors, serverErrors, bytes, originBytes, p50Us, p95Us, p99Us, uploads, uploadBytes, apiCalls, viewers}; with
 --top {top: [{name, requests, bytes, file}]}; with --usage {month, usages: [{owner, vault, requests, bytes, uploads, uploadBytes,
-costFrost, storedBytes}], completeUntil}; with --live a line {at, total, nodes: [{node, region, figures}]} each second.
+costFrost, estimatedCostFrost, storedBytes}], completeUntil};
+with --live a line {at, total, nodes: [{node, region, figures}]} each second.
 
 Edges tell every ten seconds. Referrers, countries and statuses are known of one in 64 requests.
 

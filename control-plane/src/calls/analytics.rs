@@ -100,6 +100,7 @@ pub(crate) async fn usage(
         uploads: tally.uploads,
         upload_bytes: tally.upload_bytes,
         cost_frost: tally.cost_frost,
+        estimated_cost_frost: tally.estimated_cost_frost,
         stored_bytes: tally.stored_bytes,
     };
     let is_wanted = |usage: &admin::Usage| {

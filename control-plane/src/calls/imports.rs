@@ -11,7 +11,7 @@ use wcdn_proto::{
 use super::{changes::note_refused, page, parse, vaults};
 use crate::{
     auth::Caller,
-    importing::Importing,
+    importing::{Importing, Linkable},
     intake::Head,
     model::{
         import::{Counts, Import, ImportFile, ImportId},
@@ -141,10 +141,10 @@ pub(crate) async fn add(
     // One after the other: those of one name are its versions in the order of the list.
     for (name, found) in looked {
         let added = match found {
-            Ok((_, _, size)) if dry_run => Ok((String::new(), size)),
-            Ok((head, content, size)) => {
-                let added = Box::pin(importing.link(&head, content, size)).await;
-                added.map(|file| (file.to_string(), size))
+            Ok((_, linkable)) if dry_run => Ok((String::new(), linkable)),
+            Ok((head, linkable)) => {
+                let added = Box::pin(importing.link(&head, linkable)).await;
+                added.map(|file| (file.to_string(), linkable))
             }
             Err(refusal) => Err(refusal),
         };
@@ -162,7 +162,7 @@ async fn found(
     caller: &Caller,
     vault: Vault,
     file: admin::ListedFile,
-) -> Result<(Head, ContentId, u64), Refusal> {
+) -> Result<(Head, Linkable), Refusal> {
     let content = file.content_id.parse::<ContentId>();
     let content = content.map_err(|error| Refusal::invalid("content_id", error.to_string()))?;
     let head = Head {
@@ -177,18 +177,20 @@ async fn found(
         by: caller.author(),
         fence: None,
     };
-    let size = importing.look(&head.vault, content).await?;
-    Ok((head, content, size))
+    let linkable = importing.look(&head.vault, content).await?;
+    Ok((head, linkable))
 }
 
 /// What became of one of many. A store that fails ends all of it.
 fn result(
     name: String,
-    added: Result<(String, u64), Refusal>,
+    added: Result<(String, Linkable), Refusal>,
 ) -> Result<admin::ListedResult, Refusal> {
     let told = admin::ListedResult { name, ..admin::ListedResult::default() };
     match added {
-        Ok((file, size)) => Ok(admin::ListedResult { file, size, ..told }),
+        Ok((file, Linkable { bytes: size, renewal_cost_frost, .. })) => {
+            Ok(admin::ListedResult { file, size, renewal_cost_frost, ..told })
+        }
         Err(Refusal::StoreFailed) => Err(Refusal::StoreFailed),
         Err(refusal) => {
             let (reason, message) = (refusal.reason().to_owned(), refusal.message());

@@ -202,7 +202,7 @@ pub async fn start(
         nodes: Arc::clone(&nodes),
         health: health.clone(),
     };
-    let importing = Importing::start(parts, &jobs);
+    let importing = Importing::start(&config, parts, &jobs);
     let registered = registry.sub_registry_with_prefix("wcdn");
     let root = access.hook_root.clone();
     let sending = Sending::start(&config.outgoing, records.store.clone(), root, registered, &jobs);

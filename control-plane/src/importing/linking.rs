@@ -11,20 +11,43 @@ use crate::{
         vault::Vault,
     },
     refusal::Refusal,
+    storing::{Price, renewal_epochs},
 };
 
+/// Content on Walrus that a vault can link to.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Linkable {
+    pub(crate) content: ContentId,
+    pub(crate) bytes: u64,
+    /// The epoch at whose beginning it expires; 0 if that is unknown, or the vault does not renew.
+    pub(crate) end_epoch: u32,
+    /// Estimated cost of the purchase that follows the import, in FROST; 0 if none is due.
+    pub(crate) renewal_cost_frost: u64,
+}
+
 impl Importing {
-    /// How many bytes Walrus has under an id to which a vault is to have a link.
+    /// Looks up content that a vault is to link to.
     ///
     /// # Errors
     /// [`Refusal::NotEncrypted`]; [`Refusal::NoContent`]; [`Refusal::NoSource`], if nobody can tell now.
-    pub(crate) async fn look(&self, vault: &Vault, content: ContentId) -> Result<u64, Refusal> {
+    pub(crate) async fn look(
+        &self,
+        vault: &Vault,
+        content: ContentId,
+    ) -> Result<Linkable, Refusal> {
         admits(vault)?;
-        match self.0.sources.look(&content).await {
-            Presence::There { bytes } => Ok(bytes),
-            Presence::Absent => Err(Refusal::NoContent { id: content }),
-            Presence::Unknown => Err(Refusal::NoSource { id: content }),
-        }
+        let (presence, (end_epoch, quilt_bytes)) =
+            tokio::join!(self.0.sources.look(&content), self.0.renewal_facts(vault, content));
+        let bytes = match presence {
+            Presence::There { bytes } => bytes,
+            Presence::Absent => return Err(Refusal::NoContent { id: content }),
+            Presence::Unknown => return Err(Refusal::NoSource { id: content }),
+        };
+        let next_epoch = self.0.committees.epoch().map_or(0, |present| present.saturating_add(1));
+        let is_due = vault.settings.renews && end_epoch <= next_epoch;
+        let renewal_cost_frost =
+            if is_due { self.0.renewal_cost(vault, quilt_bytes.unwrap_or(bytes)) } else { 0 };
+        Ok(Linkable { content, bytes, end_epoch, renewal_cost_frost })
     }
 
     /// Adds a version of what Walrus has, unless the file of this name is that, or was: a list that was sent before changes
@@ -35,19 +58,50 @@ impl Importing {
     pub(crate) async fn link(
         &self,
         head: &Head,
-        content: ContentId,
-        bytes: u64,
+        Linkable { content, bytes, end_epoch, .. }: Linkable,
     ) -> Result<FileId, Refusal> {
         let known = self.0.store.file_that_was(&head.vault.id, &head.name, &content);
         match self.0.store.in_time(known).await? {
             Some(file) => Ok(file),
-            // Nobody says when it ends: a publisher does, once it is to be stored again.
-            None => Ok(self.0.link(head, Link { content, end_epoch: 0 }, bytes).await?.id),
+            None => Ok(self.0.link(head, Link { content, end_epoch }, bytes).await?.id),
         }
     }
 }
 
 impl Shared {
+    /// Returns the guaranteed end epoch of content, or 0, and the size of its quilt if it is in one.
+    ///
+    /// Only a vault that renews needs them. In another vault a recorded end would expire the file even if the blob's owner extends it.
+    async fn renewal_facts(&self, vault: &Vault, content: ContentId) -> (u32, Option<u64>) {
+        if !vault.settings.renews {
+            return (0, None);
+        }
+        let (blob, is_quilt) = match content {
+            ContentId::Blob(blob) => (blob, false),
+            ContentId::Patch(patch) => (patch.quilt(), true),
+        };
+        let quilt_bytes = async {
+            if !is_quilt {
+                return None;
+            }
+            match self.sources.look(&ContentId::Blob(blob)).await {
+                Presence::There { bytes } => Some(bytes),
+                Presence::Absent | Presence::Unknown => None,
+            }
+        };
+        let (status, quilt_bytes) = tokio::join!(self.committees.blob_status(&blob), quilt_bytes);
+        let end_epoch = status.and_then(|status| self.committees.guaranteed_end(status));
+        (end_epoch.unwrap_or(0), quilt_bytes)
+    }
+
+    /// Estimates the cost of storing a blob for the vault's term at list prices, in FROST.
+    fn renewal_cost(&self, vault: &Vault, bytes: u64) -> u64 {
+        let epochs =
+            if vault.settings.epochs > 0 { vault.settings.epochs } else { self.default_epochs };
+        let encoded = self.encoding.encoded_len(bytes).unwrap_or(u64::MAX);
+        Price::default().estimate(encoded, renewal_epochs(epochs))
+    }
+
     /// Adds a version of so many bytes.
     pub(super) async fn link(&self, head: &Head, link: Link, bytes: u64) -> Result<File, Refusal> {
         admits(&head.vault)?;

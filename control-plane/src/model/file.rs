@@ -70,6 +70,8 @@ pub(crate) struct StoredState {
     pub(crate) end_epoch: u32,
     /// In FROST.
     pub(crate) cost_frost: u64,
+    /// The part of `cost_frost` that is an estimate.
+    pub(crate) estimated_cost_frost: u64,
     /// Regions that have fetched it.
     pub(crate) served: Vec<String>,
 }

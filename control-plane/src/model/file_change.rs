@@ -62,6 +62,8 @@ pub(crate) struct Certification {
     pub(crate) end_epoch: u32,
     /// In FROST, for all of them.
     pub(crate) cost_frost: u64,
+    /// The part of `cost_frost` that is an estimate.
+    pub(crate) estimated_cost_frost: u64,
     /// By whom: one control plane at a time stores.
     pub(crate) fence: Fence,
 }

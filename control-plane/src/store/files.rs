@@ -75,6 +75,7 @@ from_row! {
         publisher: String,
         end_epoch: i64,
         cost_frost: i64,
+        estimated_cost_frost: i64,
         served: String,
     }
 }
@@ -87,6 +88,7 @@ macro_rules! select {
              f.created_at_ms, f.changed_at_ms, f.trashed_at_ms, f.revision, r.number, r.blob, \
              b.length, r.media_type, r.created_at_ms AS version_at_ms, r.created_by AS version_by, \
              b.state, b.digest, b.cid, b.content, b.problem, b.publisher, b.end_epoch, b.cost_frost, \
+             b.estimated_cost_frost, \
              CASE WHEN b.state = 1 AND b.problem <> '' AND b.spool <> '' THEN b.next_at_ms ELSE 0 END \
              AS next_try_at_ms, \
              CASE WHEN b.state = 1 AND b.problem <> '' AND b.spool <> '' THEN b.needs_operator ELSE 0 \
@@ -125,6 +127,7 @@ impl Row {
                 publisher: self.publisher.clone(),
                 end_epoch: u32::try_from(self.end_epoch).unwrap_or(0),
                 cost_frost: number(self.cost_frost),
+                estimated_cost_frost: number(self.estimated_cost_frost),
                 served: self.served.lines().map(str::to_owned).collect(),
             },
         })

@@ -14,7 +14,7 @@ macro_rules! files {
     };
 }
 
-const FILES: [(&str, &str); 24] = files! {
+const FILES: [(&str, &str); 25] = files! {
     "0001_start"
     "0002_leases"
     "0003_replicas"
@@ -39,6 +39,7 @@ const FILES: [(&str, &str); 24] = files! {
     "0022_channel_makers"
     "0023_key_makers"
     "0024_needs_operator"
+    "0025_unconfirmed_purchases"
 };
 
 /// Each file as a migration: its number, and its name in words.

@@ -43,7 +43,7 @@ mod tops;
 mod usage;
 mod viewers;
 
-pub(in crate::store) use self::news::{called, stored, uploaded};
+pub(in crate::store) use self::news::{called, paid, stored, uploaded};
 pub(crate) use self::{
     days::kept_ms,
     owners::Owned,

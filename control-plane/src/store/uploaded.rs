@@ -3,6 +3,7 @@
 //! What is kept is to be stored: `spool` is empty as soon as nothing more is to be done with the bytes.
 //!
 //! - `open`: those that are to be stored
+//! - `attempts`: requests to publishers, and purchases that they did not report
 //! - `remote`: those that lie at Tusky meanwhile
 //! - `spent`: what a day cost
 //! - `certify`: Walrus has them
@@ -10,6 +11,7 @@
 //! - `served`: regions that have fetched them
 //! - `ends`: until when they are there
 
+pub(crate) mod attempts;
 pub(super) mod certify;
 pub(crate) mod copies;
 pub(crate) mod ends;

@@ -12,15 +12,13 @@ use wcdn_walrus::{Pieces, PublisherError, QuiltPart, StoreOptions, Stored};
 
 use super::{
     Turn,
+    payments::STICKY_RETRIES,
     publishers::Candidate,
     verdict::{Paid, TOO_LARGE, UNREAD, Verdict},
 };
 use crate::{
     spool::{Spool, SpoolError},
-    store::{
-        now_ms,
-        uploaded::open::{Attempt, Begun},
-    },
+    store::uploaded::open::Begun,
 };
 
 /// What Walrus is to have.
@@ -55,6 +53,8 @@ pub(super) struct Certificate {
     pub(super) object: String,
     pub(super) end_epoch: u32,
     pub(super) cost_frost: u64,
+    /// The part of `cost_frost` that is an estimate.
+    pub(super) estimated_cost_frost: u64,
 }
 
 /// Why none did.
@@ -87,15 +87,8 @@ pub(super) enum Next {
 /// Publishers that fail before it is put off: those that refuse at once do not count.
 const FAILURES: u32 = 3;
 
-/// Tries that begin with the publisher that was asked last: it may have paid, and then it uses what it bought, where another
-/// one would pay again.
-const FAITHFUL: u32 = 2;
-
 /// How long a publisher may take for each MiB, besides.
 const EACH_MIB: Duration = Duration::from_secs(5);
-
-/// Until others may think that nobody is at it, besides what it may take.
-const MARGIN: Duration = Duration::from_secs(60);
 
 /// Bytes that are read at once: as many as are kept together.
 const PIECE: usize = 1 << 20;
@@ -106,23 +99,32 @@ impl Turn {
         let shared = &*self.shared;
         // By their names: so it is the same problem for as long as they say the same, whoever is asked first.
         let (mut said, mut asked, mut failures) = (BTreeMap::new(), 0, 0);
-        let is_faithful = (1..=FAITHFUL).contains(&upload.attempts) && !upload.asked.is_empty();
-        let last = is_faithful.then_some(upload.asked.as_str());
-        for publisher in shared.publishers.candidates(&shared.records, last).await {
-            match self.begin(upload, &publisher.name).await {
+        let earlier = self.purchases(&upload.blob).await;
+        // Attempts made by an older control plane have recorded only their publisher.
+        let is_recent = (1..=STICKY_RETRIES).contains(&upload.attempts) && !upload.asked.is_empty();
+        let last = earlier.sticky_publisher().or(is_recent.then_some(upload.asked.as_str()));
+        let candidates = shared.publishers.candidates(&shared.records, last).await;
+        let mut has_fallback = false;
+        for (place, publisher) in candidates.iter().enumerate() {
+            let attempt = self.attempt(upload, &publisher.name);
+            match self.surely("begin", || self.store().begin_attempt(self.fence, &attempt)).await {
                 Begun::Yes => {}
                 Begun::TooDear => return Err(Failure::too_dear()),
                 Begun::Gone => return Err(Failure::gone()),
             }
-            let is_again = upload.attempts + asked > 0;
-            match self.ask_one(&publisher, upload, is_again).await {
-                Ok(certificate) => return Ok(certificate),
+            // An earlier upload of the same bytes may have paid, too.
+            let is_again = upload.attempts + asked > 0 || earlier.includes(&publisher.name);
+            match self.ask_one(publisher, upload, is_again).await {
+                Ok(mut certificate) => {
+                    self.add_estimates(&upload.blob, &earlier, &mut certificate).await;
+                    return Ok(certificate);
+                }
                 Err(verdict) => {
                     (asked, failures) = (asked + 1, failures + u32::from(verdict.may_pass));
-                    // It is asked first once more, and may have it by then.
-                    let may_have_it = verdict.paid == Paid::ForIt;
-                    let is_last = may_have_it || verdict.reason == UNREAD || failures == FAILURES;
-                    said.insert(publisher.name, verdict);
+                    let is_sticky = self.record_failure(&attempt, &earlier, &verdict).await;
+                    has_fallback = is_sticky && place + 1 < candidates.len();
+                    let is_last = is_sticky || verdict.reason == UNREAD || failures == FAILURES;
+                    said.insert(publisher.name.clone(), verdict);
                     if is_last {
                         break;
                     }
@@ -132,31 +134,13 @@ impl Turn {
         if said.is_empty() {
             return Err(Failure::nobody());
         }
-        let failure = Failure::of(&said);
+        let mut failure = Failure::of(&said);
+        failure.needs_operator &= !has_fallback;
         let is_too_large = said.values().any(|verdict| verdict.reason == TOO_LARGE);
         Err(match failure.next {
             Next::Refused if is_too_large => failure.with(upload.content.remedy()),
             _ => failure,
         })
-    }
-
-    async fn begin(&self, upload: &Upload, publisher: &OriginName) -> Begun {
-        let shared = &*self.shared;
-        // One that is too large has been refused when it came.
-        let encoded = shared.encoding.encoded_len(upload.length).unwrap_or(u64::MAX);
-        let frost = shared.price.lock().of(encoded, upload.epochs);
-        let limit =
-            u64::try_from((self.limit(upload.length) + MARGIN).as_millis()).unwrap_or(u64::MAX);
-        let attempt = Attempt {
-            blob: upload.blob,
-            of: &upload.of,
-            attempt: upload.attempts.saturating_add(1),
-            publisher: publisher.as_str(),
-            until_ms: now_ms().saturating_add(limit),
-            frost,
-            max_frost_per_day: shared.config.max_frost_per_day,
-        };
-        self.surely("begin", || self.store().begin_attempt(self.fence, &attempt)).await
     }
 
     async fn ask_one(
@@ -189,9 +173,6 @@ impl Turn {
         shared.metrics.failed(name, verdict.reason);
         if verdict.may_pass && verdict.reason != UNREAD {
             shared.publishers.failed(name, verdict.reason, &shared.records, &shared.metrics);
-        }
-        if verdict.paid != Paid::Nothing {
-            self.surely("doubt", || self.store().doubt_attempt(self.fence, &upload.blob)).await;
         }
         Err(verdict)
     }
@@ -292,11 +273,15 @@ impl Certificate {
     fn of(publisher: OriginName, stored: Stored) -> Self {
         match stored {
             Stored::NewlyCreated { object, end_epoch, cost, .. } => {
-                Self { publisher, object, end_epoch, cost_frost: cost }
+                Self { publisher, object, end_epoch, cost_frost: cost, estimated_cost_frost: 0 }
             }
-            Stored::AlreadyCertified { end_epoch, .. } => {
-                Self { publisher, object: String::new(), end_epoch, cost_frost: 0 }
-            }
+            Stored::AlreadyCertified { end_epoch, .. } => Self {
+                publisher,
+                object: String::new(),
+                end_epoch,
+                cost_frost: 0,
+                estimated_cost_frost: 0,
+            },
         }
     }
 }
@@ -342,7 +327,7 @@ impl Failure {
     fn add(&mut self, publisher: &OriginName, verdict: &Verdict) {
         let next = match verdict {
             Verdict { may_pass: false, .. } => Next::Refused,
-            Verdict { paid: Paid::Nothing, .. } => Next::Soon,
+            Verdict { paid: Paid::Nothing | Paid::Perhaps, .. } => Next::Soon,
             Verdict { paid: Paid::InVain | Paid::ForIt, .. } => Next::Late,
         };
         self.next = self.next.max(next);

@@ -67,7 +67,11 @@ impl StoringMetrics {
 
     pub(super) fn stored(&self, publisher: &OriginName, took: Duration, frost: u64) {
         self.seconds.get_or_create(&of(publisher)).observe(took.as_secs_f64());
-        self.frost.get_or_create(&of(publisher)).inc_by(frost);
+        self.paid(publisher.as_str(), frost);
+    }
+
+    pub(super) fn paid(&self, publisher: &str, frost: u64) {
+        self.frost.get_or_create(&Publisher { publisher: publisher.to_owned() }).inc_by(frost);
     }
 
     pub(super) fn failed(&self, publisher: &OriginName, reason: &'static str) {

@@ -7,7 +7,7 @@ const WRITE: u64 = 2 * 20_000;
 
 /// The price that was paid last.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Price {
+pub(crate) struct Price {
     paid: Option<Paid>,
 }
 
@@ -33,6 +33,16 @@ impl Price {
             Some(paid) if epochs <= paid.epochs => paid.frost,
             Some(paid) => paid.frost.saturating_mul(epochs).div_ceil(paid.epochs),
         };
+        units(encoded).saturating_mul(each)
+    }
+
+    /// Estimates the actual cost in FROST, without the safety margin of [`Self::of`].
+    pub(crate) fn estimate(self, encoded: u64, epochs: u32) -> u64 {
+        let list = |epochs: u64| STORAGE.saturating_mul(epochs).saturating_add(WRITE) / 2;
+        let wanted = list(u64::from(epochs.max(1)));
+        let each = self
+            .paid
+            .map_or(wanted, |paid| wanted.saturating_mul(paid.frost).div_ceil(list(paid.epochs)));
         units(encoded).saturating_mul(each)
     }
 
@@ -67,6 +77,14 @@ mod tests {
             prop_assert!(price.of(then.0, then.1) >= cost(then));
             prop_assert_eq!(price.of(first.0, first.1), cost(first));
         }
+    }
+
+    #[test]
+    fn an_estimate_follows_the_last_price_for_any_term() {
+        let mut price = Price::default();
+        assert_eq!(price.estimate(66_034_000, 26), 63 * 2_620_000);
+        price.paid(63 * 1_310_000, 66_034_000, 26);
+        assert_eq!(price.estimate(66_034_000, 1), 63 * 60_000);
     }
 
     #[test]

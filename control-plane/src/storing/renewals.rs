@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
 use tokio::time::timeout;
+use wcdn_proto::BlobId;
 
 use super::{Turn, asking::Upload};
-use crate::store::uploaded::ends::Renewal;
+use crate::store::{now_ms, uploaded::ends::Renewal};
 
 /// Between two looks, unless an epoch begins: what could not be stored again is tried until it ends.
 const ROUND: Duration = Duration::from_secs(1_800);
@@ -16,6 +17,9 @@ const FOUND: u32 = 1_000;
 
 /// What lasts until the next epoch is there already; one more is the least that is of use.
 const LEAST_EPOCHS: u32 = 2;
+
+/// Time before the end of an epoch at which a blob is stored although storage nodes have not reported its end.
+const STATUS_DEADLINE_MS: u64 = 6 * 3_600_000;
 
 impl Turn {
     /// Stores again what ends with the present epoch, where its vault wants that, for as long as the turn lasts.
@@ -37,16 +41,19 @@ impl Turn {
             let found = self.surely("look", looking).await;
             let Some(next) = found.last().map(|renewal| renewal.blob) else { return };
             // One that takes long must not keep the others until they have ended.
-            let renewing = |renewal| Box::pin(self.renew_one(renewal));
+            let renewing = |renewal| Box::pin(self.renew_one(renewal, end));
             stream::iter(found).for_each_concurrent(self.shared.config.at_once, renewing).await;
             last = Some(next);
         }
     }
 
-    async fn renew_one(&self, renewal: Renewal) {
+    async fn renew_one(&self, renewal: Renewal, next_epoch: u32) {
         let Renewal { blob, .. } = &renewal;
         // Whoever uploads the same bytes now has them stored for as long, or longer.
         let Some(_claim) = self.claim(vec![*blob]) else { return };
+        if !renewal.has_end && !self.is_link_due(blob, next_epoch).await {
+            return;
+        }
         let digest = self.surely("look", || self.store().digest_of(blob)).await;
         let Some((told, content)) = self.fetch_again(blob, digest).await else {
             tracing::warn!(%blob, "a blob cannot be stored again: nobody gives its bytes");
@@ -56,7 +63,7 @@ impl Turn {
         let upload = Upload {
             blob: *blob,
             length: told.length,
-            epochs: epochs(&renewal, self.shared.config.epochs),
+            epochs: renewal_epochs(renewal.epochs.or(self.shared.config.epochs)),
             content,
             of: Vec::new(),
             attempts: 1,
@@ -75,27 +82,27 @@ impl Turn {
             self.remove(&place).await;
         }
     }
-}
 
-/// For how many epochs a publisher is asked. Where nobody knows the end, for the fewest: of what lasts longer the publisher
-/// tells it, and pays nothing.
-fn epochs(Renewal { epochs, has_end, .. }: &Renewal, configured: u32) -> u32 {
-    if *has_end { epochs.or(configured).max(LEAST_EPOCHS) } else { LEAST_EPOCHS }
-}
-
-#[cfg(test)]
-mod tests {
-    use wcdn_proto::BlobId;
-
-    use super::*;
-    use crate::store::uploaded::Epochs;
-
-    #[test]
-    fn an_end_that_nobody_knows_is_asked_for_and_not_bought() {
-        let asked = |has_end| {
-            let (blob, wanted) = (BlobId::from_bytes([7; 32]), Epochs::exactly(9));
-            epochs(&Renewal { blob, epochs: wanted, has_end }, 26)
+    /// Decides whether to store a linked blob whose end is unknown, and records the end if storage nodes report one.
+    async fn is_link_due(&self, blob: &BlobId, next_epoch: u32) -> bool {
+        let committees = &self.shared.committees;
+        let Some(status) = committees.blob_status(blob).await else {
+            // No blob expires before the present epoch ends, so there is time to query again.
+            let expires_at_ms = committees.begins_at_ms(next_epoch).unwrap_or(0);
+            let can_wait = committees.has_storage_nodes()
+                && now_ms().saturating_add(STATUS_DEADLINE_MS) < expires_at_ms;
+            if can_wait {
+                tracing::warn!(%blob, "storage nodes did not report the end of a linked blob; retrying in 30 minutes");
+            }
+            return !can_wait;
         };
-        assert_eq!((asked(true), asked(false)), (9, 2));
+        let Some(end) = committees.guaranteed_end(status) else { return true };
+        self.surely("record end", || self.store().set_end_epoch(self.fence, blob, end)).await;
+        end <= next_epoch
     }
+}
+
+/// Returns the number of epochs that a renewal buys for a file that is wanted for `wanted` epochs.
+pub(crate) fn renewal_epochs(wanted: u32) -> u32 {
+    wanted.max(LEAST_EPOCHS)
 }

@@ -135,6 +135,7 @@ impl Turn {
                     end_epoch,
                     // The account there has paid.
                     cost_frost: 0,
+                    estimated_cost_frost: 0,
                 };
                 let epochs = blob.epochs.or(self.shared.config.epochs);
                 let blobs = vec![Certified { id: blob.id, content }];

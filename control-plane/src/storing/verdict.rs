@@ -28,6 +28,8 @@ pub(super) enum Paid {
     InVain,
     /// The blob, which it may still be storing: another one would pay for it again.
     ForIt,
+    /// The blob or nothing: an empty wallet and a certify transaction that fails after the payment give the same 500.
+    Perhaps,
 }
 
 /// The reason of a failure that is how an empty wallet shows itself, among other things.
@@ -85,6 +87,12 @@ impl Verdict {
                 }
             },
             E::Identifier { .. } => Self::never("refused", error.to_string()),
+            // Walrus reports a quilt above --max-quilt-body-size as a form that it cannot parse.
+            E::BadRequest { reason, message }
+                if reason == "MALFORMED_REQUEST" && message.contains("parse multipart form") =>
+            {
+                Self::of(&E::TooLarge)
+            }
             E::BadRequest { message, .. } => {
                 Self::never("refused", format!("refuses it: {}", words(message)))
             }
@@ -100,8 +108,10 @@ impl Verdict {
             E::InsufficientConfirmations => {
                 Self::paid("unconfirmed", "had too few storage nodes confirm it in time").passing()
             }
-            // Nearly always it could not pay. Whatever it did pay then is reckoned with the next try.
-            E::Internal { .. } => Self::later(NO_MONEY, "fails; its wallet may be empty"),
+            E::Internal { .. } => Self {
+                paid: Paid::Perhaps,
+                ..Self::later(NO_MONEY, "fails; its wallet may be empty")
+            },
             E::Unexpected { status } => {
                 let told = format!("answers {status}; is it a publisher?");
                 // A proxy before it may have given up too early.
@@ -207,13 +217,13 @@ mod tests {
 
     #[test]
     fn what_another_publisher_might_do_and_this_one_never_is_told_from_what_passes() {
-        use Paid::{ForIt, Nothing};
+        use Paid::{ForIt, Nothing, Perhaps};
         for (status, reason, may_pass, paid) in [
             (400, "refused", false, Nothing),
             (413, TOO_LARGE, false, Nothing),
             (451, "blocked", false, Nothing),
             (429, BUSY, true, Nothing),
-            (500, NO_MONEY, true, Nothing),
+            (500, NO_MONEY, true, Perhaps),
             (502, "unexpected", true, ForIt),
             (504, "unconfirmed", true, ForIt),
             (404, "unexpected", true, Nothing),

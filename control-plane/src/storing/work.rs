@@ -170,7 +170,8 @@ impl Turn {
         epochs: u32,
         certificate: Certificate,
     ) {
-        let Certificate { publisher, object, end_epoch, cost_frost } = certificate;
+        let Certificate { publisher, object, end_epoch, cost_frost, estimated_cost_frost } =
+            certificate;
         let certification = Certification {
             blobs,
             told,
@@ -180,6 +181,7 @@ impl Turn {
             configured_epochs: self.shared.config.epochs,
             end_epoch,
             cost_frost,
+            estimated_cost_frost,
             fence: self.fence,
         };
         let request = Request {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::{
-    extract::{DefaultBodyLimit, FromRequest, Multipart, Request},
+    extract::{DefaultBodyLimit, FromRequest, Multipart, Request, multipart::MultipartError},
     response::IntoResponse,
 };
 use bytes::Bytes;
@@ -30,9 +30,13 @@ pub(super) async fn read(mut request: Request, limit: usize) -> Result<Vec<NewPa
     let mut form = form.map_err(IntoResponse::into_response)?;
     let refuse = |why: &str| malformed("MALFORMED_REQUEST", why);
     let (mut files, mut tags) = (Vec::<(String, Bytes)>::new(), Vec::new());
-    while let Some(field) = form.next_field().await.map_err(IntoResponse::into_response)? {
+    // Walrus returns 400 for a body above the size limit too, not 413.
+    let unreadable = |error: MultipartError| {
+        refuse(&format!("failed to parse multipart form: {}", error.body_text()))
+    };
+    while let Some(field) = form.next_field().await.map_err(unreadable)? {
         let name = field.name().unwrap_or_default().to_owned();
-        let content = field.bytes().await.map_err(IntoResponse::into_response)?;
+        let content = field.bytes().await.map_err(unreadable)?;
         if name == METADATA {
             tags = serde_json::from_slice(&content)
                 .map_err(|error| refuse(&format!("invalid metadata: {error}")))?;

@@ -217,13 +217,16 @@ impl Daemon {
         }
         let (id, length, end) = (blob.id, blob.bytes.len(), parameters.end_epoch());
         let until = self.store.object(&id).permanent_until;
-        if let Some(until) = until.filter(|until| *until >= end && !parameters.force) {
+        // A deletable blob is bought on every request.
+        let may_reuse = parameters.permanent && !parameters.force;
+        if let Some(until) = until.filter(|until| *until >= end && may_reuse) {
             let id = id.to_string();
             return Ok(json!({
                 "alreadyCertified": {"blobId": id, "event": event(), "endEpoch": until},
             }));
         }
         let purchase = self.buy(&id, length, parameters)?;
+        self.store.register(id, parameters.permanent_until());
         sleep(faults.time_to_store(length)).await;
         if faults.unconfirmed {
             return Err(UNCONFIRMED.into());

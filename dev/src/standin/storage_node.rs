@@ -99,17 +99,20 @@ async fn status(State(daemon): State<Arc<Daemon>>, Path(Id(id)): Path<Id<BlobId>
     let deletable =
         |count: u8| json!({"count_deletable_total": count, "count_deletable_certified": count});
     let is_invalid = daemon.faults.lock().inconsistent;
-    let status = if daemon.is_missing(&id) || daemon.store.registered(&id).is_none() {
+    let (object, is_stored) = (daemon.store.object(&id), daemon.store.registered(&id).is_some());
+    // A certified purchase takes precedence over one that is only registered.
+    let permanent_until = object.permanent_until.or(object.bought_until);
+    let status = if daemon.is_missing(&id) || !(is_stored || permanent_until.is_some()) {
         json!("nonexistent")
     } else if is_invalid {
         json!({"invalid": {"event": event()}})
-    } else if let Some(end) = daemon.store.object(&id).permanent_until {
+    } else if let Some(end) = permanent_until {
         json!({"permanent": {
             "endEpoch": end,
-            "isCertified": true,
+            "isCertified": object.permanent_until.is_some(),
             "statusEvent": event(),
             "deletableCounts": deletable(0),
-            "initialCertifiedEpoch": EPOCH,
+            "initialCertifiedEpoch": is_stored.then_some(EPOCH),
         }})
     } else {
         json!({"deletable": {"initialCertifiedEpoch": EPOCH, "deletableCounts": deletable(1)}})

@@ -48,6 +48,8 @@ pub(super) struct Object {
     pub(super) attributes: Tags,
     /// The epoch up to which nobody can delete it.
     pub(super) permanent_until: Option<u32>,
+    /// The end epoch of the longest permanent purchase, whether or not it was certified.
+    pub(super) bought_until: Option<u32>,
 }
 
 /// A blob that is to be stored.
@@ -154,6 +156,13 @@ impl Store {
     /// What Sui has of a blob that is here.
     pub(super) fn object(&self, id: &BlobId) -> Object {
         self.objects.read().get(id).cloned().unwrap_or_default()
+    }
+
+    /// Records a purchase on the chain, where storage nodes see it before they have the blob.
+    pub(super) fn register(&self, id: BlobId, permanent_until: Option<u32>) {
+        let mut objects = self.objects.write();
+        let until = &mut objects.entry(id).or_default().bought_until;
+        *until = permanent_until.max(*until);
     }
 
     /// Gives a blob that is here these attributes and no others.

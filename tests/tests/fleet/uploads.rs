@@ -12,11 +12,13 @@ use wcdn_tests::{
     Fleet, bytes,
     client::{Client, Reply},
     eventually,
-    script::ScriptedOrigin,
 };
 use wcdn_walrus::{Encoding, blob_id};
 
-use crate::apart::{again, kill};
+use crate::{
+    apart::{again, kill},
+    purchases::paid_frost,
+};
 
 /// Somebody who uploads with any client of HTTP.
 pub(crate) struct Uploader {
@@ -33,11 +35,18 @@ fn hasty(topology: &mut Topology) {
     topology.control.storing.retry_after = Span::millis(50);
 }
 
-fn id_of(encoding: Encoding, content: &Bytes) -> BlobId {
+pub(crate) fn id_of(encoding: Encoding, content: &Bytes) -> BlobId {
     blob_id(encoding, std::slice::from_ref(content)).unwrap()
 }
 
 impl Uploader {
+    /// Creates a client of the fleet's running control plane.
+    pub(crate) fn of(fleet: &Fleet) -> Self {
+        let control_plane = fleet.cluster.control_plane().unwrap();
+        let api = format!("http://{}/api/v1", control_plane.http);
+        Self { client: Client::default(), api, key: control_plane.key.clone() }
+    }
+
     pub(crate) async fn ask(
         &self,
         method: Method,
@@ -56,7 +65,7 @@ impl Uploader {
     }
 
     /// Uploads a file into the vault "photos"; its id.
-    async fn upload(&self, name: &str, content: &Bytes) -> String {
+    pub(crate) async fn upload(&self, name: &str, content: &Bytes) -> String {
         self.upload_to("photos", name, content).await
     }
 
@@ -78,7 +87,7 @@ impl Uploader {
         sent.json()["files"][0]["id"].as_str().unwrap().to_owned()
     }
 
-    async fn file(&self, id: &str) -> Value {
+    pub(crate) async fn file(&self, id: &str) -> Value {
         let reply = self.ask(Method::GET, &format!("/files/{id}"), "text/plain", "").await;
         assert_eq!(reply.status, StatusCode::OK, "{reply:?}");
         reply.json()
@@ -110,10 +119,8 @@ pub(crate) async fn fleet(change: impl FnOnce(&mut Topology)) -> (Fleet, Uploade
     })
     .await;
     fleet.operator().sees(3).await;
-    let control_plane = fleet.cluster.control_plane().unwrap();
-    let (client, key) = (Client::default(), control_plane.key.clone());
-    let api = format!("http://{}/api/v1", control_plane.http);
-    (fleet, Uploader { client, api, key })
+    let uploader = Uploader::of(&fleet);
+    (fleet, uploader)
 }
 
 /// Makes a publisher misbehave.
@@ -124,7 +131,7 @@ pub(crate) async fn fault(publisher: &str, faults: Value) {
 }
 
 /// How often a publisher paid for a blob.
-async fn purchases(publisher: &str, id: &BlobId) -> u64 {
+pub(crate) async fn purchases(publisher: &str, id: &BlobId) -> u64 {
     let stats = Client::default().get(&format!("{publisher}/_stats")).await.json();
     stats["purchases"][id.to_string()].as_u64().unwrap_or(0)
 }
@@ -195,6 +202,7 @@ async fn whatever_a_publisher_does_a_file_is_stored_in_the_end_and_paid_for_once
         (json!({"status": 400}), "refuses it"),
         (json!({"max_body": 4_999}), "takes no file as large as this"),
         (json!({"wallet_frost": 7}), "its wallet may be empty"),
+        (json!({"fail_after_payment": true}), "its wallet may be empty"),
         (json!({"unconfirmed": true}), "too few storage nodes"),
         (json!({"silent": true}), "did not answer within 2 s"),
         (json!({"other_blob": true}), "but the bytes that it was sent are"),
@@ -255,27 +263,6 @@ async fn what_no_publisher_takes_fails_in_the_end_and_is_tried_anew_when_it_come
     let names: Vec<&Value> =
         found["items"].as_array().unwrap().iter().map(|it| &it["name"]).collect();
     assert_eq!(names, ["again", "large"]);
-}
-
-#[tokio::test]
-async fn another_publisher_does_what_one_cannot() {
-    let (_fleet, uploader) = fleet(|_| {}).await;
-    uploader.has_vault(json!({"name": "photos"})).await;
-    let broken = ScriptedOrigin::start(|_| {
-        b"HTTP/1.1 500 Internal Server Error\r\ncontent-length: 0\r\nconnection: close\r\n\r\n"
-            .to_vec()
-    })
-    .await;
-    let mut pool = uploader.ask(Method::GET, "/origins", "text/plain", "").await.json();
-    let others = pool["publishers"].as_array().unwrap().clone();
-    let first = json!({"name": "broken", "url": broken.url()});
-    pool["publishers"] = [vec![first], others].concat().into();
-    pool.as_object_mut().unwrap().remove("revision");
-    let set = uploader.ask(Method::PUT, "/origins", "application/json", pool.to_string()).await;
-    assert_eq!(set.status, StatusCode::OK, "{set:?}");
-    let file = uploader.upload("a", &bytes(1, 5_000)).await;
-    assert_eq!(uploader.sees(&file, "certified", 3).await["publisher"], "publisher-1");
-    assert!(broken.requests() > 0, "it was asked first");
 }
 
 #[tokio::test]
@@ -364,10 +351,20 @@ async fn a_control_plane_that_is_killed_while_a_file_is_certified_goes_on_and_pa
     let id = id_of(topology.encoding, &content);
     let file = uploader.upload("a", &content).await;
     eventually("it is paid for", async || purchases(&publisher, &id).await == 1).await;
+    // A second file is certified, and its response never arrives.
+    fault(&publisher, json!({"silent": true})).await;
+    let unanswered = bytes(2, 5_000);
+    let second = uploader.upload("b", &unanswered).await;
+    let second_id = id_of(topology.encoding, &unanswered);
+    eventually("it is paid for", async || purchases(&publisher, &second_id).await == 1).await;
     kill(&control_plane.run).await;
     fault(&publisher, json!({})).await;
     let _again = again(&control_plane.run, &format!("http://{}", control_plane.admin)).await;
-    uploader.sees(&file, "certified", 3).await;
-    assert_eq!(purchases(&publisher, &id).await, 1);
+    for (file, id) in [(file, id), (second, second_id)] {
+        let file = uploader.sees(&file, "certified", 3).await;
+        assert_eq!(purchases(&publisher, &id).await, 1);
+        let paid = json!(paid_frost(&publisher).await / 2);
+        assert_eq!((&file["costFrost"], &file["estimatedCostFrost"]), (&paid, &paid));
+    }
     apart.stop().await;
 }

@@ -75,6 +75,8 @@ struct VersionDocument {
     end_epoch: Option<u32>,
     ends_at: Option<String>,
     cost_frost: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    estimated_cost_frost: Option<u64>,
     publisher: Option<String>,
     uploaded_at: Option<String>,
     uploaded_by: String,
@@ -163,6 +165,10 @@ fn lines(output: &Output, file: &FileDocument) -> io::Result<()> {
         Some(epoch) => format!("at epoch {epoch}, about {}", time(&version.ends_at)),
         None => String::new(),
     };
+    let cost = match version.cost_frost {
+        0 => String::new(),
+        frost => text::cost(frost, version.estimated_cost_frost.unwrap_or(0)),
+    };
     for (what, value) in [
         ("id", file.id.clone()),
         ("file", format!("{}/{}", file.vault, file.name)),
@@ -179,6 +185,7 @@ fn lines(output: &Output, file: &FileDocument) -> io::Result<()> {
         ("type", version.content_type.clone()),
         ("served in", served),
         ("ends", ends),
+        ("cost", cost),
         ("uploaded", time(&version.uploaded_at)),
         ("uploaded by", version.uploaded_by.clone()),
         ("in the trash", time(&file.trashed_at)),
@@ -289,6 +296,7 @@ impl From<Version> for VersionDocument {
             end_epoch: Some(version.end_epoch).filter(|epoch| *epoch > 0),
             ends_at: moment(version.ends_at_ms),
             cost_frost: version.cost_frost,
+            estimated_cost_frost: Some(version.estimated_cost_frost).filter(|frost| *frost > 0),
             publisher: some(version.publisher),
             uploaded_at: moment(version.created_at_ms),
             uploaded_by: version.created_by,

@@ -95,6 +95,8 @@ struct Usage {
     uploads: u64,
     upload_bytes: u64,
     cost_frost: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    estimated_cost_frost: Option<u64>,
     stored_bytes: u64,
 }
 
@@ -176,6 +178,7 @@ pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::
                 uploads: it.uploads,
                 upload_bytes: it.upload_bytes,
                 cost_frost: it.cost_frost,
+                estimated_cost_frost: Some(it.estimated_cost_frost).filter(|frost| *frost > 0),
                 stored_bytes: it.stored_bytes,
             };
             let usages = told.usages.into_iter().map(usage).collect();
@@ -210,7 +213,7 @@ pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::
                     bytes(it.bytes).into(),
                     format!("{} ({})", grouped(it.uploads), bytes(it.upload_bytes)).into(),
                     bytes(it.stored_bytes).into(),
-                    wal(it.cost_frost).into(),
+                    text::cost(it.cost_frost, it.estimated_cost_frost).into(),
                 ]);
             }
             output.table(&table)?;
@@ -218,11 +221,6 @@ pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::
             output.remark(&format!("{}; all edges have told up to {whole}", told.month))
         }
     }
-}
-
-/// What storing cost: a FROST is 10⁻⁹ WAL.
-fn wal(frost: u64) -> String {
-    format!("{}.{:04} WAL", frost / 1_000_000_000, frost % 1_000_000_000 / 100_000)
 }
 
 /// Lines for spreadsheets, which take none of their texts for a formula.

@@ -87,6 +87,7 @@ impl View {
             end_epoch: stored.end_epoch,
             ends_at_ms: self.committees.begins_at_ms(stored.end_epoch).unwrap_or(0),
             cost_frost: stored.cost_frost,
+            estimated_cost_frost: stored.estimated_cost_frost,
             publisher: stored.publisher.clone(),
             urls,
             served: stored.served.clone(),
@@ -164,6 +165,7 @@ mod tests {
             publisher: String::new(),
             end_epoch: 0,
             cost_frost: 0,
+            estimated_cost_frost: 0,
             served: Vec::new(),
         };
         let current = Version {

@@ -65,6 +65,7 @@ pub(crate) fn of(action: &Action, change: &CommittedChange, before: &Before) -> 
             "publisher": certified.publisher,
             "endEpoch": certified.end_epoch,
             "costFrost": certified.cost_frost,
+            "estimatedCostFrost": certified.estimated_cost_frost,
         }),
         Action::MoveNames | Action::Barrier => json!({}),
     };

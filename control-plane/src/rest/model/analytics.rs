@@ -125,6 +125,10 @@ pub(in crate::rest) struct Usage {
     upload_bytes: u64,
     /// What storing cost, in FROST (10⁻⁹ WAL).
     cost_frost: u64,
+    /// The part of `costFrost` that is an estimate. Omitted if 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    estimated_cost_frost: Option<u64>,
     /// Of all versions, at the end of the month or now.
     stored_bytes: u64,
 }
@@ -276,6 +280,7 @@ impl From<admin::GetUsageResponse> for MonthlyUsage {
             uploads: usage.uploads,
             upload_bytes: usage.upload_bytes,
             cost_frost: usage.cost_frost,
+            estimated_cost_frost: Some(usage.estimated_cost_frost).filter(|frost| *frost > 0),
             stored_bytes: usage.stored_bytes,
         };
         Self {

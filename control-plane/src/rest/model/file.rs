@@ -82,6 +82,10 @@ pub(in crate::rest) struct Version {
     ends_at: Option<String>,
     /// What it cost, in FROST: 10⁻⁹ WAL. 0 if Walrus had it already.
     cost_frost: u64,
+    /// The part of `costFrost` that is an estimate, because a publisher may have paid without reporting the cost. Omitted if 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    estimated_cost_frost: Option<u64>,
     /// Which one stored it.
     publisher: Option<String>,
     #[schema(format = DateTime)]
@@ -205,6 +209,7 @@ impl From<admin::Version> for Version {
             end_epoch: Some(version.end_epoch).filter(|epoch| *epoch > 0),
             ends_at: time(version.ends_at_ms),
             cost_frost: version.cost_frost,
+            estimated_cost_frost: Some(version.estimated_cost_frost).filter(|frost| *frost > 0),
             publisher: some(version.publisher),
             uploaded_at: time(version.created_at_ms),
             uploaded_by: version.created_by,

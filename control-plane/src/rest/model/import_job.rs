@@ -121,6 +121,11 @@ struct ListedResult {
     id: Option<String>,
     /// As Walrus says; null if it is not added.
     size: Option<u64>,
+    /// Estimated cost in FROST of the purchase that follows the import into a vault that renews. For a file in a quilt it is the
+    /// cost of the whole quilt, which is bought once. Omitted if no purchase is due.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    renewal_cost_frost: Option<u64>,
     /// Why it is not added: a code, and what it means.
     code: Option<String>,
     problem: Option<String>,
@@ -194,6 +199,7 @@ impl From<admin::ImportFilesResponse> for ListedResults {
             name: result.name,
             id: some(result.file),
             size: Some(result.size).filter(|_| result.reason.is_empty()),
+            renewal_cost_frost: Some(result.renewal_cost_frost).filter(|frost| *frost > 0),
             code: some(result.reason),
             problem: some(result.message),
         };

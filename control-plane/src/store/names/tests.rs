@@ -128,6 +128,7 @@ impl Scene {
             configured_epochs: 2,
             end_epoch: 9,
             cost_frost: 0,
+            estimated_cost_frost: 0,
             fence: self.fence().await,
         };
         self.events(Action::Certify(certification.into())).await

@@ -89,6 +89,7 @@ async fn certify(store: &Store, n: u8) {
         configured_epochs: 2,
         end_epoch: 9,
         cost_frost: 5,
+        estimated_cost_frost: 0,
         fence: store.take_job("storing", "test", Duration::ZERO).await.unwrap().unwrap(),
     };
     change(store, Action::Certify(certification.into())).await.unwrap();

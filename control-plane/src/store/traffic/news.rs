@@ -61,17 +61,32 @@ pub(in crate::store) async fn stored(
     tx: &mut Tx,
     certification: &Certification,
 ) -> Result<(), StoreError> {
-    if certification.cost_frost == 0 {
+    let blobs = certification.blobs.iter().map(|blob| blob.id.as_bytes().to_vec()).collect();
+    paid(tx, blobs, certification.cost_frost, certification.estimated_cost_frost).await
+}
+
+/// Splits a cost in FROST, of which `estimated` is an estimate, among the files that have these blobs.
+pub(in crate::store) async fn paid(
+    tx: &mut Tx,
+    blobs: Vec<Vec<u8>>,
+    cost: u64,
+    estimated: u64,
+) -> Result<(), StoreError> {
+    if cost == 0 {
         return Ok(());
     }
-    let blobs = certification.blobs.iter().map(|blob| blob.id.as_bytes().to_vec());
-    let whose = owners::whose(tx, By::Blob, &blobs.collect::<Vec<_>>()).await?;
-    let (mut left, mut files) = (certification.cost_frost, whose.len() as u64);
+    let whose = owners::whose(tx, By::Blob, &blobs).await?;
+    let (mut left, mut files) = ([cost.saturating_sub(estimated), estimated], whose.len() as u64);
     let news = |Owned { vault, vault_name, owner, .. }: &Owned| {
         // So that all parts together are the whole.
-        let cost_frost = left / files;
-        (left, files) = (left - cost_frost, files - 1);
-        let tally = Tally { cost_frost, label: vault_name.clone(), ..Tally::default() };
+        let [reported, estimated] = left.map(|frost| frost / files);
+        (left, files) = ([left[0] - reported, left[1] - estimated], files - 1);
+        let tally = Tally {
+            cost_frost: reported + estimated,
+            estimated_cost_frost: estimated,
+            label: vault_name.clone(),
+            ..Tally::default()
+        };
         News { subject: Subject::Vault, name: vault.clone(), owner: owner.clone(), tally }
     };
     tell(tx, whose.values().map(news).collect()).await

@@ -45,6 +45,9 @@ pub(crate) struct Tally {
     /// What storing cost.
     #[prost(uint64, tag = "13")]
     pub(crate) cost_frost: u64,
+    /// The part of `cost_frost` that is an estimate.
+    #[prost(uint64, tag = "20")]
+    pub(crate) estimated_cost_frost: u64,
     /// Of all versions in a vault, when that was last looked at. It is no sum, and adding leaves it alone.
     #[prost(uint64, tag = "14")]
     pub(crate) stored_bytes: u64,
@@ -92,6 +95,7 @@ impl Tally {
             (&mut self.upload_bytes, more.upload_bytes),
             (&mut self.api_calls, more.api_calls),
             (&mut self.cost_frost, more.cost_frost),
+            (&mut self.estimated_cost_frost, more.estimated_cost_frost),
         ] {
             *sum = sum.saturating_add(more);
         }

@@ -185,6 +185,7 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
         configured_epochs: 1,
         end_epoch: 7,
         cost_frost: 1_001,
+        estimated_cost_frost: 0,
         fence,
     };
     let mut tx = store.write().await.unwrap();

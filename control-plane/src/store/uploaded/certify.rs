@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
 
-use super::{spent, stored};
+use super::{attempts, spent, stored};
 use crate::{
     model::file_change::{Certification, Certified},
     store::{ROWS, StoreError, Tx, names, number, sql, statement::Statement, traffic},
@@ -19,13 +19,22 @@ pub(in crate::store) async fn blobs(
 ) -> Result<(u64, Vec<Vec<u8>>), StoreError> {
     certification.fence.hold(tx).await?;
     let there = there(tx, &certification.blobs).await?;
-    spent::settle(tx, &certification.told.id, certification.cost_frost, number(now)).await?;
+    // The budget has counted the estimated part already, when its attempts failed.
+    let reported = certification.cost_frost.saturating_sub(certification.estimated_cost_frost);
+    let id = &certification.told.id;
+    spent::settle(tx, id, reported, number(now)).await?;
+    if reported > 0 {
+        // The publisher had no earlier purchase to reuse.
+        spent::release(tx, id, &certification.publisher).await?;
+    }
+    attempts::take(tx, id).await?;
     let count = certification.blobs.len().max(1) as u64;
     for blob in &certification.blobs {
         sqlx::query(
             "UPDATE blobs SET state = $1, content = $2, publisher = $3, \
              object = CASE WHEN $4 = '' THEN object ELSE $4 END, end_epoch = $5, \
-             cost_frost = cost_frost + $6, problem = '', certified_at_ms = $7, \
+             cost_frost = cost_frost + $6, estimated_cost_frost = estimated_cost_frost + $11, \
+             problem = '', certified_at_ms = $7, \
              next_at_ms = $7, attempts = 0, remote = '', spool = CASE WHEN ABS(epochs) > $9 \
              OR (epochs <= 0 AND $10 > $9) THEN spool ELSE '' END WHERE id = $8",
         )
@@ -39,6 +48,7 @@ pub(in crate::store) async fn blobs(
         .bind(&blob.id.as_bytes()[..])
         .bind(i64::from(certification.epochs))
         .bind(i64::from(certification.configured_epochs))
+        .bind(sql(certification.estimated_cost_frost / count))
         .execute(&mut **tx)
         .await?;
     }

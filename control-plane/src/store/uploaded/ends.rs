@@ -185,6 +185,29 @@ impl Store {
         rows.into_iter().map(renewal).collect()
     }
 
+    /// Records the end epoch of a linked blob or quilt, for its files that have none.
+    pub(crate) async fn set_end_epoch(
+        &self,
+        fence: Fence,
+        blob: &BlobId,
+        end_epoch: u32,
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        // A patch id is the id of its quilt followed by five bytes.
+        let last = [&blob.as_bytes()[..], &[u8::MAX; 5][..]].concat();
+        sqlx::query(
+            "UPDATE blobs SET end_epoch = $1 WHERE content >= $2 AND content <= $3 AND state = 3 \
+             AND end_epoch = 0",
+        )
+        .bind(i64::from(end_epoch))
+        .bind(&blob.as_bytes()[..])
+        .bind(last)
+        .execute(&mut *tx)
+        .await?;
+        Ok(tx.commit().await?)
+    }
+
     /// The BLAKE3 of a blob that was uploaded; none if it is a quilt, whose files were, or if only Walrus had its bytes.
     pub(crate) async fn digest_of(&self, blob: &BlobId) -> Result<Option<[u8; 32]>, StoreError> {
         let digest: Option<Vec<u8>> = sqlx::query_scalar(

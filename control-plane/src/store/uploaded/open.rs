@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
-use super::{DAMAGED, Epochs, spent, stored};
+use super::{DAMAGED, Epochs, attempts, spent, stored};
 use crate::{
     model::{audit::Draft, webhook::Involved},
     store::{
@@ -68,6 +68,8 @@ pub(crate) struct Attempt<'a> {
     /// What it may cost, in FROST, and the most that a day may; 0 is no limit.
     pub(crate) frost: u64,
     pub(crate) max_frost_per_day: u64,
+    /// The cost to record if the publisher pays without reporting it, in FROST; 0 if no wallet pays.
+    pub(crate) estimate: u64,
 }
 
 /// Whether it may begin.
@@ -209,6 +211,7 @@ impl Store {
         fence.hold(&mut tx).await?;
         let now = now_ms();
         spent::doubt_all(&mut tx, now).await?;
+        attempts::prune(&mut tx, now).await?;
         sqlx::query("UPDATE blobs SET next_at_ms = $1 WHERE spool <> '' AND next_at_ms > $1")
             .bind(sql(now))
             .execute(&mut *tx)
@@ -222,10 +225,10 @@ impl Store {
         fence: Fence,
         attempt: &Attempt<'_>,
     ) -> Result<Begun, StoreError> {
-        let Attempt { blob, of, attempt, publisher, until_ms, frost, max_frost_per_day } = attempt;
+        let Attempt { blob, of, publisher, until_ms, .. } = attempt;
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        if !spent::reserve(&mut tx, blob, *frost, *max_frost_per_day, now_ms()).await? {
+        if !attempts::reserve(&mut tx, attempt).await? {
             return Ok(Begun::TooDear);
         }
         if !of.is_empty() {
@@ -233,7 +236,10 @@ impl Store {
             select.push("AND state <> 3 AND spool <> '' AND id IN ").list(ids(of));
             let untold: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
             let mut update = Statement::new(&tx, "UPDATE blobs SET attempts = ");
-            update.bind(i64::from(*attempt)).push(", asked = ").bind((*publisher).to_owned());
+            update
+                .bind(i64::from(attempt.attempt))
+                .push(", asked = ")
+                .bind((*publisher).to_owned());
             update.push(", next_at_ms = ").bind(sql(*until_ms));
             // What is there already is as it was.
             update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
@@ -246,18 +252,6 @@ impl Store {
         }
         tx.commit().await?;
         Ok(Begun::Yes)
-    }
-
-    /// Notes that a publisher may have paid, although nobody knows what came of it.
-    pub(crate) async fn doubt_attempt(
-        &self,
-        fence: Fence,
-        blob: &BlobId,
-    ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        spent::doubt(&mut tx, blob, now_ms()).await?;
-        Ok(tx.commit().await?)
     }
 
     /// They are tried again then, and this is why; whether somebody has to change something before that is of use.
@@ -309,6 +303,7 @@ impl Store {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         spent::settle(&mut tx, blob, 0, now_ms()).await?;
+        attempts::write_off(&mut tx, blob, blobs).await?;
         // Failures of the last day are counted by this time, and these may have been tried for longer. Nothing else reads it
         // before bytes come again, with another.
         let mut update = Statement::new(&tx, "UPDATE blobs SET spool = '', received_at_ms = ");
@@ -393,6 +388,6 @@ async fn tell(
     Ok(())
 }
 
-fn ids(blobs: &[BlobId]) -> impl Iterator<Item = Vec<u8>> {
+pub(super) fn ids(blobs: &[BlobId]) -> impl Iterator<Item = Vec<u8>> {
     blobs.iter().map(|id| id.as_bytes().to_vec())
 }

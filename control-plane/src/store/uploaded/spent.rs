@@ -2,6 +2,9 @@
 //!
 //! A blob has a line under its id while it is not known what its next purchase costs. What was paid, or may have been by a
 //! try of which nobody heard the end, has lines of its own, which nobody changes.
+//!
+//! A 500 from a publisher creates a hold: one line for each blob and publisher, however many requests fail. A retry at that
+//! publisher draws on the hold, so an empty wallet cannot use up the budget.
 
 use wcdn_proto::BlobId;
 
@@ -31,17 +34,48 @@ pub(super) async fn reserve(
     Ok(true)
 }
 
-/// Nobody knows what became of a purchase: it counts as if it had been made.
-pub(super) async fn doubt(tx: &mut Tx, blob: &BlobId, now_ms: u64) -> Result<(), StoreError> {
-    sqlx::query("UPDATE spent SET id = $1 WHERE id = $2")
-        .bind(format!("{blob} {now_ms}"))
-        .bind(blob.to_string())
+/// Counts a purchase that a publisher may have made before it returned 500.
+pub(super) async fn hold(
+    tx: &mut Tx,
+    blob: &BlobId,
+    publisher: &str,
+    frost: u64,
+    now_ms: u64,
+) -> Result<(), StoreError> {
+    add(tx, hold_id(blob, publisher), frost, now_ms).await
+}
+
+/// Returns the amount of a hold that still counts against the budget; 0 if there is none.
+pub(super) async fn held(
+    tx: &mut Tx,
+    blob: &BlobId,
+    publisher: &str,
+    now_ms: u64,
+) -> Result<u64, StoreError> {
+    let held: Option<i64> =
+        sqlx::query_scalar("SELECT frost FROM spent WHERE id = $1 AND at_ms > $2")
+            .bind(hold_id(blob, publisher))
+            .bind(sql(now_ms.saturating_sub(DAY_MS)))
+            .fetch_optional(&mut **tx)
+            .await?;
+    Ok(held.map_or(0, number))
+}
+
+/// Returns a hold to the budget.
+pub(super) async fn release(tx: &mut Tx, blob: &BlobId, publisher: &str) -> Result<(), StoreError> {
+    sqlx::query("DELETE FROM spent WHERE id = $1")
+        .bind(hold_id(blob, publisher))
         .execute(&mut **tx)
         .await?;
     Ok(())
 }
 
-/// The same of all purchases that were under way.
+/// Contains a space, so that [`doubt_all`] leaves the line alone.
+fn hold_id(blob: &BlobId, publisher: &str) -> String {
+    format!("{blob} at {publisher}")
+}
+
+/// Counts every purchase that was in progress as if it had been made.
 pub(super) async fn doubt_all(tx: &mut Tx, now_ms: u64) -> Result<(), StoreError> {
     sqlx::query("UPDATE spent SET id = id || $1 WHERE id NOT LIKE '% %'")
         .bind(format!(" {now_ms}"))
@@ -65,7 +99,8 @@ pub(super) async fn settle(
     if frost == 0 {
         return Ok(());
     }
-    add(tx, format!("{blob} {now_ms}"), frost, now_ms).await
+    // Two publishers can fail within one millisecond.
+    add(tx, format!("{blob} {now_ms} {}", rand::random::<u32>()), frost, now_ms).await
 }
 
 async fn add(tx: &mut Tx, id: String, frost: u64, now_ms: u64) -> Result<(), StoreError> {

@@ -1,5 +1,6 @@
 //! Uploaded bytes are stored once, and no day costs more than it may.
 
+mod attempts;
 mod copies;
 mod found;
 mod refused;
@@ -13,6 +14,7 @@ use std::{collections::BTreeMap, time::Duration};
 use wcdn_proto::{BlobId, CertifiedBlob, ContentId, QuiltPatchId};
 
 use super::{
+    attempts::Outcome,
     ends::Ending,
     open::{Attempt, Begun, OpenBlob, Storer},
     *,
@@ -116,16 +118,8 @@ impl Scene {
     }
 
     async fn begin(&self, n: u8, frost: u64) -> Begun {
-        let attempt = Attempt {
-            blob: blob(n),
-            of: &[blob(n)],
-            attempt: 1,
-            publisher: "one",
-            until_ms: now_ms() + DAY_MS,
-            frost,
-            max_frost_per_day: 100,
-        };
-        self.store.begin_attempt(self.fence, &attempt).await.unwrap()
+        let of = [blob(n)];
+        self.store.begin_attempt(self.fence, &attempts::attempt(&of, "one", frost)).await.unwrap()
     }
 
     /// Walrus has these in a blob, until this epoch.
@@ -166,6 +160,7 @@ impl Scene {
             configured_epochs: 26,
             end_epoch,
             cost_frost: cost,
+            estimated_cost_frost: 0,
             fence: self.fence,
         }
     }
@@ -267,7 +262,7 @@ async fn a_day_costs_no_more_than_it_may_whatever_becomes_of_tries(on: Backend) 
     assert_eq!(scene.begin(1, 70).await, Begun::Yes, "the same is tried again");
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 30).await;
     assert_eq!(scene.begin(2, 60).await, Begun::Yes, "it was cheaper");
-    scene.store.doubt_attempt(scene.fence, &blob(2)).await.unwrap();
+    scene.fail(2, "one", 60, Outcome::Unknown).await;
     assert_eq!(scene.begin(2, 60).await, Begun::TooDear, "it may have been paid for");
     assert_eq!(scene.begin(3, 10).await, Begun::Yes);
     // Whoever takes over does not know what became of that.

@@ -109,6 +109,7 @@ impl Turn {
             // The account there pays, and not a wallet that has a budget here.
             frost: 0,
             max_frost_per_day: 0,
+            estimate: 0,
         };
         match self.surely("begin", || self.store().begin_attempt(self.fence, &attempt)).await {
             Begun::Yes => Ok(()),

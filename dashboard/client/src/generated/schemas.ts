@@ -658,6 +658,11 @@ export type ListedResult = {
   id?: string | null;
   name: string;
   problem?: string | null;
+  /**
+   * Estimated cost in FROST of the purchase that follows the import into a vault that renews. For a file in a quilt it is the
+   * cost of the whole quilt, which is bought once. Omitted if no purchase is due.
+   */
+  renewalCostFrost?: number;
   /** As Walrus says; null if it is not added. */
   size?: number | null;
 };
@@ -1416,6 +1421,8 @@ export type Usage = {
   bytes: number;
   /** What storing cost, in FROST (10⁻⁹ WAL). */
   costFrost: number;
+  /** The part of `costFrost` that is an estimate. Omitted if 0. */
+  estimatedCostFrost?: number;
   owner: string;
   requests: number;
   /** Of all versions, at the end of the month or now. */
@@ -1498,6 +1505,8 @@ export type Version = {
   endEpoch?: number | null;
   /** About when that is. */
   endsAt?: string | null;
+  /** The part of `costFrost` that is an estimate, because a publisher may have paid without reporting the cost. Omitted if 0. */
+  estimatedCostFrost?: number;
   /**
    * True if that is in vain until somebody has changed something, which `problem` names. Left out where it passes by itself: a
    * publisher is busy, slow or away.

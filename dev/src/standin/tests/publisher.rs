@@ -52,6 +52,12 @@ async fn a_permanent_blob_is_paid_for_once_and_one_that_may_be_deleted_each_time
         assert!(matches!(stored, Ok(Stored::NewlyCreated { .. })), "{stored:?}");
     }
     assert_eq!(paid(&walrus).await.1, 4);
+    // A permanent copy does not make a deletable one free, nor the other way round.
+    let permanent = StoreOptions { epochs: Some(1), ..PERMANENT };
+    for (body, options) in [("twice", StoreOptions::default()), ("deletable", permanent)] {
+        let stored = walrus.publisher.store(body.into(), options).await;
+        assert!(matches!(stored, Ok(Stored::NewlyCreated { .. })), "{body}: {stored:?}");
+    }
 }
 
 #[tokio::test]
@@ -172,7 +178,11 @@ async fn the_publisher_says_what_is_too_large_however_large_it_is() {
         assert!(matches!(blob, Err(PublisherError::TooLarge)), "{length}: {blob:?}");
         let part = QuiltPart { content, ..part("large") };
         let quilt = walrus.publisher.store_quilt(vec![part], StoreOptions::default()).await;
-        assert!(matches!(quilt, Err(PublisherError::TooLarge)), "{length}: {quilt:?}");
+        let Err(PublisherError::BadRequest { reason, message }) = quilt else {
+            panic!("{length}: {quilt:?}")
+        };
+        assert_eq!(reason, "MALFORMED_REQUEST");
+        assert!(message.contains("failed to parse multipart form"), "{message}");
     }
 }
 

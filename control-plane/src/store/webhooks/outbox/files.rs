@@ -24,6 +24,8 @@ from_row! {
         content: Vec<u8>,
         state: i64,
         problem: String,
+        cost_frost: i64,
+        estimated_cost_frost: i64,
     }
 }
 
@@ -35,7 +37,8 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT f.id, f.name, f.vault, v.name AS vault_name, v.owner, r.number, r.media_type, \
-             b.length, b.content, b.state, b.problem FROM versions r JOIN files f ON f.id = r.file \
+             b.length, b.content, b.state, b.problem, b.cost_frost, b.estimated_cost_frost \
+             FROM versions r JOIN files f ON f.id = r.file \
              JOIN vaults v ON v.id = f.vault JOIN blobs b ON b.id = r.blob WHERE ",
             $rest
         )
@@ -118,6 +121,12 @@ impl FileFacts {
         }
         if kind == "file.served" {
             data["regions"] = draft.detail["regions"].clone();
+        }
+        if ["file.certified", "file.failed"].contains(&kind) {
+            data["costFrost"] = json!(self.0.cost_frost);
+            if self.0.estimated_cost_frost > 0 {
+                data["estimatedCostFrost"] = json!(self.0.estimated_cost_frost);
+            }
         }
         if !self.0.problem.is_empty() {
             data["problem"] = json!(self.0.problem);

@@ -204,6 +204,8 @@ class Version(TypedDict):
     """The epoch of Walrus at whose beginning it ends."""
     endsAt: NotRequired[str | None]
     """About when that is."""
+    estimatedCostFrost: NotRequired[int]
+    """The part of `costFrost` that is an estimate, because a publisher may have paid without reporting the cost. Omitted if 0."""
     needsOperator: NotRequired[bool]
     """True if that is in vain until somebody has changed something, which `problem` names. Left out where it passes by itself: a
     publisher is busy, slow or away.
@@ -801,6 +803,10 @@ class ListedResult(TypedDict):
     """The id of the file; null in a dry run, and if it is none."""
     name: str
     problem: NotRequired[str | None]
+    renewalCostFrost: NotRequired[int]
+    """Estimated cost in FROST of the purchase that follows the import into a vault that renews. For a file in a quilt it is the
+    cost of the whole quilt, which is bought once. Omitted if no purchase is due.
+    """
     size: NotRequired[int | None]
     """As Walrus says; null if it is not added."""
 
@@ -1630,6 +1636,8 @@ class Usage(TypedDict):
     bytes: int
     costFrost: int
     """What storing cost, in FROST (10⁻⁹ WAL)."""
+    estimatedCostFrost: NotRequired[int]
+    """The part of `costFrost` that is an estimate. Omitted if 0."""
     owner: str
     requests: int
     storedBytes: int

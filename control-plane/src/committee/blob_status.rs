@@ -1,0 +1,96 @@
+//! The status of a blob on the chain, as a majority of sampled storage nodes reports it.
+
+use std::time::Duration;
+
+use futures_util::{Stream, StreamExt as _, stream::FuturesUnordered};
+use parking_lot::Mutex;
+use rand::seq::IndexedRandom as _;
+use tokio::time::timeout;
+use wcdn_proto::BlobId;
+use wcdn_walrus::{BlobStatus, HttpClient, HttpOptions, Member, StorageNode};
+
+use super::Committees;
+
+/// Storage nodes queried for one blob. A status carries no proof, so more than half of them must agree.
+const SAMPLE: usize = 9;
+
+/// Timeout of one lookup, including connection setup.
+const TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The storage nodes of the committee that was read last.
+#[derive(Debug)]
+pub(super) struct StatusClient {
+    http: HttpClient,
+    members: Mutex<Vec<Member>>,
+}
+
+impl StatusClient {
+    pub(super) fn new(allow_private: bool) -> Self {
+        // Operators of storage nodes choose their addresses.
+        let options = HttpOptions { public_only: !allow_private, ..HttpOptions::default() };
+        Self { http: HttpClient::new(options), members: Mutex::default() }
+    }
+
+    pub(super) fn set_members(&self, members: &[Member]) {
+        *self.members.lock() = members.to_vec();
+    }
+
+    fn sample(&self) -> Vec<StorageNode> {
+        let members = self.members.lock();
+        let sample = members.sample(&mut rand::rng(), SAMPLE);
+        sample.map(|member| StorageNode::of(&self.http, member)).collect()
+    }
+}
+
+impl Committees {
+    /// Checks whether a source of storage nodes is configured.
+    pub(crate) fn has_storage_nodes(&self) -> bool {
+        self.shared.is_read
+    }
+
+    /// Queries storage nodes for the status of a blob. Returns `None` if there are none, or no majority agrees before the timeout.
+    pub(crate) async fn blob_status(&self, blob: &BlobId) -> Option<BlobStatus> {
+        let query = |node: StorageNode| async move { node.status(blob).await.ok() };
+        let queries: FuturesUnordered<_> =
+            self.shared.statuses.sample().into_iter().map(query).collect();
+        let count = queries.len();
+        timeout(TIMEOUT, majority(queries, count)).await.ok()?
+    }
+
+    /// Returns the epoch until which a blob is certain to be stored. A deletable blob has none.
+    pub(crate) fn guaranteed_end(&self, status: BlobStatus) -> Option<u32> {
+        let BlobStatus::Permanent { end_epoch, is_certified: true } = status else { return None };
+        (end_epoch > self.epoch().unwrap_or(0)).then_some(end_epoch)
+    }
+}
+
+/// Returns the first status that more than half of `count` responses have.
+async fn majority(
+    mut responses: impl Stream<Item = Option<BlobStatus>> + Unpin,
+    count: usize,
+) -> Option<BlobStatus> {
+    let mut seen = Vec::with_capacity(count);
+    while let Some(response) = responses.next().await {
+        seen.push(response);
+        if seen.iter().filter(|other| **other == response).count() > count / 2 {
+            return response;
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::stream;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_minority_of_nodes_cannot_decide_the_status() {
+        let until = |end_epoch| Some(BlobStatus::Permanent { end_epoch, is_certified: true });
+        let responses = [until(90), until(40), None, until(40), until(40)];
+        assert_eq!(majority(stream::iter(responses), 5).await, until(40));
+        let responses = [until(90), until(90), None, None, until(40)];
+        assert_eq!(majority(stream::iter(responses), 5).await, None);
+    }
+}

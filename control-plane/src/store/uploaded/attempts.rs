@@ -1,0 +1,162 @@
+//! Requests to publishers that may have been paid without a reported cost.
+
+use wcdn_proto::BlobId;
+
+use super::{
+    open::{Attempt, ids},
+    spent,
+};
+use crate::store::{
+    Store, StoreError, Tx, jobs::Fence, now_ms, number, sql, statement::Statement, traffic,
+};
+
+/// Retention of rows whose blob is never stored, for example because its file was deleted.
+const RETENTION_MS: u64 = 30 * 86_400_000;
+
+/// A purchase of one blob that a publisher may have made.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct UnconfirmedPurchase {
+    pub(crate) publisher: String,
+    /// Requests to the publisher, starting with the first one that may have been paid.
+    pub(crate) attempts: u32,
+    /// The estimated cost; 0 after [`Outcome::NotRegistered`].
+    pub(crate) frost: u64,
+}
+
+/// What a failed attempt means for the daily budget.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    /// Neither this attempt nor an earlier one at this publisher was paid.
+    Unpaid,
+    /// This attempt was not paid, but an earlier one may have been.
+    RetryRejected,
+    /// The publisher returned 500. Counts once for each blob and publisher.
+    ServerError,
+    /// The publisher returned 500, and storage nodes report that nothing was bought.
+    NotRegistered,
+    /// The attempt may have been paid. Counts every time.
+    Unknown,
+}
+
+impl Store {
+    /// Lists the unconfirmed purchases of a blob, the latest first.
+    pub(crate) async fn unconfirmed_purchases(
+        &self,
+        blob: &BlobId,
+    ) -> Result<Vec<UnconfirmedPurchase>, StoreError> {
+        let rows: Vec<(String, i64, i64)> = sqlx::query_as(
+            "SELECT publisher, attempts, frost FROM unconfirmed_purchases WHERE blob = $1 \
+             ORDER BY at_ms DESC",
+        )
+        .bind(&blob.as_bytes()[..])
+        .fetch_all(&self.readers)
+        .await?;
+        let purchase = |(publisher, attempts, frost)| UnconfirmedPurchase {
+            publisher,
+            attempts: u32::try_from(attempts).unwrap_or(u32::MAX),
+            frost: number(frost),
+        };
+        Ok(rows.into_iter().map(purchase).collect())
+    }
+
+    /// Replaces the budget reservation of a failed attempt with what it may have cost.
+    pub(crate) async fn fail_attempt(
+        &self,
+        fence: Fence,
+        attempt: &Attempt<'_>,
+        outcome: Outcome,
+    ) -> Result<(), StoreError> {
+        let Attempt { blob, publisher, frost, .. } = attempt;
+        let (mut tx, now) = (self.write().await?, now_ms());
+        fence.hold(&mut tx).await?;
+        let counted = if outcome == Outcome::Unknown { *frost } else { 0 };
+        spent::settle(&mut tx, blob, counted, now).await?;
+        let statement = match outcome {
+            Outcome::RetryRejected | Outcome::Unknown => None,
+            Outcome::ServerError => {
+                spent::hold(&mut tx, blob, publisher, *frost, now).await?;
+                None
+            }
+            Outcome::Unpaid => {
+                Some("DELETE FROM unconfirmed_purchases WHERE blob = $1 AND publisher = $2")
+            }
+            Outcome::NotRegistered => {
+                spent::release(&mut tx, blob, publisher).await?;
+                Some(
+                    "UPDATE unconfirmed_purchases SET frost = 0 WHERE blob = $1 AND publisher = $2",
+                )
+            }
+        };
+        if let Some(statement) = statement {
+            sqlx::query(statement)
+                .bind(&blob.as_bytes()[..])
+                .bind(*publisher)
+                .execute(&mut *tx)
+                .await?;
+        }
+        Ok(tx.commit().await?)
+    }
+}
+
+/// Reserves budget for an attempt and records it as possibly paid. Returns false if the budget is too small.
+pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, StoreError> {
+    let Attempt { blob, publisher, frost, max_frost_per_day, estimate, .. } = attempt;
+    let now = now_ms();
+    let needed = frost.saturating_sub(spent::held(tx, blob, publisher, now).await?);
+    if !spent::reserve(tx, blob, needed, *max_frost_per_day, now).await? {
+        return Ok(false);
+    }
+    if *estimate > 0 {
+        sqlx::query(
+            "INSERT INTO unconfirmed_purchases (blob, publisher, attempts, frost, at_ms) \
+             VALUES ($1, $2, 1, $3, $4) ON CONFLICT (blob, publisher) DO UPDATE SET \
+             attempts = CASE WHEN unconfirmed_purchases.frost = 0 THEN 1 \
+             ELSE unconfirmed_purchases.attempts + 1 END, \
+             frost = excluded.frost, at_ms = excluded.at_ms",
+        )
+        .bind(&blob.as_bytes()[..])
+        .bind(*publisher)
+        .bind(sql(*estimate))
+        .bind(sql(now))
+        .execute(&mut **tx)
+        .await?;
+    }
+    Ok(true)
+}
+
+/// Deletes the unconfirmed purchases of a blob, and returns their estimated total in FROST.
+pub(super) async fn take(tx: &mut Tx, blob: &BlobId) -> Result<u64, StoreError> {
+    let costs: Vec<i64> =
+        sqlx::query_scalar("DELETE FROM unconfirmed_purchases WHERE blob = $1 RETURNING frost")
+            .bind(&blob.as_bytes()[..])
+            .fetch_all(&mut **tx)
+            .await?;
+    Ok(costs.into_iter().map(number).fold(0, u64::saturating_add))
+}
+
+/// Adds the unconfirmed purchases of a blob that is given up to the cost of its files.
+pub(super) async fn write_off(
+    tx: &mut Tx,
+    blob: &BlobId,
+    files: &[BlobId],
+) -> Result<(), StoreError> {
+    let frost = take(tx, blob).await?;
+    if frost == 0 || files.is_empty() {
+        return Ok(());
+    }
+    let share = sql(frost / files.len() as u64);
+    let mut update = Statement::new(tx, "UPDATE blobs SET cost_frost = cost_frost + ");
+    update.bind(share).push(", estimated_cost_frost = estimated_cost_frost + ").bind(share);
+    update.push(" WHERE id IN ").list(ids(files));
+    update.build().execute(&mut **tx).await?;
+    traffic::paid(tx, ids(files).collect(), frost, frost).await
+}
+
+/// Deletes the rows that have outlived [`RETENTION_MS`].
+pub(super) async fn prune(tx: &mut Tx, now_ms: u64) -> Result<(), StoreError> {
+    sqlx::query("DELETE FROM unconfirmed_purchases WHERE at_ms < $1")
+        .bind(sql(now_ms.saturating_sub(RETENTION_MS)))
+        .execute(&mut **tx)
+        .await?;
+    Ok(())
+}

@@ -1,0 +1,125 @@
+//! Attempts that may have been paid: how they count against the budget, and where they are retried.
+
+use std::time::Duration;
+
+use wcdn_proto::{BlobId, OriginName};
+use wcdn_walrus::BlobStatus;
+
+use super::{
+    Turn,
+    asking::{Certificate, Upload},
+    verdict::{Paid, Verdict},
+};
+use crate::store::{
+    now_ms,
+    uploaded::{
+        attempts::{Outcome, UnconfirmedPurchase},
+        open::Attempt,
+    },
+};
+
+/// Number of retries sent to the same publisher before failing over. It may already have paid for the blob; another would pay again.
+pub(super) const STICKY_RETRIES: u32 = 2;
+
+/// Time added to the publisher's timeout before an attempt counts as abandoned.
+const MARGIN: Duration = Duration::from_secs(60);
+
+/// The purchases of one blob that publishers may have made, the latest first.
+#[derive(Debug)]
+pub(super) struct Purchases(Vec<UnconfirmedPurchase>);
+
+impl Purchases {
+    /// Returns the publisher that may have paid and has retries left.
+    pub(super) fn sticky_publisher(&self) -> Option<&str> {
+        let sticky = self.0.iter().find(|it| it.frost > 0 && it.attempts <= STICKY_RETRIES);
+        sticky.map(|purchase| purchase.publisher.as_str())
+    }
+
+    /// Checks whether an earlier request for the blob may have been paid by this publisher.
+    pub(super) fn includes(&self, publisher: &OriginName) -> bool {
+        self.at(publisher.as_str()).is_some()
+    }
+
+    fn at(&self, publisher: &str) -> Option<&UnconfirmedPurchase> {
+        self.0.iter().find(|purchase| purchase.publisher == publisher)
+    }
+}
+
+impl Turn {
+    pub(super) async fn purchases(&self, blob: &BlobId) -> Purchases {
+        Purchases(self.surely("list purchases", || self.store().unconfirmed_purchases(blob)).await)
+    }
+
+    /// Describes the next request to a publisher, with its expected cost.
+    pub(super) fn attempt<'a>(&self, upload: &'a Upload, publisher: &'a OriginName) -> Attempt<'a> {
+        let shared = &*self.shared;
+        // Intake has rejected blobs that are too large to encode.
+        let encoded = shared.encoding.encoded_len(upload.length).unwrap_or(u64::MAX);
+        let price = *shared.price.lock();
+        let limit =
+            u64::try_from((self.limit(upload.length) + MARGIN).as_millis()).unwrap_or(u64::MAX);
+        Attempt {
+            blob: upload.blob,
+            of: &upload.of,
+            attempt: upload.attempts.saturating_add(1),
+            publisher: publisher.as_str(),
+            until_ms: now_ms().saturating_add(limit),
+            frost: price.of(encoded, upload.epochs),
+            max_frost_per_day: shared.config.max_frost_per_day,
+            estimate: price.estimate(encoded, upload.epochs),
+        }
+    }
+
+    /// Records a failed attempt. Returns whether to retry at the same publisher before any other is tried.
+    pub(super) async fn record_failure(
+        &self,
+        attempt: &Attempt<'_>,
+        earlier: &Purchases,
+        verdict: &Verdict,
+    ) -> bool {
+        let before = earlier.at(attempt.publisher);
+        let maybe_paid = before.filter(|purchase| purchase.frost > 0);
+        let has_retries = maybe_paid.is_none_or(|purchase| purchase.attempts < STICKY_RETRIES);
+        // A publisher that was found not to have paid gets no second series of retries: it would keep the others from being tried.
+        let may_fail_over = !has_retries || before.is_some_and(|purchase| purchase.frost == 0);
+        let (outcome, is_sticky) = match verdict.paid {
+            Paid::Nothing if maybe_paid.is_none() => (Outcome::Unpaid, false),
+            Paid::Nothing => (Outcome::RetryRejected, has_retries && verdict.may_pass),
+            Paid::InVain => (Outcome::Unknown, false),
+            Paid::ForIt => (Outcome::Unknown, has_retries),
+            Paid::Perhaps if may_fail_over && self.is_unregistered(&attempt.blob).await => {
+                (Outcome::NotRegistered, false)
+            }
+            Paid::Perhaps => (Outcome::ServerError, has_retries),
+        };
+        self.surely("record failure", || self.store().fail_attempt(self.fence, attempt, outcome))
+            .await;
+        is_sticky
+    }
+
+    /// Adds the estimated cost of unconfirmed purchases to the cost that a publisher reported.
+    pub(super) async fn add_estimates(
+        &self,
+        blob: &BlobId,
+        earlier: &Purchases,
+        certificate: &mut Certificate,
+    ) {
+        let publisher = certificate.publisher.as_str();
+        // A publisher that reports a cost had no earlier purchase to reuse.
+        let reused = earlier.at(publisher).filter(|_| certificate.cost_frost == 0);
+        let all = self.purchases(blob).await;
+        let others = all.0.iter().filter(|purchase| purchase.publisher != publisher);
+        for purchase in others.chain(reused) {
+            self.shared.metrics.paid(&purchase.publisher, purchase.frost);
+            certificate.cost_frost = certificate.cost_frost.saturating_add(purchase.frost);
+            certificate.estimated_cost_frost =
+                certificate.estimated_cost_frost.saturating_add(purchase.frost);
+        }
+    }
+
+    /// Checks with storage nodes that the blob has no permanent registration, which every payment of ours creates.
+    async fn is_unregistered(&self, blob: &BlobId) -> bool {
+        let status = self.shared.committees.blob_status(blob).await;
+        matches!(status, Some(BlobStatus::Nonexistent | BlobStatus::Deletable { .. }))
+    }
+}

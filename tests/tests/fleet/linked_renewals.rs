@@ -1,0 +1,88 @@
+//! The end of a linked blob comes from storage nodes; storage is never bought to find it out.
+
+use http::Method;
+use serde_json::{Value, json};
+use wcdn_proto::BlobId;
+use wcdn_tests::{Fleet, bytes, eventually};
+
+use crate::uploads::{Uploader, fleet, id_of, purchases};
+
+/// Cost of a small blob for the vault's term of nine epochs, in FROST.
+const TERM_COST: u64 = 920_000;
+
+/// Stores a blob as another Walrus user would.
+async fn store(fleet: &Fleet, seed: u64, query: &str) -> BlobId {
+    let (content, url) = (bytes(seed, 5_000), format!("{}/v1/blobs?{query}", fleet.publisher()));
+    let reply = fleet.client.request(Method::PUT, &url).body(content.clone()).send().await;
+    assert!(reply.status.is_success(), "{reply:?}");
+    id_of(fleet.encoding, &content)
+}
+
+/// Links a blob into a vault, and returns the result for it.
+async fn link(uploader: &Uploader, vault: &str, blob: BlobId) -> Value {
+    let list =
+        json!({"vault": vault, "files": [{"name": blob.to_string(), "blobId": blob.to_string()}]});
+    let reply =
+        uploader.ask(Method::POST, "/imports/files", "application/json", list.to_string()).await;
+    assert!(reply.status.is_success(), "{reply:?}");
+    reply.json()["results"][0].clone()
+}
+
+/// Restarts the control plane, which starts a round of renewals.
+async fn renew(fleet: &mut Fleet, uploader: &mut Uploader) {
+    fleet.stop_control_plane().await;
+    fleet.start_control_plane().await;
+    *uploader = Uploader::of(fleet);
+}
+
+async fn ends_at(uploader: &Uploader, linked: &Value, epoch: u32) -> Value {
+    let id = linked["id"].as_str().unwrap();
+    eventually("the end is recorded", async || uploader.file(id).await["endEpoch"] == epoch).await;
+    uploader.file(id).await
+}
+
+#[tokio::test]
+async fn a_permanent_blob_costs_nothing_and_a_deletable_one_is_bought_once_for_the_full_term() {
+    let (mut fleet, mut uploader) = fleet(|_| {}).await;
+    uploader.has_vault(json!({"name": "photos", "epochs": 9, "renew": true})).await;
+    uploader.has_vault(json!({"name": "later", "epochs": 9})).await;
+    let permanent = store(&fleet, 1, "permanent=true&epochs=5").await;
+    let deletable = store(&fleet, 2, "epochs=20").await;
+    let later = store(&fleet, 3, "permanent=true&epochs=7").await;
+    let operator = fleet.operator();
+    eventually("storage nodes are known", async || {
+        operator.status().await.committee.is_some_and(|known| known.nodes > 0)
+    })
+    .await;
+
+    let linked = link(&uploader, "photos", permanent).await;
+    assert_eq!(linked["renewalCostFrost"], Value::Null);
+    assert_eq!(uploader.file(linked["id"].as_str().unwrap()).await["endEpoch"], 39);
+    let bought = link(&uploader, "photos", deletable).await;
+    assert_eq!(bought["renewalCostFrost"], TERM_COST);
+    // This one has no recorded end when its vault starts to renew.
+    let linked_earlier = link(&uploader, "later", later).await;
+    assert_eq!(linked_earlier["renewalCostFrost"], Value::Null);
+    let renews = json!({"renew": true}).to_string();
+    let reply = uploader.ask(Method::PATCH, "/vaults/later", "application/json", renews).await;
+    assert!(reply.status.is_success(), "{reply:?}");
+
+    renew(&mut fleet, &mut uploader).await;
+    assert_eq!(ends_at(&uploader, &bought, 43).await["costFrost"], TERM_COST);
+    assert_eq!(ends_at(&uploader, &linked_earlier, 41).await["costFrost"], 0);
+    for (blob, count) in [(permanent, 1), (deletable, 2), (later, 1)] {
+        assert_eq!(purchases(&fleet.publisher(), &blob).await, count, "{blob}");
+    }
+}
+
+#[tokio::test]
+async fn without_storage_nodes_the_cost_is_shown_and_the_full_term_is_bought_once() {
+    let (mut fleet, mut uploader) = fleet(|topology| topology.control.walrus.proofs = false).await;
+    uploader.has_vault(json!({"name": "photos", "epochs": 9, "renew": true})).await;
+    let blob = store(&fleet, 1, "epochs=20").await;
+    let linked = link(&uploader, "photos", blob).await;
+    assert_eq!(linked["renewalCostFrost"], TERM_COST);
+    renew(&mut fleet, &mut uploader).await;
+    assert_eq!(ends_at(&uploader, &linked, 43).await["costFrost"], TERM_COST);
+    assert_eq!(purchases(&fleet.publisher(), &blob).await, 2);
+}
