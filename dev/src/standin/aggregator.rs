@@ -97,6 +97,7 @@ async fn read(
     let ignores_ranges = daemon.faults.lock().ignore_ranges;
     let range = if ignores_ranges { None } else { range::of(&asked.headers, bytes.len())? };
     let part = range.clone().map_or(Part::Whole { is_checked }, Part::Bytes);
+    daemon.stats.lock().whole_reads += u64::from(range.is_none());
     daemon.gather(id, bytes.len(), &part).await?;
     let body = range.clone().map_or_else(|| bytes.clone(), |range| bytes.slice(range));
     let mut response = success(body, &id.to_string(), asked, attributes);
@@ -118,8 +119,11 @@ async fn byte_range(
     let end = start.checked_add(length).filter(|end| *end <= bytes.len() as u64 && length > 0);
     let window = end.and_then(|end| Some(usize::try_from(start).ok()?..usize::try_from(end).ok()?));
     let window = window.ok_or_else(|| {
-        let total = bytes.len();
-        invalid_byte_range(&format!("requested {length} bytes from {start}, blob size is {total}"))
+        invalid_byte_range(&match start.checked_add(length) {
+            _ if length == 0 => "length must be greater than 0".to_owned(),
+            None => "start + length overflows".to_owned(),
+            Some(end) => range::out_of_bounds(start, end, bytes.len()),
+        })
     })?;
     // This route has no other word for what storage nodes do not give.
     let gathered = daemon.gather(&id, bytes.len(), &Part::Bytes(window.clone())).await;

@@ -1,5 +1,7 @@
 //! How a daemon can be made to misbehave, and what it was asked.
 
+mod proxy;
+
 use std::{collections::BTreeMap, convert::Infallible, sync::Arc, task::Poll, time::Duration};
 
 use axum::{
@@ -62,6 +64,14 @@ pub struct Faults {
     pub dead_rows: f64,
     /// Aggregators: answer a range with the whole blob.
     pub ignore_ranges: bool,
+    /// Aggregators: have no `/byte-range` route, like versions before 1.38.
+    pub no_byte_range: bool,
+    /// Aggregators: cache a 404 for a blob until the faults change or a request with `Cache-Control` finds it.
+    pub cache_404: bool,
+    /// Aggregators: send the `ETag` as `W/"…"`.
+    pub weak_etag: bool,
+    /// Aggregators: send no `ETag`.
+    pub drop_etag: bool,
     /// Aggregators: say 404 of an object that does not exist, as those before version 1.50 did, and not
     /// 500.
     pub missing_object_is_404: bool,
@@ -115,6 +125,8 @@ pub struct Stats {
     requests: u64,
     /// By the text form, as ids have no other in JSON.
     by_blob: BTreeMap<String, u64>,
+    /// Number of times that an aggregator started to read a whole blob.
+    pub(super) whole_reads: u64,
     /// What a publisher paid, in FROST, and how often for each blob.
     paid_frost: u64,
     purchases: BTreeMap<String, u64>,
@@ -185,7 +197,10 @@ pub(super) async fn before(
         return ([(header::CONTENT_TYPE, "text/html")], page).into_response();
     }
     let cut = request.extensions().get::<Cut>().cloned();
-    let response = next.run(request).await;
+    let response = match daemon.kind {
+        Kind::Aggregator => proxy::forward(&daemon, &faults, request, next).await,
+        Kind::Publisher | Kind::StorageNode(_) => next.run(request).await,
+    };
     if faults.damage() && daemon.kind != Kind::Publisher && response.status().is_success() {
         faults.spoil(response, cut.unwrap_or_default()).await
     } else {
@@ -287,14 +302,16 @@ impl Stats {
 
     fn count(&mut self, path: &str) {
         self.requests += 1;
-        // A patch counts for the quilt it is in; an object is known by its blob only once found.
-        let quilt = |part: &str| Some(part.parse::<QuiltPatchId>().ok()?.quilt());
-        let blob =
-            path.split('/').find_map(|part| part.parse::<BlobId>().ok().or_else(|| quilt(part)));
-        if let Some(blob) = blob {
+        if let Some(blob) = blob_in(path) {
             *self.by_blob.entry(blob.to_string()).or_default() += 1;
         }
     }
+}
+
+/// Returns the blob that a path names. A patch counts for its quilt; an object has no blob until it is resolved.
+fn blob_in(path: &str) -> Option<BlobId> {
+    let quilt = |part: &str| Some(part.parse::<QuiltPatchId>().ok()?.quilt());
+    path.split('/').find_map(|part| part.parse::<BlobId>().ok().or_else(|| quilt(part)))
 }
 
 /// Sends the response, or closes the connection where it is marked so.

@@ -36,10 +36,12 @@ pub(super) fn of(headers: &HeaderMap, length: usize) -> Result<Option<Range<usiz
         return refuse("start is greater than end");
     }
     if last >= length {
-        let end = last.saturating_add(1);
-        return refuse(&format!(
-            "byte range out of bounds: requested {first}-{end}, blob size is {length}"
-        ));
+        return refuse(&out_of_bounds(first as u64, last.saturating_add(1) as u64, length));
     }
     Ok(Some(first..last + 1))
+}
+
+/// Returns Walrus's message for a range that ends beyond the blob. Clients read the length from it.
+pub(super) fn out_of_bounds(start: u64, end: u64, length: usize) -> String {
+    format!("byte range out of bounds: requested {start}-{end}, blob size is {length}")
 }
