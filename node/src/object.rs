@@ -5,7 +5,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 use wcdn_proto::{BlobId, ObjectId, Position};
-use wcdn_walrus::ResolvedObject;
+use wcdn_walrus::{AggregatorError, InvalidAnswer, ResolvedObject};
 
 use crate::{
     cache::fill::{
@@ -16,7 +16,7 @@ use crate::{
     content::{media_type::MediaType, owner_headers::OwnerHeaders},
     origin::{
         Need,
-        attempt::in_time,
+        attempt::{AttemptError, in_time},
         quorum::{self, Quorum},
     },
     overload::ShedReason,
@@ -203,6 +203,7 @@ impl Objects {
         let (mut tried, mut kind) = (Tried::default(), Exhaustion::Broken);
         let (mut unsettled, mut asked) = (Vec::new(), 0);
         let mut tries = pool.fetch().tries.max(needed);
+        let mut untagged = 0;
         for origin in &origins {
             let permit = match origin.acquire(Need::LastResort) {
                 Ok(permit) if tries > 0 => permit,
@@ -221,6 +222,21 @@ impl Objects {
                 Ok(resolved) => {
                     origin.served();
                     (Some(resolved.blob), Said::by(&resolved))
+                }
+                // The origin's proxy removed the `ETag`. That is not a fault, so another origin gets this try.
+                Err(
+                    error @ AttemptError::Refused(AggregatorError::Invalid(InvalidAnswer::Etag)),
+                ) => {
+                    origin.failed(&error);
+                    tried.push(origin.name().clone(), &error);
+                    untagged += 1;
+                    tries += usize::from(untagged <= pool.fetch().spread);
+                    continue;
+                }
+                // Without `Range` the origin reads the whole blob, which may be large, before it responds.
+                Err(error) if error.is_timeout() && origin.aggregator().ignores_range() => {
+                    tried.push(origin.name().clone(), &error);
+                    continue;
                 }
                 // Of an object that does not exist, or is no blob, aggregators say that they failed.
                 Err(error) if error.may_be_about_blob() => {

@@ -57,6 +57,8 @@ use crate::{
 pub struct Origin {
     spec: OriginSpec,
     aggregator: Aggregator,
+    /// The same client, for blobs that are known to exist.
+    bypassing_cached_404: Aggregator,
     authority: String,
     record: Mutex<Record>,
     in_flight: AtomicUsize,
@@ -98,6 +100,7 @@ pub struct Permit {
     probes: bool,
     /// Whether it is for a few rows.
     is_part: bool,
+    bypasses_cached_404: bool,
 }
 
 /// Why an origin is not to be asked at this moment, though it may be well.
@@ -141,8 +144,10 @@ impl Origin {
         traffic: Arc<Traffic>,
         shared: Shared,
     ) -> Self {
+        let aggregator = Aggregator::new(http.clone(), spec.url.clone());
         Self {
-            aggregator: Aggregator::new(http.clone(), spec.url.clone()),
+            bypassing_cached_404: aggregator.bypassing_cached_404(),
+            aggregator,
             authority: spec.url.authority().to_ascii_lowercase(),
             weight: AtomicU32::new(spec.weight),
             is_banned: AtomicBool::new(spec.ejected),
@@ -188,6 +193,11 @@ impl Origin {
         &self.authority
     }
 
+    /// Returns the expected time to a response head, or `None` before the first request.
+    pub(crate) fn expected_latency(&self) -> Option<Duration> {
+        self.record.lock().latency.expected(Instant::now())
+    }
+
     /// Whether its word alone is believed.
     pub fn is_trusted(&self) -> bool {
         self.spec.trusted
@@ -224,7 +234,8 @@ impl Origin {
         taken.map_err(|_| Unready::Full(self.limit))?;
         // From here on the permit returns what was taken.
         self.parts.fetch_add(usize::from(is_part), AcqRel);
-        let mut permit = Permit { origin: Arc::clone(self), probes: false, is_part };
+        let mut permit =
+            Permit { origin: Arc::clone(self), probes: false, is_part, bypasses_cached_404: false };
         let has_budget = record.pace.take(now);
         permit.probes = has_budget && record.health.admit(now);
         drop(record);
@@ -339,6 +350,21 @@ impl Permit {
     /// Who may be asked.
     pub fn origin(&self) -> &Arc<Origin> {
         &self.origin
+    }
+
+    /// Sets whether a 404 is checked again with a request that bypasses the origin's cache.
+    pub(crate) fn bypassing_cached_404(mut self, bypass: bool) -> Self {
+        self.bypasses_cached_404 = bypass;
+        self
+    }
+
+    /// Returns the client to send the request with.
+    pub(crate) fn aggregator(&self) -> &Aggregator {
+        if self.bypasses_cached_404 {
+            &self.origin.bypassing_cached_404
+        } else {
+            &self.origin.aggregator
+        }
     }
 }
 

@@ -8,6 +8,8 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use wcdn_proto::{BlobId, Position};
 
+use super::Cache;
+
 /// A short memory of absences, so that a page with a dead link does not hammer the origins.
 ///
 /// Short, because a blob appears seconds after it was asked for too early; bounded, because
@@ -40,9 +42,12 @@ pub struct Refusal {
 /// Ids remembered; beyond it the expired ones are dropped, then nothing is added.
 const MAX_IDS: usize = 16_384;
 
-/// Events remembered, and for how long: longer than any fetch takes. One that is forgotten costs a refusal for its time.
-const MAX_CERTIFIED: usize = 4_096;
-const CERTIFIED_FOR: Duration = Duration::from_secs(120);
+/// Certifications that are remembered. When the table is full, the older half is dropped.
+const MAX_CERTIFIED: usize = 16_384;
+
+/// How long a blob counts as recently certified. This exceeds the time for which a proxy in front of
+/// an aggregator caches a 404: one minute in the Walrus operator guide.
+const CERTIFIED_FOR: Duration = Duration::from_secs(300);
 
 /// Looking for those that have expired goes through all, so it is not done for each one more.
 const SWEEP_PAUSE: Duration = Duration::from_millis(100);
@@ -85,11 +90,20 @@ impl Negative {
             refusals.remove(&id);
         }
         if certified.len() >= MAX_CERTIFIED {
-            certified.retain(|_, (_, heard)| now < *heard + CERTIFIED_FOR);
+            let mut ages: Vec<_> = certified.iter().map(|(id, (_, heard))| (*heard, *id)).collect();
+            let (older, ..) =
+                ages.select_nth_unstable_by_key(MAX_CERTIFIED / 2, |(heard, _)| *heard);
+            for (_, id) in older {
+                certified.remove(id);
+            }
         }
-        if certified.len() < MAX_CERTIFIED {
-            certified.insert(id, (at, now));
-        }
+        certified.insert(id, (at, now));
+    }
+
+    /// Returns true if origins may still have a cached 404 from before the blob was certified.
+    fn is_recently_certified(&self, id: &BlobId) -> bool {
+        let known = self.known.lock();
+        known.certified.get(id).is_some_and(|(_, heard)| heard.elapsed() < CERTIFIED_FOR)
     }
 
     /// Remembers an absence.
@@ -106,6 +120,13 @@ impl Negative {
         if refusals.len() < MAX_IDS {
             refusals.insert(id, refusal);
         }
+    }
+}
+
+impl Cache {
+    /// Returns true if origins may still have a cached 404 from before the blob was certified.
+    pub(crate) fn is_recently_certified(&self, id: &BlobId) -> bool {
+        self.negative.is_recently_certified(id)
     }
 }
 
@@ -150,6 +171,19 @@ mod tests {
         assert_eq!(negative.get(&id(1)), None, "an origin was asked before");
         negative.insert(id(1), said(Absence::NotFound, 5));
         assert!(negative.get(&id(1)).is_some());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_newest_certifications_are_remembered_until_they_expire() {
+        let negative = Negative::new(Duration::from_secs(2));
+        negative.certified(id(0), Position::ORIGIN);
+        tokio::time::advance(Duration::from_secs(1)).await;
+        (1..=20_000).for_each(|n| negative.certified(id(n), Position::ORIGIN));
+        assert!(negative.known.lock().certified.len() <= MAX_CERTIFIED);
+        assert!(!negative.is_recently_certified(&id(0)));
+        assert!(negative.is_recently_certified(&id(20_000)));
+        tokio::time::advance(CERTIFIED_FOR).await;
+        assert!(!negative.is_recently_certified(&id(20_000)));
     }
 
     #[tokio::test(start_paused = true)]

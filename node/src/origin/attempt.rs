@@ -1,6 +1,11 @@
 //! One try at one origin, with its deadlines.
 
-use std::{ops::RangeInclusive, pin::pin, sync::Arc, time::Duration};
+use std::{
+    ops::{Range, RangeInclusive},
+    pin::pin,
+    sync::Arc,
+    time::Duration,
+};
 
 use bytes::Bytes;
 use tokio::time::{Instant, timeout};
@@ -135,6 +140,14 @@ impl AttemptError {
     }
 }
 
+/// The bytes of a blob to request.
+#[derive(Debug, Clone)]
+pub(crate) struct ByteRange {
+    pub(crate) range: RangeInclusive<u64>,
+    /// The length of the whole blob, if known.
+    pub(crate) total: Option<u64>,
+}
+
 /// A response being read, under the deadlines of [`Fetch`].
 #[derive(Debug)]
 pub struct Download {
@@ -142,6 +155,9 @@ pub struct Download {
     permit: Permit,
     idle: Duration,
     meter: MinRate,
+    /// The requested bytes, relative to the unread rest of the body. Set only if the origin sends the
+    /// whole blob instead of a part.
+    window: Option<Range<u64>>,
 }
 
 impl Download {
@@ -169,21 +185,59 @@ impl Download {
         fetch: &Fetch,
         hashes: Option<PendingHashes>,
     ) -> Result<Self, AttemptError> {
-        let aggregator = permit.origin().aggregator();
+        let part = range.map(|range| ByteRange { range, total: None });
+        Self::open_part(permit, id, part, fetch, hashes).await
+    }
+
+    /// Requests `part` of a blob, or the whole blob if that is `None`.
+    pub(crate) async fn open_part(
+        permit: Permit,
+        id: &BlobId,
+        part: Option<ByteRange>,
+        fetch: &Fetch,
+        hashes: Option<PendingHashes>,
+    ) -> Result<Self, AttemptError> {
+        let aggregator = permit.aggregator();
         let asked = Instant::now();
-        let hashes = hashes.filter(|_| range.is_none());
-        let length = || hashes.as_ref()?.now().map(|hashes| hashes.length());
-        let response = in_time_for(&permit, fetch, length, async {
-            match range {
-                None => aggregator.blob(id).await,
-                Some(range) => aggregator.blob_range(id, range).await,
+        let proved = || hashes.as_ref()?.now().map(|hashes| hashes.length());
+        let (response, window) = match part {
+            None => (in_time_for(&permit, fetch, proved, aggregator.blob(id)).await?, None),
+            Some(ByteRange { range, total }) => {
+                let window = *range.start()..range.end().saturating_add(1);
+                let length = window.end.saturating_sub(window.start);
+                let to_read = || match aggregator.has_byte_range() {
+                    true => Some(length),
+                    false => total.or_else(proved),
+                };
+                // Boxed because most requests are for whole blobs, and this future is much larger.
+                let request = Box::pin(aggregator.blob_part(id, range, total));
+                let response = in_time_for(&permit, fetch, to_read, request).await?;
+                let is_whole = response.body_length() > length;
+                (response, is_whole.then_some(window))
             }
-        })
-        .await?;
+        };
+        Ok(Self { window, ..Self::new(response, permit, asked, fetch) })
+    }
+
+    /// Requests `range` of a blob of `total` bytes through `/byte-range` only. Unlike
+    /// [`Self::open_part`], this never makes the origin read the whole blob.
+    pub(crate) async fn open_byte_range(
+        permit: Permit,
+        id: &BlobId,
+        range: Range<u64>,
+        total: u64,
+        fetch: &Fetch,
+    ) -> Result<Self, AttemptError> {
+        let (asked, length) = (Instant::now(), range.end - range.start);
+        let request = permit.aggregator().byte_range(id, range.start..=range.end - 1, total);
+        let response = in_time_for(&permit, fetch, || Some(length), request).await?;
+        Ok(Self::new(response, permit, asked, fetch))
+    }
+
+    fn new(response: BlobResponse, permit: Permit, asked: Instant, fetch: &Fetch) -> Self {
         permit.origin().began(response.total(), asked.elapsed());
-        let meter = MinRate::new(fetch);
-        let idle = fetch.idle_timeout.duration();
-        Ok(Self { response, permit, idle, meter })
+        let (idle, meter) = (fetch.idle_timeout.duration(), MinRate::new(fetch));
+        Self { response, permit, idle, meter, window: None }
     }
 
     /// Asks for a file of a quilt, which has `most` bytes at most. The permit is held until the body has ended.
@@ -196,14 +250,12 @@ impl Download {
         most: u64,
         fetch: &Fetch,
     ) -> Result<Self, AttemptError> {
-        let (aggregator, asked) = (permit.origin().aggregator(), Instant::now());
+        let (aggregator, asked) = (permit.aggregator(), Instant::now());
         let response = in_time_for(&permit, fetch, || Some(most), aggregator.file(id)).await?;
         if response.total() > most {
             return Err(AttemptError::ImpossibleLength(response.total()));
         }
-        permit.origin().began(response.total(), asked.elapsed());
-        let (idle, meter) = (fetch.idle_timeout.duration(), MinRate::new(fetch));
-        Ok(Self { response, permit, idle, meter })
+        Ok(Self::new(response, permit, asked, fetch))
     }
 
     /// Bytes of the whole blob, as this origin says.
@@ -229,6 +281,21 @@ impl Download {
     /// # Cancel safety
     /// Cancel safe: no byte is lost.
     pub async fn next(&mut self) -> Result<Option<Bytes>, AttemptError> {
+        while self.window.as_ref().is_none_or(|window| !window.is_empty()) {
+            let Some(piece) = self.chunk().await? else { break };
+            let Some(window) = &mut self.window else { return Ok(Some(piece)) };
+            let clamp = |at: u64| usize::try_from(at).unwrap_or(usize::MAX).min(piece.len());
+            let wanted = piece.slice(clamp(window.start)..clamp(window.end));
+            let read = piece.len() as u64;
+            *window = window.start.saturating_sub(read)..window.end.saturating_sub(read);
+            if !wanted.is_empty() {
+                return Ok(Some(wanted));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn chunk(&mut self) -> Result<Option<Bytes>, AttemptError> {
         let piece = timeout(self.idle, self.response.chunk())
             .await
             .map_err(|_| AttemptError::Stalled(self.idle))??;

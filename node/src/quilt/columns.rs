@@ -108,12 +108,12 @@ impl Quilts {
     /// An index, and whether it is proved.
     async fn listed(&self, matrix: &Matrix) -> Result<(QuiltIndex, bool), FillError> {
         let (pool, encoding, id) = (self.context.fills.pool(), self.context.encoding, matrix.id);
-        let mut source = PartSource::new(pool, &id);
+        let mut source = PartSource::new(pool, &self.context.cache, &id);
         let mut doubtful: Option<(QuiltIndex, Arc<Origin>)> = None;
         let failure = loop {
             let answer = source.next(|permit| async move {
                 let origin = Arc::clone(permit.origin());
-                let listing = origin.aggregator().files(encoding, &id);
+                let listing = permit.aggregator().files(encoding, &id);
                 let index = in_time(&permit, pool.fetch(), listing).await?;
                 Ok((index, origin))
             });
@@ -214,7 +214,7 @@ impl Quilts {
     ) -> Result<Fetched, FillError> {
         let (context, quilt) = (&self.context, matrix.id);
         let columns = patch.start..patch.end;
-        let mut source = PartSource::new(context.fills.pool(), &quilt);
+        let mut source = PartSource::new(context.fills.pool(), &context.cache, &quilt);
         let mut doubtful: Vec<(Arc<Origin>, blake3::Hash)> = Vec::new();
         let failure = loop {
             let (data, origin) = match self.body(&mut source, &patch.id(quilt), most).await {

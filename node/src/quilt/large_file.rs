@@ -87,7 +87,7 @@ impl LargeFile {
             patch: patch.clone(),
             head: Bytes::new(),
             length: 0,
-            source: PartSource::new(context.fills.pool(), &matrix.id),
+            source: PartSource::new(context.fills.pool(), &context.cache, &matrix.id),
             open: None,
             ready: None,
             _charge: charge,

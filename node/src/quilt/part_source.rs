@@ -7,9 +7,12 @@ use tokio::time::{Instant, sleep};
 use wcdn_proto::BlobId;
 
 use crate::{
-    cache::fill::{
-        error::{FillError, Tried},
-        failover::Failover,
+    cache::{
+        Cache,
+        fill::{
+            error::{FillError, Tried},
+            failover::Failover,
+        },
     },
     origin::{Origin, Permit, Pool, attempt::AttemptError, quorum::Quorum},
 };
@@ -28,8 +31,8 @@ pub(super) struct PartSource {
 
 impl PartSource {
     /// Nobody was asked yet for a part of the blob `id`.
-    pub(super) fn new(pool: &Pool, id: &BlobId) -> Self {
-        let origins = Failover::new(pool.clone(), pool.ranked(id, None));
+    pub(super) fn new(pool: &Pool, cache: &Cache, id: &BlobId) -> Self {
+        let origins = Failover::for_blob(pool, cache, id, None);
         Self { pool: pool.clone(), origins, doubtful: Vec::new() }
     }
 

@@ -87,15 +87,19 @@ async fn what_it_is_is_told_by_its_beginning_wherever_the_range_lies() {
 
 /// An answer to a range of a page, whose beginning is not to be had.
 fn without_beginning(page: &[u8], head: &str) -> Vec<u8> {
-    let range = head.lines().find_map(|line| line.strip_prefix("range: bytes="));
-    let (first, last) = range.and_then(|range| range.split_once('-')).unwrap();
-    let (first, last): (usize, usize) = (first.parse().unwrap(), last.parse().unwrap());
+    let number = |name: &str| -> Option<usize> {
+        head.split_once(name)?.1.split(['&', ' ']).next()?.parse().ok()
+    };
+    let in_query = number("start=").zip(number("length="));
+    // Only the length probe, which requests the first byte, uses a `Range` header.
+    let (first, last) = in_query.map_or((0, 0), |(start, length)| (start, start + length - 1));
     if (first, last) == (0, 511) {
         return b"HTTP/1.1 500 Broken\r\ncontent-length: 0\r\nconnection: close\r\n\r\n".to_vec();
     }
     let (length, total) = (last + 1 - first, page.len());
+    let status = if in_query.is_some() { "200 OK" } else { "206 Partial Content" };
     let head = format!(
-        "HTTP/1.1 206 Partial Content\r\ncontent-range: bytes {first}-{last}/{total}\r\n\
+        "HTTP/1.1 {status}\r\ncontent-range: bytes {first}-{last}/{total}\r\n\
          content-length: {length}\r\nconnection: close\r\n\r\n"
     );
     [head.as_bytes(), &page[first..=last]].concat()

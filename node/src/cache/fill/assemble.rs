@@ -1,7 +1,7 @@
 //! A body put together from as many peers and origins as it takes.
 
 use std::{
-    ops::{Range, RangeInclusive},
+    ops::Range,
     sync::{Arc, atomic::Ordering::Relaxed},
 };
 
@@ -17,7 +17,10 @@ use super::{
 };
 use crate::{
     entry::{Part, budget::Reservation},
-    origin::{Origin, attempt::AttemptError},
+    origin::{
+        Origin,
+        attempt::{AttemptError, ByteRange},
+    },
     peer::{attestation::Attestation, error::PeerError},
 };
 
@@ -214,12 +217,13 @@ impl Task {
     }
 
     /// The part of the blob to ask for next; `None` for all of it.
-    fn wanted(&self, partial: &Option<PartialBody>) -> Option<RangeInclusive<u64>> {
-        match partial {
-            Some(partial) if partial.takes_whole => None,
-            Some(partial) => Some(partial.base + partial.got..=partial.base + partial.length - 1),
-            None => self.slice().map(|slice| slice.start..=slice.end - 1),
-        }
+    fn wanted(&self, partial: &Option<PartialBody>) -> Option<ByteRange> {
+        let (range, total) = match partial {
+            Some(partial) if partial.takes_whole => return None,
+            Some(it) => (it.base + it.got..it.base + it.length, Some(it.total)),
+            None => (self.slice()?, self.total),
+        };
+        Some(ByteRange { range: range.start..=range.end - 1, total })
     }
 }
 

@@ -2,12 +2,17 @@
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
+use wcdn_proto::BlobId;
+
 use super::error::{Exhaustion, FillError, Tried};
-use crate::origin::{
-    Need, Origin, Permit, Pool, Unready,
-    attempt::AttemptError,
-    outlier_detection::Verdict,
-    quorum::{self, Quorum},
+use crate::{
+    cache::Cache,
+    origin::{
+        Need, Origin, Permit, Pool, Unready,
+        attempt::AttemptError,
+        outlier_detection::Verdict,
+        quorum::{self, Quorum},
+    },
 };
 
 /// The origins that are asked for one thing, from best to worst, and what they said.
@@ -34,6 +39,10 @@ pub(crate) struct Failover {
     absent: Quorum,
     blocked: Quorum,
     not_found: bool,
+    /// Whether the blob was certified so recently that a 404 is probably out of date.
+    is_recently_certified: bool,
+    /// Number of 404s that may still be received without using up a try.
+    free_404s: usize,
     /// Those who failed with it, which may be the blob's fault as well as theirs.
     unsettled: Vec<(Arc<Origin>, Verdict)>,
     /// Those who refuse the blob as too large, whose length is not known yet.
@@ -48,7 +57,28 @@ pub(crate) struct Failover {
 /// How often origins that broke off may be asked again in one fill.
 const MAX_RESUMES: usize = 8;
 
+/// Origins that are tried in addition to `fetch.tries` if a recently certified blob is not found.
+const EXTRA_ORIGINS_AFTER_404: usize = 2;
+
 impl Failover {
+    /// Ranks the pool's origins for a blob. If the blob was recently certified, cached 404s are
+    /// bypassed, and a 404 is accepted only after all tries are used.
+    pub(crate) fn for_blob(pool: &Pool, cache: &Cache, id: &BlobId, length: Option<u64>) -> Self {
+        let is_recently_certified = cache.is_recently_certified(id);
+        Self {
+            is_recently_certified,
+            free_404s: if is_recently_certified { EXTRA_ORIGINS_AFTER_404 } else { 0 },
+            ..Self::new(pool.clone(), pool.ranked(id, length))
+        }
+    }
+
+    /// Moves origins without `/byte-range` to the end. They may read the whole blob for each part.
+    pub(crate) fn preferring_byte_range(mut self) -> Self {
+        let waiting = self.waiting.make_contiguous();
+        waiting.sort_by_cached_key(|origin| !origin.aggregator().has_byte_range());
+        self
+    }
+
     pub(crate) fn new(pool: Pool, ranked: Vec<Arc<Origin>>) -> Self {
         Self {
             witnesses: quorum::needed(&ranked),
@@ -62,6 +92,8 @@ impl Failover {
             absent: Quorum::default(),
             blocked: Quorum::default(),
             not_found: false,
+            is_recently_certified: false,
+            free_404s: 0,
             unsettled: Vec::new(),
             refusing: Vec::new(),
             failures: 0,
@@ -82,7 +114,9 @@ impl Failover {
             return Err(FillError::Blocked);
         }
         if self.not_found && self.absent.suffice(self.witnesses) {
-            return Err(FillError::NotFound);
+            let tries_more = self.is_recently_certified && self.tries > 0;
+            let permit = tries_more.then(|| self.take(Need::Choice).ok()).flatten();
+            return permit.ok_or(FillError::NotFound);
         }
         if self.tries == 0 {
             return Err(self.exhausted());
@@ -124,7 +158,7 @@ impl Failover {
             match self.waiting[n].acquire(need) {
                 Ok(permit) => {
                     self.asked.extend(self.waiting.remove(n));
-                    return Ok(permit);
+                    return Ok(permit.bypassing_cached_404(self.is_recently_certified));
                 }
                 Err(reason) => unready.push(reason),
             }
@@ -141,7 +175,11 @@ impl Failover {
         } else {
             origin.failed(error);
         }
-        self.tries = self.tries.saturating_sub(1);
+        if error.is_not_found() && self.free_404s > 0 {
+            self.free_404s -= 1;
+        } else {
+            self.tries = self.tries.saturating_sub(1);
+        }
         self.failures += 1;
         self.busy += usize::from(error.is_busy());
         self.timed_out += usize::from(error.is_timeout());

@@ -1,6 +1,6 @@
 //! Reading through the node of the region that owns the blob, before any origin is asked.
 
-use std::{collections::VecDeque, ops::RangeInclusive, sync::Arc, time::Duration};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use tokio::time::timeout;
 use wcdn_proto::{ContentId, Position};
@@ -17,6 +17,7 @@ use crate::{
     content::{Absence, Source},
     entry::{Entry, Level},
     event_log::metrics::Tier,
+    origin::attempt::ByteRange,
     peer::{
         Peers,
         attestation::Attestation,
@@ -41,7 +42,7 @@ pub(super) struct Wanted {
     /// Whether a body was begun.
     pub(super) is_begun: bool,
     /// Where in the blob the rest lies, as an origin is asked; `None` for all of it.
-    pub(super) range: Option<RangeInclusive<u64>>,
+    pub(super) range: Option<ByteRange>,
 }
 
 /// The share of the time that a viewer waits that peers may take for a head: where they give none, an

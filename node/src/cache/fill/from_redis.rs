@@ -12,7 +12,10 @@ use crate::{
     cache::redis::{FIND_COST, Found},
     content::Source,
     entry::{self, Entry, Level, Part, Record, SLICE, budget::Reservation},
-    origin::{Origin, attempt::AttemptError},
+    origin::{
+        Origin,
+        attempt::{AttemptError, ByteRange},
+    },
     verify::Verdict,
 };
 
@@ -128,9 +131,9 @@ impl Task {
             return Box::pin(self.read_slice(body, start..start + attested.slice_len(n))).await;
         }
         let Rest { failover, odd } = rest.get_or_insert_with(|| {
-            let pool = self.shared.pool.clone();
-            let ranked = pool.ranked(&id, Some(attested.record.length));
-            Rest { failover: Failover::new(pool, ranked), odd: Vec::new() }
+            let (pool, length) = (&self.shared.pool, Some(attested.record.length));
+            let failover = Failover::for_blob(pool, &self.shared.cache, &id, length);
+            Rest { failover: failover.preferring_byte_range(), odd: Vec::new() }
         });
         loop {
             let permit = match failover.next() {
@@ -170,7 +173,9 @@ impl Task {
     ) -> (Arc<Origin>, Result<Bytes, AttemptError>) {
         let start = n as u64 * SLICE as u64;
         let end = start + found.attested().slice_len(n);
-        let mut download = match self.open(permit, failover, Some(start..=end - 1)).await {
+        let part =
+            ByteRange { range: start..=end - 1, total: Some(found.attested().record.length) };
+        let mut download = match self.open(permit, failover, Some(part)).await {
             Ok(download) => download,
             Err((origin, error)) => return (origin, Err(error)),
         };

@@ -1,6 +1,6 @@
 //! Asking an origin, and another one too when the first lets us wait longer than is usual.
 
-use std::{ops::RangeInclusive, sync::Arc};
+use std::sync::Arc;
 
 use tokio::time::{Instant, timeout};
 use wcdn_proto::BlobId;
@@ -9,7 +9,7 @@ use super::{failover::Failover, task::Task};
 use crate::{
     origin::{
         Origin, Permit, Pool,
-        attempt::{AttemptError, Download},
+        attempt::{AttemptError, ByteRange, Download},
     },
     storage_nodes::PendingHashes,
 };
@@ -28,7 +28,7 @@ impl Task {
         &self,
         permit: Permit,
         failover: &mut Failover,
-        wanted: Option<RangeInclusive<u64>>,
+        wanted: Option<ByteRange>,
     ) -> Opened {
         let opened = self.race(permit, failover, wanted).await;
         if let Ok(download) = &opened {
@@ -41,7 +41,7 @@ impl Task {
         &self,
         permit: Permit,
         failover: &mut Failover,
-        wanted: Option<RangeInclusive<u64>>,
+        wanted: Option<ByteRange>,
     ) -> Opened {
         let (pool, id) = (&self.shared.pool, self.fill.key.id);
         let hashes = || self.proof.get().cloned().flatten();
@@ -116,10 +116,10 @@ async fn ask(
     pool: Pool,
     id: BlobId,
     permit: Permit,
-    wanted: Option<RangeInclusive<u64>>,
+    wanted: Option<ByteRange>,
     hashes: Option<PendingHashes>,
 ) -> Opened {
     let origin = Arc::clone(permit.origin());
-    let opened = Download::open_proved(permit, &id, wanted, pool.fetch(), hashes).await;
+    let opened = Download::open_part(permit, &id, wanted, pool.fetch(), hashes).await;
     opened.map_err(|error| (origin, error))
 }

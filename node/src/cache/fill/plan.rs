@@ -13,7 +13,10 @@ use wcdn_proto::BlobId;
 use wcdn_walrus::SliverHashes;
 
 use super::ranges::{Ended, Failure};
-use crate::origin::{Need, Origin, Permit, attempt::time_to_read};
+use crate::origin::{
+    Need, Origin, Permit,
+    attempt::{AttemptError, time_to_read},
+};
 
 /// Where a row lies in the blob; of the last one of a body, its beginning.
 pub(super) type Piece = Range<u64>;
@@ -30,8 +33,7 @@ pub(super) struct Plan {
     next: u64,
     /// Pieces that no origin gives, as it seems.
     missing: Vec<Piece>,
-    /// How long a piece takes.
-    pace: Option<Duration>,
+    deadlines: Deadlines,
 }
 
 /// An origin, and what it does for this body.
@@ -48,14 +50,60 @@ const AT_ONCE: usize = 4;
 /// Pieces in a row that an origin may be late with. Some lie on storage nodes that are down; so many do not.
 const MOST_LATE: usize = 16;
 
-/// How long the first pieces may take, beside the time to read them; and how long until storage nodes are asked for
-/// them as well.
-const FIRST_PATIENCE: Duration = Duration::from_secs(3);
-const FIRST_LATE: Duration = Duration::from_secs(1);
+/// Minimum time before a piece is late and storage nodes are asked for it. A cold read through an
+/// aggregator takes about 2.3 s on mainnet, however fast its cache hits are.
+const MIN_LATE_AFTER: Duration = Duration::from_secs(3);
 
-/// How long others may take at least, and how much longer than is usual.
-const LEAST_PATIENCE: Duration = Duration::from_millis(300);
-const SLOWER: u32 = 3;
+/// Maximum latency assumed from earlier requests, which include reads of whole large blobs.
+const MAX_PRIOR_LATENCY: Duration = Duration::from_secs(4);
+
+/// A piece is late after this multiple of the recent peak latency.
+const LATE_FACTOR: u32 = 2;
+
+/// Deadlines for pieces, derived from the measured latency of the origins.
+#[derive(Debug)]
+struct Deadlines {
+    /// Peak-EWMA of the time that a piece takes.
+    latency: Duration,
+    /// Whether a piece of this body has arrived. Until then, `latency` comes from earlier requests.
+    is_measured: bool,
+    floor: Duration,
+}
+
+impl Deadlines {
+    fn new(prior_latency: Duration, piece_length: u64) -> Self {
+        Self {
+            latency: prior_latency.min(MAX_PRIOR_LATENCY),
+            is_measured: false,
+            floor: MIN_LATE_AFTER + time_to_read(piece_length),
+        }
+    }
+
+    fn late_after(&self) -> Duration {
+        (self.latency * LATE_FACTOR).max(self.floor)
+    }
+
+    /// Returns the time after which a request is cancelled. The first requests get longer, so that
+    /// the latency of slow origins can be measured.
+    fn timeout(&self) -> Duration {
+        if self.is_measured { self.late_after() } else { self.late_after() * 2 }
+    }
+
+    fn record_arrival(&mut self, took: Duration) {
+        self.latency = self.average_with(took).max(took);
+        self.is_measured = true;
+    }
+
+    /// Raises the deadlines gradually. One timeout is usually a storage node that is down, but a
+    /// series means that the origins have become slower.
+    fn record_timeout(&mut self, waited: Duration) {
+        self.latency = self.average_with(waited).min(self.latency.max(MAX_PRIOR_LATENCY));
+    }
+
+    fn average_with(&self, sample: Duration) -> Duration {
+        (self.latency * 7 + sample) / 8
+    }
+}
 
 impl Plan {
     /// Gets `body`, which begins with a row, from these origins.
@@ -64,14 +112,17 @@ impl Plan {
         let step = hashes.row_len() as u64;
         let pieces = (0..).map(|n| body.start + n * step).take_while(|start| *start < body.end);
         let piece = |start| start..body.end.min(start + step);
+        let origins = origins.into_iter().filter(|origin| origin.aggregator().has_byte_range());
+        let loads: Vec<_> = origins.map(load).collect();
+        let latency = loads.iter().filter_map(|load| load.origin.expected_latency()).max();
         Self {
-            loads: origins.into_iter().map(load).collect(),
+            loads,
             waiting: pieces.map(piece).collect(),
             asked: Vec::new(),
             here: BTreeMap::new(),
             next: body.start,
             missing: Vec::new(),
-            pace: None,
+            deadlines: Deadlines::new(latency.unwrap_or_default(), step),
         }
     }
 
@@ -91,13 +142,8 @@ impl Plan {
     }
 
     /// How long a piece may take.
-    pub(super) fn patience(&self, piece: &Piece) -> Duration {
-        self.usual().unwrap_or_else(|| FIRST_PATIENCE + time_to_read(piece.end - piece.start))
-    }
-
-    /// As much longer than others took as a piece may take.
-    fn usual(&self) -> Option<Duration> {
-        self.pace.map(|pace| (pace * SLOWER).max(LEAST_PATIENCE))
+    pub(super) fn timeout(&self) -> Duration {
+        self.deadlines.timeout()
     }
 
     /// Whether nobody is left who could be asked.
@@ -120,12 +166,15 @@ impl Plan {
             // It was left out while this was under way.
             None => &mut gone,
         };
-        let mut is_late = false;
+        let (mut is_late, mut lacks_route) = (false, false);
+        if matches!(result, Err(Failure::Late)) {
+            self.deadlines.record_timeout(took);
+        }
         let is_of_use = match result {
             Ok(slices) => {
                 origin.served();
                 *late = 0;
-                self.pace = Some(self.pace.map_or(took, |pace| (pace * 7 + took) / 8));
+                self.deadlines.record_arrival(took);
                 self.found(piece.start, slices);
                 return;
             }
@@ -133,8 +182,11 @@ impl Plan {
                 origin.lied(id);
                 false
             }
-            // It knows no ranges, and may give the whole.
-            Err(Failure::Broke(error)) if error.contradicts_beginning() => false,
+            // It has no `/byte-range`, but may serve the whole blob.
+            Err(Failure::Broke(AttemptError::Refused(error))) if error.is_byte_range_unusable() => {
+                lacks_route = true;
+                false
+            }
             Err(Failure::Broke(error)) if !error.may_be_about_blob() => {
                 origin.failed(&error);
                 false
@@ -152,7 +204,7 @@ impl Plan {
         if self.has(&piece) {
             return;
         }
-        if is_late || self.loads.is_empty() {
+        if is_late || self.loads.is_empty() && !lacks_route {
             self.missing.push(piece);
         } else {
             self.waiting.push_front(piece);
@@ -170,7 +222,7 @@ impl Plan {
 
     /// What no range gives, what takes longer than is usual, and what is likely to, in order.
     pub(super) fn late(&self, is_likely: impl Fn(&Piece) -> bool) -> Vec<Piece> {
-        let patience = self.usual().unwrap_or(FIRST_LATE);
+        let patience = self.deadlines.late_after();
         let is_late =
             |(piece, since): &&(Piece, Instant)| since.elapsed() >= patience || is_likely(piece);
         let late = self.asked.iter().filter(is_late);
@@ -182,7 +234,7 @@ impl Plan {
 
     /// When the next of those under way will have taken longer than is usual.
     pub(super) fn next_late(&self) -> Option<Instant> {
-        let patience = self.usual().unwrap_or(FIRST_LATE);
+        let patience = self.deadlines.late_after();
         let ends = self.asked.iter().map(|(_, since)| *since + patience);
         ends.filter(|end| *end > Instant::now()).min()
     }
@@ -200,5 +252,44 @@ impl Plan {
         let slices = self.here.remove(&self.next)?;
         self.next += slices.iter().map(|slice| slice.len() as u64).sum::<u64>();
         Some(slices)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MS: fn(u64) -> Duration = Duration::from_millis;
+
+    /// A cold read through a mainnet aggregator.
+    const COLD: Duration = Duration::from_millis(2_300);
+
+    #[test]
+    fn a_cold_read_is_never_late_even_after_many_cache_hits() {
+        let mut deadlines = Deadlines::new(Duration::ZERO, 50_000);
+        assert!(deadlines.late_after() > COLD);
+        (0..100).for_each(|_| deadlines.record_arrival(MS(5)));
+        assert!(deadlines.late_after() > COLD && deadlines.timeout() > COLD);
+        assert!(deadlines.late_after() < MS(3_100), "rows that no origin has are still recovered");
+    }
+
+    #[test]
+    fn deadlines_follow_slow_origins_and_come_back_down() {
+        let mut deadlines = Deadlines::new(MS(3_500), 0);
+        assert_eq!((deadlines.late_after(), deadlines.timeout()), (MS(7_000), MS(14_000)));
+        deadlines.record_arrival(MS(6_000));
+        assert_eq!((deadlines.late_after(), deadlines.timeout()), (MS(12_000), MS(12_000)));
+        (0..30).for_each(|_| deadlines.record_arrival(MS(20)));
+        assert_eq!(deadlines.late_after(), MIN_LATE_AFTER);
+    }
+
+    #[test]
+    fn only_a_series_of_timeouts_raises_the_deadlines_and_only_to_a_limit() {
+        let mut deadlines = Deadlines::new(Duration::ZERO, 0);
+        deadlines.record_arrival(MS(20));
+        deadlines.record_timeout(deadlines.timeout());
+        assert_eq!(deadlines.late_after(), MIN_LATE_AFTER);
+        (0..100).for_each(|_| deadlines.record_timeout(deadlines.timeout()));
+        assert_eq!(deadlines.late_after(), MAX_PRIOR_LATENCY * LATE_FACTOR);
     }
 }

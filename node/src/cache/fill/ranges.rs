@@ -105,12 +105,13 @@ impl Task {
         }
         let body = partial.base + partial.got..partial.base + partial.length;
         let mut plan = Plan::new(&hashes, &body, origins);
+        let is_recently_certified = self.shared.cache.is_recently_certified(&self.fill.key.id);
         let mut recovery = Recovery::new(self, &hashes);
         let (mut under_way, mut pauses) = (FuturesUnordered::new(), 0);
         while partial.got < partial.length && pauses < PAUSES {
             while let Some((permit, piece)) = plan.next() {
-                let patience = plan.patience(&piece);
-                under_way.push(self.range(permit, piece, &hashes, patience));
+                let permit = permit.bypassing_cached_404(is_recently_certified);
+                under_way.push(self.range(permit, piece, &hashes, plan.timeout()));
             }
             let late = if recovery.is_free() {
                 plan.late(|piece| recovery.is_likely(piece))
@@ -164,8 +165,9 @@ impl Task {
                     None => Err(Failure::Late),
                 }
             }
+            // An aggregator waits 10 s for a storage node that is down, so silence is not its fault.
+            Ok(Err(AttemptError::Silent(_))) | Err(_) => Err(Failure::Late),
             Ok(Err(error)) => Err(Failure::Broke(error)),
-            Err(_) => Err(Failure::Late),
         };
         Ended { piece, origin, took: asked.elapsed(), result }
     }
@@ -176,12 +178,9 @@ impl Task {
         piece: &Piece,
         total: u64,
     ) -> Result<Vec<Bytes>, AttemptError> {
-        let range = piece.start..=piece.end - 1;
         let (id, fetch) = (self.fill.key.id, self.shared.pool.fetch());
-        let mut download = Download::open(permit, &id, Some(range), fetch).await?;
-        if download.total() != total {
-            return Err(AttemptError::OtherLength { says: download.total(), began: total });
-        }
+        let mut download =
+            Download::open_byte_range(permit, &id, piece.clone(), total, fetch).await?;
         let base = self.slice().map_or(0, |slice| slice.start);
         let mut slicing = Slicing::new(piece.start - base..piece.end - base);
         while let Some(more) = download.next().await? {

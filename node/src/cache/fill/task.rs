@@ -256,7 +256,10 @@ impl Task {
         let id = self.fill.key.id;
         let pool = &self.shared.pool;
         let mut route = self.route();
-        let mut failover = Failover::new(pool.clone(), pool.ranked(&id, self.total));
+        let mut failover = Failover::for_blob(pool, &self.shared.cache, &id, self.total);
+        if self.slice().is_some() {
+            failover = failover.preferring_byte_range();
+        }
         let mut suspects = Vec::new();
         loop {
             let assembly = self.assemble(&mut route, &mut failover).await?;

@@ -52,10 +52,13 @@ async fn answer(mut stream: TcpStream, body: Bytes, asks: Asks, holds_first: Arc
         }
     }
     let text = String::from_utf8_lossy(&request[..got]).to_lowercase();
-    let range = text.split_once("range: bytes=").and_then(|(_, rest)| {
-        let (from, rest) = rest.split_once('-')?;
-        Some((from.parse::<u64>().ok()?, rest.split_once('\r')?.0.parse::<u64>().ok()?))
-    });
+    let pair = |before: &str, between: &str, after: char| {
+        let (first, rest) = text.split_once(before)?.1.split_once(between)?;
+        Some((first.parse::<u64>().ok()?, rest.split_once(after)?.0.parse::<u64>().ok()?))
+    };
+    let in_query = pair("/byte-range?start=", "&length=", ' ');
+    let range = in_query.map(|(from, length)| (from, from + length - 1));
+    let range = range.or_else(|| pair("range: bytes=", "-", '\r'));
     asks.lock().push(range.map(|(from, _)| from));
     if holds_first.swap(false, Relaxed) {
         let _ended = stream.read(&mut request).await;
@@ -66,7 +69,7 @@ async fn answer(mut stream: TcpStream, body: Bytes, asks: Asks, holds_first: Arc
         Some((from, to)) => {
             let part = usize::try_from(from).unwrap()..usize::try_from(to).unwrap() + 1;
             let head = format!("206 P\r\ncontent-range: bytes {from}-{to}/{}\r\n", body.len());
-            (head, body.slice(part))
+            (if in_query.is_some() { "200 OK\r\n".to_owned() } else { head }, body.slice(part))
         }
     };
     let length = bytes.len();
