@@ -89,6 +89,7 @@ impl Prober {
     }
 
     async fn read(&self, aggregator: &Aggregator, known: &BlobId) -> Probe {
+        let aggregator = aggregator.bypassing_cached_404();
         let asking =
             async { aggregator.first_byte(known).await.map_err(|error| Fault::of_read(&error)) };
         self.asked(ProbeKind::Read, asking).await

@@ -94,7 +94,7 @@ impl Verifier {
     ) -> Option<bool> {
         let mut against = 0;
         for other in others.iter().take(OTHERS) {
-            match self.fetch(blob, other).await {
+            match self.fetch(blob, &other.bypassing_cached_404()).await {
                 Given::Blob => return Some(true),
                 Given::Other(theirs) if theirs == bytes => return Some(false),
                 // Who says that there is no such blob says that these bytes are none.

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, timeout};
 use wcdn_proto::ContentId;
-use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, HttpClient, HttpOptions, InvalidAnswer};
+use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, HttpClient, HttpOptions};
 
 use crate::{
     health::Monitor,
@@ -83,20 +83,12 @@ async fn look(sources: &[Aggregator], content: &ContentId) -> Presence {
     said
 }
 
-/// How many bytes it has there. The first one is the least that can be asked for.
+/// Returns the length of the content. The content is expected to exist, so a cached 404 is bypassed.
 async fn bytes(source: &Aggregator, content: &ContentId) -> Result<u64, AggregatorError> {
-    let id = match content {
-        ContentId::Patch(patch) => return Ok(source.file(patch).await?.total()),
-        ContentId::Blob(id) => id,
-    };
-    match source.blob_range(id, 0..=0).await {
-        Ok(part) => Ok(part.total()),
-        // An empty blob has no first byte, and some who are asked for a part send the whole.
-        Err(
-            AggregatorError::RangeNotSatisfiable
-            | AggregatorError::Invalid(InvalidAnswer::IgnoredRange),
-        ) => Ok(source.blob(id).await?.total()),
-        Err(error) => Err(error),
+    let source = source.bypassing_cached_404();
+    match content {
+        ContentId::Patch(patch) => Ok(source.file(patch).await?.total()),
+        ContentId::Blob(id) => source.blob_length(id).await,
     }
 }
 

@@ -183,7 +183,7 @@ impl Turn {
 }
 
 async fn ask(source: &Aggregator, blob: &BlobId) -> Result<BlobResponse, FetchError> {
-    let answer = timeout(STALL, source.blob(blob)).await;
+    let answer = timeout(STALL, source.bypassing_cached_404().blob(blob)).await;
     Ok(answer.map_err(|_| FetchError::Stalled)??)
 }
 
