@@ -13,6 +13,7 @@
 //! - [`frames`]: HTTP/2 by hand, for what no client does
 //! - [`wire`]: HTTP/1.1 by hand, likewise
 //! - [`nghttp2`]: the HTTP/2 of others
+//! - [`nginx`]: a caching proxy in front of an aggregator
 //! - [`redbot`]: a linter of HTTP
 //! - [`browser`]: a browser at the dashboard
 //! - [`buf`]: a linter of `.proto` files
@@ -55,6 +56,7 @@ pub mod ipfs;
 pub mod lab;
 pub mod monitoring;
 pub mod nghttp2;
+pub mod nginx;
 pub mod openapi;
 pub mod operator;
 pub mod origins;

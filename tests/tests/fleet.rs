@@ -21,6 +21,8 @@ mod attributes;
 mod bad_input;
 #[path = "fleet/block.rs"]
 mod block;
+#[path = "fleet/cached_aggregators.rs"]
+mod cached_aggregators;
 #[path = "fleet/columns.rs"]
 mod columns;
 #[path = "fleet/committee.rs"]
