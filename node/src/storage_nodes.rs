@@ -5,6 +5,7 @@
 //! nobody waits for them.
 
 mod hash_cache;
+mod latency;
 mod membership;
 pub mod metrics;
 mod nodes;
@@ -16,11 +17,11 @@ use std::{sync::Arc, time::Duration};
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use tokio::{
     sync::{Semaphore, watch},
-    time::{sleep, timeout},
+    time::{Instant, sleep, timeout},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_proto::BlobId;
-use wcdn_walrus::{Encoding, SliverHashes, StorageNode};
+use wcdn_walrus::{Encoding, SliverHashes, StorageNode, StorageNodeError};
 
 use self::hash_cache::HashCache;
 pub use self::{
@@ -45,6 +46,8 @@ pub struct StorageNodes {
 #[derive(Debug, Clone)]
 pub struct PendingHashes {
     told: watch::Receiver<Told>,
+    /// When a healthy node should have responded, by the measured latency.
+    due: Instant,
 }
 
 /// `None` until it is known whether anybody gives them.
@@ -55,12 +58,6 @@ const TRIES: usize = 3;
 
 /// Blobs whose hashes are asked for at once.
 const MOST: usize = 512;
-
-/// How long one may take until another is asked as well.
-const HEDGE_AFTER: Duration = Duration::from_millis(300);
-
-/// How long one may take at all.
-const DEADLINE: Duration = Duration::from_secs(2);
 
 impl StorageNodes {
     /// Asks these storage nodes.
@@ -84,7 +81,10 @@ impl StorageNodes {
     /// when nobody waits for them any more.
     pub fn ask(&self, id: BlobId) -> Option<PendingHashes> {
         if let Some(hashes) = self.kept.get(&id) {
-            return Some(PendingHashes { told: watch::channel(Some(Some(hashes))).1 });
+            return Some(PendingHashes {
+                told: watch::channel(Some(Some(hashes))).1,
+                due: Instant::now(),
+            });
         }
         if self.nodes.are_none() {
             return None;
@@ -102,7 +102,7 @@ impl StorageNodes {
             this.metrics.asked(if found.is_some() { "given" } else { "missing" });
             let _nobody_waits = tell.send(Some(found)).is_err();
         }));
-        Some(PendingHashes { told })
+        Some(PendingHashes { told, due: Instant::now() + self.nodes.latency().overdue_after(0) })
     }
 
     /// Asks one node after the other, the next one as soon as one has failed or the last is late; whoever is
@@ -118,26 +118,52 @@ impl StorageNodes {
                     Some(hashes) => return Some(hashes),
                     None => waiting.next(),
                 },
-                () = sleep(HEDGE_AFTER), if waiting.len() > 0 => waiting.next(),
+                () = sleep(self.nodes.latency().hedge_delay()), if waiting.len() > 0 => waiting.next(),
             };
             asked.extend(next.map(|node| self.ask_one(node, id)));
         }
     }
 
     async fn ask_one(&self, node: Arc<Node>, id: &BlobId) -> Option<SliverHashes> {
-        match timeout(DEADLINE, node.client.hashes(self.encoding, id)).await {
-            Ok(Ok(hashes)) => {
+        let (started, bytes) = (Instant::now(), SliverHashes::bcs_len(self.encoding));
+        let hashes = self.request(&node, id, bytes, node.client.hashes(self.encoding, id)).await?;
+        self.nodes.record_latency(&node, started.elapsed());
+        Some(hashes)
+    }
+
+    /// Runs a request for about `bytes` with the node's timeout, and updates the node's health.
+    ///
+    /// 400, 404 and 451 are not failures: they concern one blob or shard, and the node works.
+    async fn request<T>(
+        &self,
+        node: &Node,
+        id: &BlobId,
+        bytes: usize,
+        request: impl Future<Output = Result<T, StorageNodeError>>,
+    ) -> Option<T> {
+        let limit = self.nodes.latency_of(node).timeout(bytes);
+        let url = node.client.url();
+        match timeout(limit, request).await {
+            Ok(Ok(response)) => {
                 node.answered();
-                return Some(hashes);
+                return Some(response);
             }
-            Ok(Err(error)) if error.is_about_blob() => node.answered(),
+            Ok(Err(error))
+                if error.is_about_blob() || matches!(error, StorageNodeError::Elsewhere) =>
+            {
+                node.answered();
+                return None;
+            }
             Ok(Err(error)) => {
                 let error = &error as &dyn std::error::Error;
-                tracing::debug!(node = %node.client.url(), blob = %id, error, "gives no hashes");
-                node.failed();
+                tracing::debug!(node = %url, blob = %id, error, "storage node request failed");
             }
-            Err(_) => node.failed(),
+            Err(_) => {
+                tracing::debug!(node = %url, blob = %id, ?limit, "storage node request timed out")
+            }
         }
+        node.failed();
+        self.metrics.node_failed();
         None
     }
 }
@@ -156,6 +182,14 @@ impl PendingHashes {
         let mut told = self.told.clone();
         let told = timeout(patience, told.wait_for(Option::is_some)).await.ok()?.ok()?;
         told.clone().flatten()
+    }
+
+    /// Like [`Self::within`], but waits longer than `at_least` while a healthy node can still be expected to respond.
+    ///
+    /// # Cancel safety
+    /// Cancel safe.
+    pub async fn until_overdue(&self, at_least: Duration) -> Option<Arc<SliverHashes>> {
+        self.within(at_least.max(self.due.duration_since(Instant::now()))).await
     }
 }
 

@@ -1,11 +1,15 @@
 //! Who is asked for hashes: whom the configuration names, or else whom a control plane does.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use wcdn_walrus::{Committee, HttpClient, HttpOptions, Member, Network, StorageNode};
 
 use super::Nodes;
 use crate::{config, storage_nodes::metrics::ProofMetrics};
+
+/// Lower bound of the connect timeout. `fetch.connect_timeout` may be tuned for nearby aggregators, but storage nodes
+/// are spread over the world.
+const MIN_CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Decides who is among the [`Nodes`].
 #[derive(Debug)]
@@ -31,8 +35,13 @@ impl Membership {
         nodes: Arc<Nodes>,
         metrics: &Arc<ProofMetrics>,
         http: &HttpClient,
-        options: HttpOptions,
+        mut options: HttpOptions,
     ) -> Self {
+        let mut http = http.clone();
+        if options.connect_timeout < MIN_CONNECT_TIMEOUT {
+            options.connect_timeout = MIN_CONNECT_TIMEOUT;
+            http = HttpClient::new(options.clone());
+        }
         let committee = config.committee().unwrap_or_default();
         let this = Self {
             nodes,

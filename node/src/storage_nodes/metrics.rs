@@ -13,6 +13,7 @@ pub struct ProofMetrics {
     asked: Family<Asked, Counter>,
     checks: Family<By, Counter>,
     nodes: Gauge,
+    node_failures: Counter,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -38,6 +39,16 @@ impl ProofMetrics {
             self.checks.clone(),
         );
         to.register("storage_nodes", "Storage nodes that can be asked", self.nodes.clone());
+        to.register(
+            "storage_node_failures",
+            "Storage node requests that failed or timed out, not counting 400, 404 and 451",
+            self.node_failures.clone(),
+        );
+    }
+
+    /// Counts a request after which the edge backs off from a storage node.
+    pub(crate) fn node_failed(&self) {
+        self.node_failures.inc();
     }
 
     /// Counts a blob: `given` or `missing`.

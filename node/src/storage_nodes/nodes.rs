@@ -8,16 +8,20 @@ use rand::seq::SliceRandom as _;
 use tokio::time::Instant;
 use wcdn_walrus::StorageNode;
 
+use super::latency::Latency;
+
 /// Some storage nodes, and how each has answered.
 #[derive(Debug)]
 pub struct Nodes {
     present: ArcSwap<Present>,
+    /// Average over all nodes.
+    latency: Mutex<Latency>,
 }
 
 #[derive(Debug, Default)]
 struct Present {
     nodes: Vec<Arc<Node>>,
-    of_shards: HashMap<u16, Arc<Node>>,
+    of_shards: HashMap<u16, Vec<Arc<Node>>>,
 }
 
 /// One of them.
@@ -33,7 +37,11 @@ struct Health {
     /// Since the last answer.
     failures: u32,
     alone_until: Option<Instant>,
+    latency: Latency,
 }
+
+/// Owners of one shard: the previous and the new one during an epoch change.
+const MAX_OWNERS: usize = 2;
 
 /// How long one is left alone that failed once; twice as long for each time more.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -43,7 +51,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
 impl Nodes {
     pub(super) fn new(nodes: Vec<StorageNode>) -> Self {
-        let this = Self { present: ArcSwap::default() };
+        let this = Self { present: ArcSwap::default(), latency: Mutex::default() };
         this.replace(nodes.into_iter().map(|node| (node, Vec::new())));
         this
     }
@@ -56,7 +64,12 @@ impl Nodes {
             let known = before.nodes.iter().find(|node| node.client.is_same(&client));
             let health = known.map(|node| Arc::clone(&node.health)).unwrap_or_default();
             let node = Arc::new(Node { client, health });
-            present.of_shards.extend(shards.into_iter().map(|shard| (shard, Arc::clone(&node))));
+            for shard in shards {
+                let owners = present.of_shards.entry(shard).or_default();
+                if owners.len() < MAX_OWNERS {
+                    owners.push(Arc::clone(&node));
+                }
+            }
             present.nodes.push(node);
         }
         self.present.store(Arc::new(present));
@@ -78,7 +91,31 @@ impl Nodes {
 
     /// The one that has a shard, if that is known.
     pub fn of_shard(&self, shard: u16) -> Option<Arc<Node>> {
-        self.present.load().of_shards.get(&shard).cloned()
+        self.owners(shard).into_iter().next()
+    }
+
+    /// Returns the known owners of a shard, healthy ones first.
+    pub(super) fn owners(&self, shard: u16) -> Vec<Arc<Node>> {
+        let mut owners = self.present.load().of_shards.get(&shard).cloned().unwrap_or_default();
+        owners.sort_by_cached_key(|node| node.is_left_alone());
+        owners
+    }
+
+    /// Returns the average latency of all nodes.
+    pub(super) fn latency(&self) -> Latency {
+        *self.latency.lock()
+    }
+
+    /// Returns the latency to expect from a node: its own average, or that of all nodes if it is higher.
+    pub(super) fn latency_of(&self, node: &Node) -> Latency {
+        let own = node.health.lock().latency;
+        own.max(self.latency())
+    }
+
+    /// Records the duration of a successful metadata request.
+    pub(super) fn record_latency(&self, node: &Node, sample: Duration) {
+        node.health.lock().latency.record(sample);
+        self.latency.lock().record(sample);
     }
 }
 
@@ -90,7 +127,8 @@ impl Node {
 
     /// It has answered as it should.
     pub fn answered(&self) {
-        *self.health.lock() = Health::default();
+        let mut health = self.health.lock();
+        (health.failures, health.alone_until) = (0, None);
     }
 
     /// It has not, and is left alone for a while.

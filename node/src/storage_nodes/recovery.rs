@@ -5,12 +5,15 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
+    pin::pin,
     sync::Arc,
-    time::Duration,
 };
 
 use bytes::Bytes;
-use futures_util::{StreamExt as _, future::join_all, stream::FuturesUnordered};
+use futures_util::{
+    FutureExt as _, StreamExt as _, future::FusedFuture as _, stream::FuturesUnordered,
+};
+use http::StatusCode;
 use rand::seq::SliceRandom as _;
 use tokio::{
     task::spawn_blocking,
@@ -24,27 +27,31 @@ use wcdn_walrus::{
 
 use super::{Node, StorageNodes, TRIES};
 
-/// How long the node of a row may take, and how much longer for each byte.
-const PATIENCE: Duration = Duration::from_millis(600);
-const A_BYTE: Duration = Duration::from_nanos(100);
-
-/// How long a node may take to send symbols.
-const DEADLINE: Duration = Duration::from_secs(3);
-
-/// How long nothing may come until more nodes are asked.
-const HEDGE_AFTER: Duration = Duration::from_millis(300);
-
 /// Nodes that are asked at once.
 const AT_ONCE: usize = 128;
 
 /// Symbols that are asked for in one request: what stands before a node may refuse a line of more than 8 kB.
 const MOST_SYMBOLS: usize = 500;
 
+/// Columns that a node may return beyond twice the expected number. The committee can be outdated.
+const EXTRA_COLUMNS: usize = 8;
+
 /// What is here of some rows: the symbols of each, by column.
 type Found = BTreeMap<u16, BTreeMap<u16, Bytes>>;
 
+/// The storage node route that symbols are requested from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Route {
+    /// `decodingSymbols`: cheap for the node, but one wrong symbol spoils the decoded row.
+    Unverified,
+    /// `recoverySymbols`: each symbol has a proof, which the node must compute.
+    Verified,
+}
+
 impl StorageNodes {
     /// Rows of a blob, proved: those that storage nodes give, or enough of them to compute.
+    ///
+    /// Rows that are overdue are also decoded from symbols, while their requests continue.
     ///
     /// # Cancel safety
     /// Cancel safe.
@@ -54,11 +61,24 @@ impl StorageNodes {
         hashes: &Arc<SliverHashes>,
         rows: &[u16],
     ) -> BTreeMap<u16, Bytes> {
-        let asked = rows.iter().map(|row| self.at_its_node(id, hashes, *row));
-        let mut found: BTreeMap<_, _> = join_all(asked).await.into_iter().flatten().collect();
+        let mut direct: FuturesUnordered<_> =
+            rows.iter().map(|row| self.at_its_node(id, hashes, *row)).collect();
+        let mut found = BTreeMap::new();
+        let overdue = self.nodes.latency().overdue_after(rows.len() * hashes.row_len());
+        let receiving = async {
+            while let Some(row) = direct.next().await {
+                found.extend(row);
+            }
+        };
+        let _overdue = timeout(overdue, receiving).await;
         let lost: Vec<_> = rows.iter().copied().filter(|row| !found.contains_key(row)).collect();
-        if !lost.is_empty() {
-            found.extend(self.recover(id, hashes, &lost).await.into_iter().flatten());
+        let mut recovery = pin!(self.recover(id, hashes, &lost).fuse());
+        while lost.iter().any(|row| !found.contains_key(row)) {
+            tokio::select! {
+                Some(row) = direct.next() => found.extend(row),
+                rows = &mut recovery, if !recovery.is_terminated() => found.extend(rows.unwrap_or_default()),
+                else => break,
+            }
         }
         found
     }
@@ -69,8 +89,7 @@ impl StorageNodes {
         node.is_some_and(|node| node.is_left_alone())
     }
 
-    /// A row as the node sends it that keeps it, unless that one has failed just now. Whoever is late only is left alone as
-    /// well: that costs nothing but the symbols of others.
+    /// Requests a row from the owners of its shard, unless they are unknown or have all just failed.
     async fn at_its_node(
         &self,
         id: &BlobId,
@@ -81,25 +100,47 @@ impl StorageNodes {
         if node.is_left_alone() {
             return None;
         }
-        let patience = PATIENCE + A_BYTE * u32::try_from(hashes.row_len()).unwrap_or(u32::MAX);
-        let given = timeout(patience, self.row(id, hashes, row)).await.ok().flatten();
-        match given {
-            Some(_) => node.answered(),
-            None => node.failed(),
-        }
-        Some((row, given?))
+        Some((row, self.row(id, hashes, row).await?))
     }
 
-    /// Rows computed from their symbols.
+    /// Decodes rows from unverified symbols, or from verified ones if that does not yield the right rows.
     async fn recover(
         &self,
         id: &BlobId,
         hashes: &Arc<SliverHashes>,
         rows: &[u16],
     ) -> Option<BTreeMap<u16, Bytes>> {
+        let mut unreachable = Vec::new();
+        for route in [Route::Unverified, Route::Verified] {
+            if let Some(found) =
+                self.collect_symbols(route, id, hashes, rows, &mut unreachable).await
+                && let Some(rows) = decode(found, Arc::clone(hashes)).await
+            {
+                return Some(rows);
+            }
+        }
+        None
+    }
+
+    /// Collects enough symbols to decode every row. Skips the `unreachable` nodes, and adds those that do not respond.
+    async fn collect_symbols(
+        &self,
+        route: Route,
+        id: &BlobId,
+        hashes: &SliverHashes,
+        rows: &[u16],
+        unreachable: &mut Vec<Arc<Node>>,
+    ) -> Option<Found> {
         let needed = usize::from(self.encoding.columns());
         let mut found: Found = rows.iter().map(|row| (*row, BTreeMap::new())).collect();
-        let mut waiting = self.columns(id, MOST_SYMBOLS / rows.len()).into_iter();
+        let per_request = match route {
+            Route::Unverified => usize::MAX,
+            Route::Verified => MOST_SYMBOLS / rows.len(),
+        };
+        let mut waiting = self.columns(id, per_request);
+        waiting.retain(|(node, _)| !unreachable.iter().any(|other| Arc::ptr_eq(node, other)));
+        let mut waiting = waiting.into_iter();
+        let overdue = self.nodes.latency().overdue_after(0);
         let (mut under_way, mut coming) = (FuturesUnordered::new(), 0);
         while let Some(least) = found.values().map(BTreeMap::len).min()
             && least < needed
@@ -111,33 +152,27 @@ impl StorageNodes {
             {
                 coming += columns.len();
                 under_way.push(async move {
-                    (columns.len(), symbols_of(&node, id, hashes, rows, &columns).await)
+                    let bytes = rows.len() * columns.len() * hashes.symbol_len();
+                    let request = symbols_of(route, &node, id, hashes, rows, &columns);
+                    let symbols = self.request(&node, id, bytes, request).await;
+                    (node, columns.len(), symbols)
                 });
             }
             tokio::select! {
                 ended = under_way.next() => {
-                    let (count, symbols) = ended?;
+                    let (node, count, symbols) = ended?;
                     coming = coming.saturating_sub(count);
-                    for symbol in symbols {
+                    unreachable.extend(symbols.is_none().then_some(node));
+                    for symbol in symbols.unwrap_or_default() {
                         let row = found.entry(symbol.row).or_default();
                         row.insert(symbol.column, symbol.bytes);
                     }
                 }
                 // They may still come, and are not counted on.
-                () = sleep(HEDGE_AFTER), if waiting.len() > 0 => coming = 0,
+                () = sleep(overdue), if waiting.len() > 0 => coming = 0,
             }
         }
-        let (encoding, hashes) = (self.encoding, Arc::clone(hashes));
-        let compute = move || {
-            let row = |(row, symbols): (u16, BTreeMap<u16, Bytes>)| {
-                let symbols: Vec<_> = symbols.into_iter().collect();
-                let bytes = symbols::row(encoding, &symbols).ok()?;
-                // Of a blob that its writer encoded wrongly, columns say something else.
-                hashes.is_row(row, &bytes).then_some((row, bytes))
-            };
-            found.into_iter().map(row).collect()
-        };
-        spawn_blocking(compute).await.ok()?
+        Some(found)
     }
 
     /// All columns, a few at a time, each with the node that has them: those that are well first.
@@ -147,8 +182,8 @@ impl StorageNodes {
         let any = self.nodes.some(TRIES);
         let mut columns: HashMap<*const Node, (Arc<Node>, Vec<u16>)> = HashMap::new();
         for column in 0..n {
-            let known = self.nodes.of_shard(shard_of(id, n - 1 - column, n));
-            for node in known.as_ref().map_or(&any[..], std::slice::from_ref) {
+            let owners = self.nodes.owners(shard_of(id, n - 1 - column, n));
+            for node in if owners.is_empty() { &any } else { &owners } {
                 let of_node = columns.entry(Arc::as_ptr(node));
                 of_node.or_insert_with(|| (Arc::clone(node), Vec::new())).1.push(column);
             }
@@ -164,27 +199,40 @@ impl StorageNodes {
     }
 }
 
-/// The symbols that a node gives, which it is judged by.
+/// Requests symbols from one node. Errors that say nothing about the node's other routes become an empty list.
 async fn symbols_of(
+    route: Route,
     node: &Node,
     id: &BlobId,
     hashes: &SliverHashes,
     rows: &[u16],
     columns: &[u16],
-) -> Vec<Symbol> {
-    match timeout(DEADLINE, node.client.symbols(id, hashes, rows, columns)).await {
-        Ok(Ok(symbols)) => {
-            node.answered();
-            return symbols;
+) -> Result<Vec<Symbol>, StorageNodeError> {
+    let result = match route {
+        Route::Unverified => {
+            let max_columns = 2 * columns.len() + EXTRA_COLUMNS;
+            node.client.unverified_symbols(id, hashes, rows, max_columns).await
         }
-        Ok(Err(StorageNodeError::Elsewhere)) => {}
-        Ok(Err(error)) if error.is_about_blob() => node.answered(),
-        Ok(Err(error)) => {
-            let (url, error) = (node.client.url(), &error as &dyn std::error::Error);
-            tracing::debug!(node = %url, blob = %id, error, "gives no symbols");
-            node.failed();
+        Route::Verified => node.client.symbols(id, hashes, rows, columns).await,
+    };
+    match result {
+        Err(StorageNodeError::Connect { .. }) => result,
+        // An older node, or a proxy in front of it, may not support this route.
+        Err(_) if route == Route::Unverified => Ok(Vec::new()),
+        // The node's symbol workers are busy. It still serves metadata and slivers.
+        Err(StorageNodeError::Refused { status: StatusCode::SERVICE_UNAVAILABLE }) => {
+            Ok(Vec::new())
         }
-        Err(_) => node.failed(),
+        result => result,
     }
-    Vec::new()
+}
+
+/// Decodes and verifies rows. Returns `None` if any is wrong: a symbol was, or the blob is wrongly encoded.
+async fn decode(found: Found, hashes: Arc<SliverHashes>) -> Option<BTreeMap<u16, Bytes>> {
+    let row = move |(row, symbols): (u16, BTreeMap<u16, Bytes>)| {
+        let symbols: Vec<_> = symbols.into_iter().collect();
+        let bytes = symbols::row(hashes.encoding(), &symbols).ok()?;
+        hashes.is_row(row, &bytes).then_some((row, bytes))
+    };
+    spawn_blocking(move || found.into_iter().map(row).collect()).await.ok()?
 }

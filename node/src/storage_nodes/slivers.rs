@@ -1,17 +1,10 @@
 //! Single rows and columns of blobs, from the storage nodes that have them.
 
-use std::time::Duration;
-
 use bytes::Bytes;
-use tokio::time::timeout;
 use wcdn_proto::BlobId;
-use wcdn_walrus::{SliverHashes, StorageNodeError, shard_of};
+use wcdn_walrus::{SliverHashes, shard_of};
 
 use super::{StorageNodes, TRIES};
-
-/// How long a storage node may take to give one, and how much longer for each byte.
-const DEADLINE: Duration = Duration::from_secs(2);
-const A_BYTE: Duration = Duration::from_micros(1);
 
 /// A part of a blob that one storage node has.
 #[derive(Debug, Clone, Copy)]
@@ -37,18 +30,17 @@ impl StorageNodes {
         self.sliver(id, hashes, Sliver::Column(column)).await
     }
 
-    /// What the node gives that has the shard of it; one of a few, where that is not known.
+    /// Requests a sliver from each owner of its shard in turn, or from a few random nodes if the owners are unknown.
     async fn sliver(&self, id: &BlobId, hashes: &SliverHashes, sliver: Sliver) -> Option<Bytes> {
         let n = self.encoding.n_shards();
         let (pair, length) = match sliver {
             Sliver::Row(row) => (row, hashes.row_len()),
             Sliver::Column(column) => (n - 1 - column, hashes.column_len()),
         };
-        let deadline = DEADLINE + A_BYTE * u32::try_from(length).unwrap_or(u32::MAX);
-        let nodes = match self.nodes.of_shard(shard_of(id, pair, n)) {
-            Some(node) => vec![node],
-            None => self.nodes.some(TRIES),
-        };
+        let mut nodes = self.nodes.owners(shard_of(id, pair, n));
+        if nodes.is_empty() {
+            nodes = self.nodes.some(TRIES);
+        }
         for node in nodes {
             let asked = async {
                 match sliver {
@@ -56,15 +48,8 @@ impl StorageNodes {
                     Sliver::Column(column) => node.client.column(hashes, id, column).await,
                 }
             };
-            match timeout(deadline, asked).await {
-                Ok(Ok(bytes)) => return Some(bytes),
-                Ok(Err(StorageNodeError::Elsewhere)) => {}
-                Ok(Err(error)) => {
-                    let (node, error) = (node.client.url(), &error as &dyn std::error::Error);
-                    tracing::debug!(%node, blob = %id, ?sliver, error, "is not given");
-                    return None;
-                }
-                Err(_) => return None,
+            if let Some(bytes) = self.request(&node, id, length, asked).await {
+                return Some(bytes);
             }
         }
         None

@@ -56,7 +56,7 @@ impl Task {
             && length::known(&self.shared.cache, self.fill.key.id)
                 .is_some_and(|(_, level)| level.is_verified());
         let patience = if promised { LONG_PROOF_PATIENCE } else { PROOF_PATIENCE };
-        match coming.within(patience).await {
+        match coming.until_overdue(patience).await {
             Some(hashes) if hashes.length() != total => Err(Trouble::Lied),
             hashes => Ok(hashes.map(Rows::new)),
         }
