@@ -4,11 +4,13 @@ use std::{env, fs, path::PathBuf};
 
 use prost::Message as _;
 
-const FILES: [&str; 14] = [
+const FILES: [&str; 16] = [
     "wcdn/event/v1/event.proto",
     "wcdn/gossip/v1/gossip.proto",
     "wcdn/edge/v1/edge.proto",
+    "wcdn/edge/v1/self_test.proto",
     "wcdn/admin/v1/admin.proto",
+    "wcdn/admin/v1/doctor.proto",
     "wcdn/admin/v1/keys.proto",
     "wcdn/admin/v1/audit.proto",
     "wcdn/admin/v1/hooks.proto",

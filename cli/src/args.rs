@@ -13,6 +13,7 @@ pub(crate) use self::{
     },
     audit::{AuditArgs, AuditCommand, FilterArgs, Format},
     blocks::{BlocksArgs, BlocksCommand, ImportArgs},
+    doctor::DoctorArgs,
     download::DownloadArgs,
     export::ExportArgs,
     files::{Destination, FilesArgs, FilesCommand, FilesListArgs, SelectorArgs, UploadArgs},
@@ -30,6 +31,7 @@ use crate::text;
 mod alerts;
 mod audit;
 mod blocks;
+mod doctor;
 mod download;
 mod export;
 mod files;
@@ -193,6 +195,9 @@ pub(crate) enum Command {
     /// Show how the control plane itself is
     #[command(after_long_help = help::STATUS)]
     Status,
+    /// Check the deployment: nodes, aggregators, storage nodes, publishers, URLs, clocks and certificates
+    #[command(after_long_help = doctor::HELP)]
+    Doctor(DoctorArgs),
     /// Print a script that completes this program's command line in a shell
     Completions {
         /// Which shell
@@ -321,7 +326,11 @@ pub(crate) struct ExplainArgs {
 pub(crate) fn shielded(args: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut args: Vec<OsString> = args.into_iter().collect();
     let end = args.iter().position(|arg| arg == "--").unwrap_or(args.len());
-    let (ids, mut others): (Vec<_>, Vec<_>) = args.drain(..end).partition(looks_like_an_option);
+    // The value of --blob stays with its option.
+    let mut is_value = false;
+    let (ids, mut others): (Vec<_>, Vec<_>) = args.drain(..end).partition(|arg| {
+        !std::mem::replace(&mut is_value, arg == "--blob") && looks_like_an_option(arg)
+    });
     if ids.is_empty() {
         others.append(&mut args);
         return others;

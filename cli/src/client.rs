@@ -15,10 +15,11 @@ use tonic::{
 use wcdn_proto::pb::admin::v1::{
     admin_service_client::AdminServiceClient, alert_service_client::AlertServiceClient,
     analytics_service_client::AnalyticsServiceClient, audit_service_client::AuditServiceClient,
-    file_service_client::FileServiceClient, hook_service_client::HookServiceClient,
-    import_service_client::ImportServiceClient, key_service_client::KeyServiceClient,
-    link_service_client::LinkServiceClient, member_service_client::MemberServiceClient,
-    vault_service_client::VaultServiceClient, webhook_service_client::WebhookServiceClient,
+    doctor_service_client::DoctorServiceClient, file_service_client::FileServiceClient,
+    hook_service_client::HookServiceClient, import_service_client::ImportServiceClient,
+    key_service_client::KeyServiceClient, link_service_client::LinkServiceClient,
+    member_service_client::MemberServiceClient, vault_service_client::VaultServiceClient,
+    webhook_service_client::WebhookServiceClient,
 };
 
 use crate::{
@@ -33,6 +34,7 @@ type Keyed = InterceptedService<Channel, Key>;
 pub(crate) struct Admin {
     service: AdminServiceClient<Keyed>,
     pub(crate) alerts: AlertServiceClient<Keyed>,
+    pub(crate) doctor: DoctorServiceClient<Keyed>,
     pub(crate) keys: KeyServiceClient<Keyed>,
     pub(crate) links: LinkServiceClient<Keyed>,
     pub(crate) analytics: AnalyticsServiceClient<Keyed>,
@@ -54,6 +56,7 @@ impl Admin {
         Self {
             service: AdminServiceClient::with_interceptor(channel.clone(), key.clone()),
             alerts: AlertServiceClient::with_interceptor(channel.clone(), key.clone()),
+            doctor: DoctorServiceClient::with_interceptor(channel.clone(), key.clone()),
             keys: KeyServiceClient::with_interceptor(channel.clone(), key.clone()),
             links: LinkServiceClient::with_interceptor(channel.clone(), key.clone()),
             analytics: AnalyticsServiceClient::with_interceptor(channel.clone(), key.clone())
@@ -153,6 +156,11 @@ impl Client {
         {
             (self.at, self.admin) = (at, admin);
         }
+    }
+
+    /// Raises the call timeout to at least `minimum`, for a call that is known to be slow.
+    pub(crate) fn raise_call_timeout(&mut self, minimum: Duration) {
+        self.call_timeout = self.call_timeout.max(minimum);
     }
 
     /// How many control planes there are to ask.

@@ -17,6 +17,7 @@ mod audit;
 mod blocks;
 mod change;
 mod confirm;
+mod doctor;
 mod download;
 mod events;
 mod explain;
@@ -123,6 +124,7 @@ pub(crate) async fn run(
         Command::Stats(args) => stats::run(&mut connect().await?, output, *args).await,
         Command::Audit(args) => audit_log(connect, output, *args).await,
         Command::Status => status::show(&mut connect().await?, output).await,
+        Command::Doctor(args) => doctor::run(&mut connect().await?, output, args).await,
         Command::Completions { shell } => completions(output, shell),
     }
 }

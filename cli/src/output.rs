@@ -57,6 +57,11 @@ impl Output {
         self.write(&table.render(self.look))
     }
 
+    /// Prints a table whose last column wraps instead of being cut to the terminal's width.
+    pub(crate) fn uncut_table<const N: usize>(&self, table: &Table<N>) -> io::Result<()> {
+        self.write(&table.render(Look { width: None, ..self.look }))
+    }
+
     /// A line that explains, which nobody wants who asked for quiet.
     pub(crate) fn remark(&self, line: &str) -> io::Result<()> {
         if self.args.quiet { Ok(()) } else { self.line(&plain(line)) }

@@ -6,6 +6,7 @@ mod alerts;
 mod analytics;
 mod audit;
 mod connections;
+mod doctor;
 mod edge;
 mod error;
 mod files;
@@ -34,18 +35,20 @@ use wcdn_proto::pb::{
     admin::v1::{
         admin_service_server::AdminServiceServer, alert_service_server::AlertServiceServer,
         analytics_service_server::AnalyticsServiceServer, audit_service_server::AuditServiceServer,
-        file_service_server::FileServiceServer, hook_service_server::HookServiceServer,
-        import_service_server::ImportServiceServer, key_service_server::KeyServiceServer,
-        link_service_server::LinkServiceServer, member_service_server::MemberServiceServer,
-        vault_service_server::VaultServiceServer, webhook_service_server::WebhookServiceServer,
+        doctor_service_server::DoctorServiceServer, file_service_server::FileServiceServer,
+        hook_service_server::HookServiceServer, import_service_server::ImportServiceServer,
+        key_service_server::KeyServiceServer, link_service_server::LinkServiceServer,
+        member_service_server::MemberServiceServer, vault_service_server::VaultServiceServer,
+        webhook_service_server::WebhookServiceServer,
     },
     edge::v1::edge_service_server::EdgeServiceServer,
 };
 
 use self::{
     admin::Admin, alerts::Alerts, analytics::Analytics, audit::Audit, connections::Incoming,
-    edge::Edge, files::Files, gate::Gate, hooks::Hooks, imports::Imports, keys::Keys, links::Links,
-    members::Members, patience::Patience, vaults::Vaults, webhooks::Webhooks,
+    doctor::Doctor, edge::Edge, files::Files, gate::Gate, hooks::Hooks, imports::Imports,
+    keys::Keys, links::Links, members::Members, patience::Patience, vaults::Vaults,
+    webhooks::Webhooks,
 };
 use crate::{limits::connections::ConnectionLimits, secrets::ServerTls, services::Services};
 
@@ -90,6 +93,7 @@ pub(crate) async fn serve(
     let alerts = AlertServiceServer::new(Alerts(Arc::clone(&services)));
     let audit = AuditServiceServer::new(Audit(Arc::clone(&services)));
     let analytics = AnalyticsServiceServer::new(Analytics(Arc::clone(&services)));
+    let doctor = DoctorServiceServer::new(Doctor(Arc::clone(&services)));
     let hooks = HookServiceServer::new(Hooks(Arc::clone(&services)));
     let webhooks = WebhookServiceServer::new(Webhooks(Arc::clone(&services)));
     let imports = ImportServiceServer::new(Imports(Arc::clone(&services)));
@@ -117,6 +121,7 @@ pub(crate) async fn serve(
         .add_service(alerts.accept_compressed(Gzip).send_compressed(Gzip))
         .add_service(audit.accept_compressed(Gzip).send_compressed(Gzip))
         .add_service(analytics.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(doctor.accept_compressed(Gzip))
         .add_service(hooks.accept_compressed(Gzip))
         .add_service(webhooks.accept_compressed(Gzip).send_compressed(Gzip))
         .add_service(imports.accept_compressed(Gzip).send_compressed(Gzip))

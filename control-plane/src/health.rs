@@ -63,7 +63,7 @@ pub(crate) struct Monitor {
     /// Held for lines, never across an await.
     pub(crate) traffic: Arc<Mutex<Traffic>>,
     store: Store,
-    verifier: Verifier,
+    pub(crate) verifier: Verifier,
     metrics: Arc<HealthMetrics>,
     answers: mpsc::Sender<Answers>,
     claims: mpsc::Sender<Claim>,

@@ -27,6 +27,7 @@
 //! - `committee`: who stores blobs
 //! - `health`: the tasks that probe origins, and eject them
 //! - `nodes`: edges: their sessions, receipts, pins and preloads
+//! - `doctor`: the checks behind `wcdn doctor`
 //! - `healing`: what can mend itself does
 //! - `alerting`: somebody is told when something is wrong
 //! - `storing`: how what was uploaded gets to Walrus, and stays there
@@ -60,6 +61,7 @@ pub mod commands;
 mod committee;
 pub mod config;
 mod control_plane;
+mod doctor;
 mod first_key;
 mod grpc;
 mod healing;

@@ -13,6 +13,7 @@ mod cache;
 mod cors;
 mod discard;
 mod docs;
+mod doctor;
 mod error;
 mod events;
 mod examples;
@@ -102,6 +103,7 @@ fn api() -> OpenApiRouter<Arc<Services>> {
         .routes(routes!(alerts::cordon))
         .routes(routes!(alerts::uncordon))
         .routes(routes!(system::status))
+        .routes(routes!(doctor::diagnose))
         .routes(routes!(system::barrier))
         .routes(routes!(system::health))
         .routes(routes!(keys::list))

@@ -9,6 +9,7 @@ use crate::{
     calls::{files::View, streams::Streams},
     committee::Committees,
     config::{Analytics, Limits},
+    doctor::Doctor,
     healing::Cordons,
     health::Monitor,
     importing::Importing,
@@ -40,6 +41,7 @@ pub(crate) struct Services {
     pub(crate) alerting: Alerting,
     /// Who stores blobs.
     pub(crate) committees: Committees,
+    pub(crate) doctor: Doctor,
     pub(crate) streams: Streams,
     /// How files are shown.
     pub(crate) view: Arc<View>,

@@ -69,6 +69,7 @@ operations! {
     TailEvents: EventsRead,
     Explain: CacheRead,
     GetStatus: NodesRead,
+    Diagnose: NodesAdmin,
     CreateKey: KeysAdmin,
     ListKeys: KeysAdmin,
     GetKey: KeysAdmin,

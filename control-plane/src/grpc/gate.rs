@@ -15,18 +15,19 @@ use wcdn_proto::pb::{
     admin::v1::{
         admin_service_server::AdminServiceServer, alert_service_server::AlertServiceServer,
         analytics_service_server::AnalyticsServiceServer, audit_service_server::AuditServiceServer,
-        file_service_server::FileServiceServer, hook_service_server::HookServiceServer,
-        import_service_server::ImportServiceServer, key_service_server::KeyServiceServer,
-        link_service_server::LinkServiceServer, member_service_server::MemberServiceServer,
-        vault_service_server::VaultServiceServer, webhook_service_server::WebhookServiceServer,
+        doctor_service_server::DoctorServiceServer, file_service_server::FileServiceServer,
+        hook_service_server::HookServiceServer, import_service_server::ImportServiceServer,
+        key_service_server::KeyServiceServer, link_service_server::LinkServiceServer,
+        member_service_server::MemberServiceServer, vault_service_server::VaultServiceServer,
+        webhook_service_server::WebhookServiceServer,
     },
     edge::v1::edge_service_server::EdgeServiceServer,
 };
 
 use super::{
-    admin::Admin, admit, alerts::Alerts, analytics::Analytics, audit::Audit, edge::Edge,
-    files::Files, hooks::Hooks, imports::Imports, keys::Keys, links::Links, members::Members,
-    response::refuse, vaults::Vaults, webhooks::Webhooks,
+    admin::Admin, admit, alerts::Alerts, analytics::Analytics, audit::Audit, doctor::Doctor,
+    edge::Edge, files::Files, hooks::Hooks, imports::Imports, keys::Keys, links::Links,
+    members::Members, response::refuse, vaults::Vaults, webhooks::Webhooks,
 };
 use crate::{auth::Caller, limits::Decision, refusal::Refusal, services::Services};
 
@@ -87,6 +88,7 @@ fn is_of_operators(service: &str) -> bool {
         AdminServiceServer::<Admin>::NAME,
         AlertServiceServer::<Alerts>::NAME,
         AnalyticsServiceServer::<Analytics>::NAME,
+        DoctorServiceServer::<Doctor>::NAME,
         KeyServiceServer::<Keys>::NAME,
         LinkServiceServer::<Links>::NAME,
         AuditServiceServer::<Audit>::NAME,

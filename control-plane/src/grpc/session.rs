@@ -12,8 +12,7 @@ use tonic::{Request, Status, Streaming};
 use wcdn_proto::{
     KeyState, Position,
     pb::edge::v1::{
-        self as edge, Holding, OriginPool, session_request::Kind as Up,
-        session_response::Kind as Down,
+        self as edge, OriginPool, session_request::Kind as Up, session_response::Kind as Down,
     },
 };
 
@@ -70,7 +69,7 @@ struct Session {
     committees: watch::Receiver<Known>,
     heads: watch::Receiver<Position>,
     preloads: watch::Receiver<()>,
-    pending: HashMap<u64, oneshot::Sender<Holding>>,
+    pending: HashMap<u64, oneshot::Sender<edge::Answer>>,
     asked: u64,
     tells_keys: bool,
     /// What it is told of viewers, if it does what it is told.
@@ -249,8 +248,7 @@ impl Session {
         }
         self.asked += 1;
         self.pending.insert(self.asked, question.answer);
-        let content = question.content.to_vec().into();
-        self.send(Down::Ask(edge::Ask { id: self.asked, content })).await
+        self.send(Down::Ask(edge::Ask { id: self.asked, ..question.ask })).await
     }
 
     /// Gives the node what is to be preloaded, as much as it takes.
@@ -273,10 +271,9 @@ impl Session {
         match message.kind {
             Some(Up::Report(report)) => self.report(report).await?,
             Some(Up::Answer(answer)) => {
-                let waiting = self.pending.remove(&answer.id);
-                if let (Some(waiting), Some(holding)) = (waiting, answer.holding) {
+                if let Some(waiting) = self.pending.remove(&answer.id) {
                     // Whoever asked may have left.
-                    drop(waiting.send(holding));
+                    drop(waiting.send(answer));
                 }
             }
             Some(Up::Register(_)) => {

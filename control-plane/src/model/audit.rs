@@ -44,7 +44,7 @@ pub(crate) enum Outcome {
 }
 
 /// What is written down, for whoever looks for it. A later version may have written something else.
-pub(crate) const ACTIONS: [&str; 79] = [
+pub(crate) const ACTIONS: [&str; 80] = [
     "alert.begin",
     "alert.end",
     "alert_channel.delete",
@@ -60,6 +60,7 @@ pub(crate) const ACTIONS: [&str; 79] = [
     "certify",
     "control_plane.start",
     "control_plane.stop",
+    "doctor.run",
     "event.send",
     "file.delay",
     "file.delete",

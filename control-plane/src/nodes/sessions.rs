@@ -15,7 +15,10 @@ use tokio::{
     time::timeout,
 };
 use tokio_util::sync::{CancellationToken, DropGuard};
-use wcdn_proto::{ContentId, NodeId, pb::edge::v1::Holding};
+use wcdn_proto::{
+    ContentId, NodeId,
+    pb::edge::v1::{Answer, Ask, Holding},
+};
 
 use crate::{model::node::Registered, refusal::Refusal};
 
@@ -43,10 +46,10 @@ struct Handle {
 /// A question to a node.
 #[derive(Debug)]
 pub(crate) struct Question {
-    /// What it is about.
-    pub(crate) content: ContentId,
+    /// The request; the session assigns its ID.
+    pub(crate) ask: Ask,
     /// Where the answer goes.
-    pub(crate) answer: oneshot::Sender<Holding>,
+    pub(crate) answer: oneshot::Sender<Answer>,
 }
 
 /// A session's place; dropped, it is free.
@@ -118,12 +121,23 @@ impl Sessions {
         content: ContentId,
         patience: Duration,
     ) -> Result<Holding, Unanswered> {
+        let ask = Ask { content: content.to_vec().into(), ..Ask::default() };
+        self.request(node, ask, patience).await?.holding.ok_or(Unanswered::Silent)
+    }
+
+    /// Sends a request over a node's session and waits for the response.
+    pub(crate) async fn request(
+        &self,
+        node: &NodeId,
+        ask: Ask,
+        limit: Duration,
+    ) -> Result<Answer, Unanswered> {
         let (answer, answered) = oneshot::channel();
         let questions = self.open.lock().get(node).map(|handle| handle.questions.clone());
         let questions = questions.ok_or(Unanswered::NoSession)?;
-        questions.try_send(Question { content, answer }).map_err(|_| Unanswered::Busy)?;
-        match timeout(patience, answered).await {
-            Ok(Ok(holding)) => Ok(holding),
+        questions.try_send(Question { ask, answer }).map_err(|_| Unanswered::Busy)?;
+        match timeout(limit, answered).await {
+            Ok(Ok(answer)) => Ok(answer),
             Ok(Err(_)) | Err(_) => Err(Unanswered::Silent),
         }
     }

@@ -27,12 +27,12 @@ impl Inspector {
     }
 
     /// The answer to a question.
-    pub async fn answer(&self, Ask { id, content }: Ask) -> Answer {
+    pub async fn answer(&self, Ask { id, content, .. }: Ask) -> Answer {
         let holding = match ContentId::try_from(&content[..]) {
             Ok(content) => self.holding(&content).await,
             Err(_) => Holding::default(),
         };
-        Answer { id, holding: Some(holding) }
+        Answer { id, holding: Some(holding), self_test: None }
     }
 
     async fn holding(&self, content: &ContentId) -> Holding {

@@ -12,8 +12,8 @@ use std::{
 use rustls::{
     CertificateError, Error, RootCertStore,
     client::{WebPkiServerVerifier, danger::ServerCertVerifier},
-    crypto::CryptoProvider,
-    pki_types::{CertificateDer, ServerName, UnixTime},
+    crypto::{CryptoProvider, aws_lc_rs},
+    pki_types::{CertificateDer, ServerName, UnixTime, pem::PemObject as _},
 };
 
 /// From when to when a certificate is valid.
@@ -26,6 +26,12 @@ pub struct Validity {
 }
 
 impl Validity {
+    /// Reads the validity of the first certificate in a PEM file.
+    pub fn of_pem(pem: &[u8]) -> Option<Self> {
+        let certificate = CertificateDer::from_pem_slice(pem).ok()?;
+        validity(&certificate, &Arc::new(aws_lc_rs::default_provider()))
+    }
+
     /// How long it is still valid; zero if it has expired.
     pub fn left(&self, now: SystemTime) -> Duration {
         self.not_after.duration_since(now).unwrap_or_default()

@@ -1,0 +1,63 @@
+//! Constructors for check results.
+
+use std::fmt::Display;
+
+use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
+
+/// Names listed in one message before the rest are only counted.
+const MAX_LISTED: usize = 5;
+
+/// The kind and subject of a check whose result is not known yet.
+#[derive(Debug)]
+pub(super) struct Subject {
+    name: &'static str,
+    subject: String,
+}
+
+impl Subject {
+    pub(super) fn new(name: &'static str, subject: impl Display) -> Self {
+        Self { name, subject: subject.to_string() }
+    }
+
+    pub(super) fn pass(self, message: impl Into<String>) -> Check {
+        self.result(CheckStatus::Pass, message, "")
+    }
+
+    pub(super) fn warn(self, message: impl Into<String>, next_step: impl Into<String>) -> Check {
+        self.result(CheckStatus::Warn, message, next_step)
+    }
+
+    pub(super) fn fail(self, message: impl Into<String>, next_step: impl Into<String>) -> Check {
+        self.result(CheckStatus::Fail, message, next_step)
+    }
+
+    pub(super) fn result(
+        self,
+        status: CheckStatus,
+        message: impl Into<String>,
+        next_step: impl Into<String>,
+    ) -> Check {
+        Check {
+            name: self.name.to_owned(),
+            subject: self.subject,
+            status: status.into(),
+            message: message.into(),
+            next_step: next_step.into(),
+        }
+    }
+}
+
+/// Joins names with commas, shortening a long list to "a, b, c, d, e and 7 more".
+pub(super) fn list(names: impl IntoIterator<Item = impl Display>) -> String {
+    let mut names = names.into_iter();
+    let listed: Vec<String> = names.by_ref().take(MAX_LISTED).map(|it| it.to_string()).collect();
+    match names.count() {
+        0 => listed.join(", "),
+        more => format!("{} and {more} more", listed.join(", ")),
+    }
+}
+
+/// Formats a count with its noun: "1 edge", "3 edges".
+pub(super) fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}

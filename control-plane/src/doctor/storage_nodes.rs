@@ -1,0 +1,75 @@
+//! Checks of the Walrus committee, and of the metadata that its storage nodes return.
+
+use wcdn_proto::{
+    BlobId,
+    pb::admin::v1::{Check, Committee},
+};
+
+use super::{
+    check::{Subject, count},
+    self_tests::Edge,
+};
+
+/// What an operator loses without storage-node metadata.
+const CONSEQUENCE: &str =
+    "verification is slower, and blobs above verify.max are served unverified";
+
+/// Checks that the control plane has read the list of storage nodes.
+pub(super) fn committee(status: Option<Committee>) -> Check {
+    let subject = Subject::new("committee", "");
+    let Some(Committee { epoch, nodes, age_ms, problem, .. }) = status else {
+        return subject.warn(
+            "the control plane does not read the Walrus committee",
+            "Set walrus.proofs = true. On a private network, also set walrus.committee_file, or \
+             walrus.full_node and walrus.staking_object.",
+        );
+    };
+    let next_step = "Check walrus.full_node (or walrus.committee_file), and the control plane's DNS \
+                     and egress rules.";
+    let epoch = if epoch > 0 { format!(" of epoch {epoch}") } else { String::new() };
+    let known = format!("{nodes} storage nodes{epoch}, read {} min ago", age_ms / 60_000);
+    match (nodes, problem.is_empty()) {
+        (0, true) => subject.warn("the committee has not been read yet", next_step),
+        (0, false) => subject.fail(format!("cannot read the committee: {problem}"), next_step),
+        (_, true) => subject.pass(known),
+        (_, false) => {
+            subject.warn(format!("{known}; the last refresh failed: {problem}"), next_step)
+        }
+    }
+}
+
+/// Checks that a region gets valid blob metadata from storage nodes.
+pub(super) fn metadata(edge: &Edge, blob: Option<BlobId>) -> Check {
+    let (subject, node) = (Subject::new("storage-nodes", &edge.who.region), &edge.who.node);
+    let probes = &edge.result.storage_nodes;
+    if probes.is_empty() {
+        return subject.warn(
+            format!("{node} knows no storage nodes: {CONSEQUENCE}"),
+            "Fix the committee check, or set walrus.storage_nodes on the edge.",
+        );
+    }
+    let total = count(probes.len(), "storage node");
+    let failed: Vec<_> = probes.iter().filter(|probe| !probe.error.is_empty()).collect();
+    let example = failed.first().map(|it| format!(" ({}: {})", it.url, it.error));
+    let example = example.unwrap_or_default();
+    let egress = "Allow egress from the edge to the storage nodes (usually TCP port 9185). If they \
+                  have private addresses, set health.allow_private on the control plane.";
+    let valid = probes.iter().filter(|probe| probe.has_metadata).count();
+    if failed.len() == probes.len() {
+        let message = format!("no storage node returns metadata to {node}{example}: {CONSEQUENCE}");
+        subject.fail(message, egress)
+    // Walrus itself tolerates the failure of a third of its shards.
+    } else if failed.len() * 3 > probes.len() {
+        subject.warn(format!("{} of {total} failed for {node}{example}", failed.len()), egress)
+    } else if valid > 0 {
+        subject.pass(format!("{valid} of {total} returned valid metadata to {node}"))
+    } else if let Some(blob) = blob {
+        subject.warn(
+            format!("no storage node has metadata for blob {blob}"),
+            "Check that the blob exists, and that the committee and the aggregators belong to the \
+             same network.",
+        )
+    } else {
+        subject.pass(format!("{} of {total} responded to {node}", probes.len() - failed.len()))
+    }
+}

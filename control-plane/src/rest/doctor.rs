@@ -1,0 +1,83 @@
+//! The REST handler of `wcdn doctor`, and its JSON types.
+
+use axum::{Json, body::Body};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use super::{error::Problem, read, request::ApiCall};
+use crate::{auth::Operation, calls::doctor, services::Services};
+
+/// Options for a run of the checks.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schema(example = json!({}))]
+pub(super) struct DiagnoseRequest {
+    /// ID of the blob to read, at most 16 MiB. Defaults to `health.known_blob`, or to the public network's test blob.
+    #[serde(default)]
+    blob_id: String,
+}
+
+/// The results of all checks.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct Diagnosis {
+    /// Whether no check failed. Warnings do not count as failures.
+    ok: bool,
+    checks: Vec<Check>,
+}
+
+/// The result of one check.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct Check {
+    /// The kind of check, such as `read` or `certificate`.
+    name: String,
+    /// The node, region or origin that was checked; null for the whole deployment.
+    subject: Option<String>,
+    status: CheckStatus,
+    /// What the check found.
+    message: String,
+    /// What the operator should do; null when the check passed.
+    next_step: Option<String>,
+}
+
+/// The outcome of a check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+enum CheckStatus {
+    Pass,
+    Warn,
+    Fail,
+}
+
+impl From<admin::Check> for Check {
+    fn from(check: admin::Check) -> Self {
+        let status = match check.status() {
+            admin::CheckStatus::Pass => CheckStatus::Pass,
+            admin::CheckStatus::Warn => CheckStatus::Warn,
+            admin::CheckStatus::Fail | admin::CheckStatus::Unspecified => CheckStatus::Fail,
+        };
+        let admin::Check { name, subject, message, next_step, .. } = check;
+        let given = |text: String| Some(text).filter(|text| !text.is_empty());
+        Self { name, subject: given(subject), status, message, next_step: given(next_step) }
+    }
+}
+
+/// Check the deployment
+///
+/// Tests nodes, aggregators, storage nodes, publishers, public URLs, clocks and certificates, within 25 seconds.
+/// It changes nothing and spends no money. The status is 200 even when checks fail.
+#[utoipa::path(post, path = "/doctor", tag = "system", operation_id = "diagnose",
+    request_body(content = Option<DiagnoseRequest>),
+    responses((status = 200, body = Diagnosis)))]
+pub(super) async fn diagnose(call: ApiCall, body: Body) -> Result<Json<Diagnosis>, Problem> {
+    let caller = call.admit(Operation::Diagnose).await?;
+    let DiagnoseRequest { blob_id } = read::json_or_nothing(&call.head, body).await?;
+    let Services { doctor, records, nodes, health, committees, .. } = &*call.services;
+    let request = admin::DiagnoseRequest { blob_id };
+    let response =
+        doctor::diagnose(doctor, records, nodes, health, committees, &caller, request).await?;
+    let checks: Vec<Check> = response.checks.into_iter().map(Check::from).collect();
+    let ok = checks.iter().all(|check| check.status != CheckStatus::Fail);
+    Ok(Json(Diagnosis { ok, checks }))
+}
