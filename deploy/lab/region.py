@@ -138,10 +138,11 @@ class Region:
 
 
 def known(manifests: Manifests) -> Manifests:
-    """Fails if there are workloads in them that the lab would leave out."""
+    """Fails if there are workloads in them that the lab would leave out. It does not run Helm hooks."""
     for kind in LACKING:
         for one in manifests.all(kind):
-            raise Unusable(f"{one['metadata']['name']} is a {kind}, and the lab runs StatefulSets")
+            if "helm.sh/hook" not in one["metadata"].get("annotations", {}):
+                raise Unusable(f"{one['metadata']['name']} is a {kind}, and the lab runs StatefulSets")
     return manifests
 
 

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: wcdn
-description: A region of WCDN, a content delivery network for Walrus
+description: One region of WCDN, a content delivery network (CDN) for Walrus, with edges, a control plane and a shared cache
 type: application
 version: 0.1.0
 # That of the images; a test holds it to the programs.

@@ -1,280 +1,336 @@
-# One region of WCDN. Only its name has no default:
+# Values for one WCDN region. Only `region` has no default.
 #
-#   helm install wcdn helm/wcdn --namespace wcdn --create-namespace --set region=us-west
-#
-# docs/kubernetes.md says how to go on, docs/regions.md how to run several regions.
+# A comment that starts with "# --" describes the value below it. After a change, run helm/values-table to update README.md.
 
-# The region's name, such as us-west: 1 to 63 of a-z 0-9 . - _
+# -- Name of the region, such as `us-west`: 1 to 63 characters from `a-z 0-9 . - _`. Required.
 region: ""
-# Whose blobs are served: mainnet or testnet.
+# -- Walrus network to serve: `mainnet` or `testnet`.
 network: mainnet
 
+global:
+  # -- Registry for the WCDN images if `image.registry` is empty. It also replaces `docker.io` in all other images.
+  imageRegistry: ""
+
 image:
-  # Where wcdn-node and wcdn-control-plane lie, such as registry.example.com/wcdn; deploy/Dockerfile builds them.
+  # -- Registry of the WCDN images, with an optional path: `registry.example.com/wcdn`.
   registry: ""
-  # That of the chart, if empty.
+  # -- Path after the registry. The images are `REGISTRY/REPOSITORY/wcdn-node` and `REGISTRY/REPOSITORY/wcdn-control-plane`.
+  repository: ""
+  # -- Image tag. Defaults to the chart's `appVersion`.
   tag: ""
-  # What the images must be, whatever the tag says: sha256:….
+  # -- Image digests (`sha256:…`), which take precedence over the tag.
   digests: {edge: "", controlPlane: ""}
+  # -- Pull policy of the WCDN images.
   pullPolicy: IfNotPresent
-  # Names of secrets, such as [{name: registry}].
+  # -- Image pull secrets for all pods, such as `[{name: registry}]`.
   pullSecrets: []
 
+# -- Replaces the chart name in resource names and labels.
 nameOverride: ""
+# -- Replaces the prefix of all resource names.
 fullnameOverride: ""
+# -- Labels for all resources.
 commonLabels: {}
-# IPv6 in clusters whose pods have no IPv4 addresses.
+# -- Labels for all pods.
+podLabels: {}
+# -- Overrides fields of every pod's security context. The default is non-root, user and group 65532. `""` removes a field.
+# Set `runAsUser` before the first install: files on existing volumes belong to the old user.
+podSecurityContext: {}
+# -- Overrides fields of every container's security context. The default is a read-only root and no capabilities.
+securityContext: {}
+# -- Log filter of edges and control planes, such as `debug` or `info,wcdn_node=debug`. Defaults to `info`.
+logLevel: ""
+# -- Set to `IPv6` if pods have no IPv4 addresses.
 ipFamily: IPv4
 
+serviceAccount:
+  # -- Create a ServiceAccount for the pods. They never mount its token.
+  create: false
+  # -- Name of the ServiceAccount. Defaults to the release's full name with `create`, and to `default` without it.
+  name: ""
+  # -- Annotations of the created ServiceAccount.
+  annotations: {}
+
+configCheck:
+  # -- Validate the configuration in a Job before each install, upgrade and rollback.
+  enabled: true
+
 keys:
-  # A secret with cluster.key and issuer.key, and for control planes signing.key and api.key. If empty, one is made
-  # at the first install, and stays. Several regions need the same keys: helm/regions makes them. So do tools that
-  # render without asking the cluster, such as Argo CD.
+  # -- Secret with `cluster.key` and `issuer.key`, plus `signing.key` and `api.key` for a control plane. If empty, the first install
+  # generates one. Required for several regions and for Argo CD.
   existingSecret: ""
 
 edge:
-  # StatefulSet: names stay, and so does what a node must still know after a restart. DaemonSet: one for each machine
-  # that nodeSelector chooses. Deployment: for trying.
+  # -- `StatefulSet` (stable names and volumes), `DaemonSet` (one edge per selected node) or `Deployment` (for trials).
   kind: StatefulSet
+  # -- Number of edges.
   replicas: 2
-  # Keys of node/config.example.toml, under the same names: {cache: {pinned_memory: 1 GiB}, verify: {mode: strict}}.
-  # What this file has a place for (addresses, TLS, Redis, keys) is not among them.
+  # -- Settings of `wcdn-node`, such as `{verify: {mode: strict}}`. The chart sets addresses, TLS, Redis and keys itself.
   config: {}
-  # Where viewers reach this region, for the URLs of uploaded files: https://us-west.cdn.example.com. If empty, the first name of
-  # the ingress, or of the certificate; without either it is the address of a pod.
+  # -- Public URL of this region, used in file URLs. Defaults to the first ingress host or certificate name, else a pod address.
   url: ""
+  # -- Half of the memory limit is cache, unless `config.cache.memory` is set. There is no CPU limit: throttling delays all requests.
   resources:
     requests: {cpu: 500m, memory: 2Gi}
-    # Half of it is for blobs, unless config.cache.memory says otherwise. A limit for cpu makes all viewers wait
-    # whenever it is reached, so there is none.
     limits: {memory: 2Gi}
-  # Seconds. Balancers learn within the delay that a node stops, those of clouds after 30 at most; then what still runs has
-  # the timeout to end.
+  # -- A stopping edge accepts connections for `delay` seconds, then has `timeout` seconds to finish. Keep `delay` longer than your
+  # load balancer takes to remove a backend.
   drain: {delay: 35, timeout: 30}
-  # What must outlast a pod: what was removed and withheld, and certificates of tls.acme. Of a StatefulSet only.
+  # -- Volume for each edge's blocklist, purge history and ACME certificates. StatefulSet only.
   persistence: {enabled: true, size: 1Gi, storageClass: ""}
 
   service:
+    # -- Type of the Service for viewers.
     type: LoadBalancer
-    # Local keeps the addresses of viewers, by which they are limited.
+    # -- `Local` preserves client addresses, which rate limits use.
     externalTrafficPolicy: Local
+    # -- Load balancer class.
     loadBalancerClass: ""
+    # -- Client networks that the load balancer accepts.
     loadBalancerSourceRanges: []
+    # -- Annotations of the Service.
     annotations: {}
+    # -- Ports of the Service.
     ports: {http: 80, https: 443}
-  # Of the service for viewers, such as PreferDualStack and [IPv4, IPv6]; the cluster's own if empty.
+  # -- IP family policy of the Service, such as `PreferDualStack`.
   ipFamilyPolicy: ""
+  # -- IP families of the Service, such as `[IPv4, IPv6]`.
   ipFamilies: []
 
-  # For viewers. One of existingSecret (tls.crt, tls.key), issuer and acme.
   tls:
+    # -- Secret with `tls.crt` and `tls.key` for viewers. Set only one of `existingSecret`, `issuer` and `acme`.
     existingSecret: ""
-    # An issuer of cert-manager, such as {name: letsencrypt, kind: ClusterIssuer}, and the names to certify.
+    # -- cert-manager issuer, such as `{name: letsencrypt, kind: ClusterIssuer}`.
     issuer: {}
+    # -- DNS names of the certificate.
     names: []
-    # The edge orders a certificate itself: {names: [cdn.example.com], agree_to_terms: true}. One replica only, since the
-    # authority asks any address of a name.
+    # -- The edge orders its own certificate: `{names: [cdn.example.com], agree_to_terms: true}`. One replica only.
     acme: {}
 
-  # Both need config.proxy.trusted: the network of the controller's pods, whose word on viewers' addresses is believed.
-  ingress:
-    enabled: false
-    className: ""
-    annotations: {}
-    hosts: []
-    # The secret with the certificate of the hosts, if the controller is to end TLS.
-    tlsSecret: ""
-  gateway:
-    enabled: false
-    # Of the Gateway API, such as [{name: public, namespace: gateways}].
-    parentRefs: []
-    hostnames: []
-
-  # Nodes stand in the network of their machines: ports 4510, 4511, 4513, 4519 and 4543 are taken there. The surest way for
-  # other regions to reach them.
+  # -- Ingress for viewers. Requires `config.proxy.trusted` with the network of the controller's pods.
+  ingress: {enabled: false, className: "", annotations: {}, hosts: [], tlsSecret: ""}
+  # -- Gateway API route for viewers. Requires `config.proxy.trusted`.
+  gateway: {enabled: false, parentRefs: [], hostnames: []}
+  # -- Use the node's network, on ports 4510, 4511, 4513, 4519 and 4543.
   hostNetwork: false
-  # Where other regions reach the nodes by UDP, if neither pods nor machines are routed there: an address for each
-  # replica, such as [203.0.113.11:4519, 203.0.113.12:4519]. LoadBalancer asks for the IP, NodePort takes the port.
+  # -- A `LoadBalancer` or `NodePort` Service per edge, for UDP gossip from other regions. `addresses` has one `IP:PORT` per replica.
   external: {type: "", addresses: [], annotations: {}}
-
-  # By requests of each pod. It needs an adapter that serves the metric: docs/kubernetes.md.
+  # -- Scale by requests per second per pod. Requires a metrics adapter that serves `metric`.
   autoscaling: {enabled: false, minReplicas: 2, maxReplicas: 10, requestsPerSecond: 2000, metric: wcdn_requests_per_second}
 
+  # -- Overrides the chart-wide `logLevel`.
+  logLevel: ""
+  # -- Update strategy of the workload.
+  updateStrategy: {}
+  # -- `enabled`, and `minAvailable` or `maxUnavailable`. The default is `maxUnavailable: 1` if there are several replicas.
+  podDisruptionBudget: {}
+  # -- Additional pod labels.
+  podLabels: {}
+  # -- Pod annotations.
   podAnnotations: {}
+  # -- Overrides fields of the chart-wide `podSecurityContext`.
+  podSecurityContext: {}
+  # -- Overrides fields of the chart-wide `securityContext`.
+  securityContext: {}
+  # -- Node selector.
   nodeSelector: {}
+  # -- Tolerations.
   tolerations: []
+  # -- Affinity rules.
   affinity: {}
+  # -- Replaces the default, best-effort spread over zones and nodes. `labelSelector` defaults to these pods.
+  topologySpreadConstraints: []
+  # -- Priority class.
   priorityClassName: ""
+  # -- Additional environment variables.
   extraEnv: []
-  # Secrets and ConfigMaps whose keys are variables: [{secretRef: {name: more}}].
+  # -- Secrets and ConfigMaps to load variables from, such as `[{secretRef: {name: more}}]`.
   extraEnvFrom: []
-  # More containers of each pod, as Kubernetes has them.
+  # -- Init containers.
+  extraInitContainers: []
+  # -- Sidecar containers.
   extraContainers: []
+  # -- Additional volumes.
   extraVolumes: []
+  # -- Additional volume mounts.
   extraVolumeMounts: []
 
 controlPlane:
-  # Without one of its own a region needs endpoints.
+  # -- Run a control plane in this region. Without one, set `endpoints`.
   enabled: true
-  # More than one needs postgres.
+  # -- Number of control planes. More than one requires `postgres.url`.
   replicas: 1
-  # gRPC addresses of the control planes of other regions, such as https://control-eu-west.example.com:4501.
+  # -- Keep the pods and their volume, but stop the control plane, so that you can restore a backup.
+  maintenance: false
+  # -- gRPC URLs of other regions' control planes, such as `https://control-eu-west.example.com:4501`.
   endpoints: []
-  # Keys of control-plane/config.example.toml, as edge.config.
+  # -- Settings of `wcdn-control-plane`, such as `{audit: {retention: 800d}}`.
   config: {}
+  # -- Resource requests and limits.
   resources:
     requests: {cpu: 100m, memory: 512Mi}
     limits: {memory: 512Mi}
-  # For the SQLite file, if there is no postgres, and for uploads until Walrus has them: half of it. It stays when the release
-  # goes.
+  # -- Volume for the SQLite database and, in half of it, pending uploads. Kept on uninstall. Not used with PostgreSQL.
   persistence: {existingClaim: "", size: 10Gi, storageClass: ""}
   postgres:
-    # postgres://wcdn@db.example/wcdn?sslmode=verify-full. The secret has the password, and the authority as ca.crt, which
-    # is /run/secrets/postgres/ca.crt for sslrootcert.
+    # -- PostgreSQL URL without the password, such as `postgres://wcdn@db.example.com/wcdn?sslmode=verify-full`.
     url: ""
+    # -- Secret with the password and, optionally, `ca.crt`. It is mounted at `/run/secrets/postgres`.
     existingSecret: ""
+    # -- Key of the password in that Secret.
     existingSecretKey: password
   tls:
-    # Needed where edges of other regions come by the internet: the key by which they are let in is sent along.
+    # -- Serve gRPC and REST over TLS. Required if edges of other regions connect over the internet.
     enabled: false
-    # With tls.crt, tls.key and ca.crt, for localhost, too. If empty, the certificate is in keys.existingSecret, or one is
-    # made, and stays.
+    # -- Secret with `tls.crt`, `tls.key` and `ca.crt`; the certificate must include `localhost`. If empty, the chart uses
+    # `keys.existingSecret` or generates one.
     existingSecret: ""
-    # Names that are certified when it is made, beside those of the cluster.
+    # -- Additional DNS names for a generated certificate.
     names: []
-  # For REST, and so for uploads by browsers. It needs config.proxy.trusted, and networkPolicy.controlPlaneFrom with the
-  # controller's pods. Annotations for nginx let uploads of any size through as they come; other controllers need their own.
-  ingress:
-    enabled: false
-    className: ""
-    annotations: {}
-    hosts: []
-    tlsSecret: ""
-  # Instead of the ingress, and with the same needs. With tls.enabled the gateway must be told to speak TLS to the service, by a
-  # BackendTLSPolicy.
-  gateway:
-    enabled: false
-    # Of the Gateway API, such as [{name: public, namespace: gateways}].
-    parentRefs: []
-    # For REST and the dashboard.
-    hostnames: []
-    # For gRPC, which needs names of its own; it has no route if empty.
-    grpcHostnames: []
-  # Of the service for operators and programs, such as PreferDualStack and [IPv4, IPv6]; the cluster's own if empty.
+  # -- Ingress for the REST API and the dashboard. Requires `config.proxy.trusted` and `networkPolicy.controlPlaneFrom`. The chart
+  # disables nginx's upload size limit and buffering; other controllers need their own annotations.
+  ingress: {enabled: false, className: "", annotations: {}, hosts: [], tlsSecret: ""}
+  # -- Gateway API routes instead of the ingress, with the same requirements. `grpcHostnames` must differ from `hostnames`. With
+  # `tls.enabled`, add a BackendTLSPolicy.
+  gateway: {enabled: false, parentRefs: [], hostnames: [], grpcHostnames: []}
+  # -- IP family policy of the Service, such as `PreferDualStack`.
   ipFamilyPolicy: ""
+  # -- IP families of the Service, such as `[IPv4, IPv6]`.
   ipFamilies: []
+  # -- Use the node's network, on ports 4500, 4501 and 4600.
   hostNetwork: false
-  # How edges of other regions reach control planes: a Service for each, LoadBalancer or NodePort; none if empty. With
-  # addresses (one for each replica, as of edge.external) also by UDP.
+  # -- A `LoadBalancer` or `NodePort` Service per control plane, for edges of other regions. `addresses` adds UDP gossip.
   external: {type: "", addresses: [], annotations: {}}
 
+  # -- Overrides the chart-wide `logLevel`.
+  logLevel: ""
+  # -- Update strategy of the StatefulSet.
+  updateStrategy: {}
+  # -- As `edge.podDisruptionBudget`.
+  podDisruptionBudget: {}
+  # -- Additional pod labels.
+  podLabels: {}
+  # -- Pod annotations.
   podAnnotations: {}
+  # -- Overrides fields of the chart-wide `podSecurityContext`.
+  podSecurityContext: {}
+  # -- Overrides fields of the chart-wide `securityContext`.
+  securityContext: {}
+  # -- Node selector.
   nodeSelector: {}
+  # -- Tolerations.
   tolerations: []
+  # -- Affinity rules.
   affinity: {}
+  # -- As `edge.topologySpreadConstraints`.
+  topologySpreadConstraints: []
+  # -- Priority class.
   priorityClassName: ""
+  # -- Additional environment variables.
   extraEnv: []
-  # Secrets and ConfigMaps whose keys are variables: [{secretRef: {name: more}}].
+  # -- Secrets and ConfigMaps to load variables from.
   extraEnvFrom: []
-  # More containers of each pod, as Kubernetes has them.
+  # -- Init containers.
+  extraInitContainers: []
+  # -- Sidecar containers.
   extraContainers: []
+  # -- Additional volumes.
   extraVolumes: []
+  # -- Additional volume mounts.
   extraVolumeMounts: []
 
-# A Walrus publisher of the region's own, which stores what is uploaded: mainnet has no public one. It pays from a wallet, and
-# starts once there is money in it: docs/uploads.md.
+# publisher, scanner and valkey also accept nodeSelector, tolerations, affinity, topologySpreadConstraints, priorityClassName,
+# podLabels, podAnnotations, podSecurityContext and securityContext. scanner and valkey accept podDisruptionBudget.
 publisher:
+  # -- Run a Walrus publisher, which stores uploads and pays from its wallet. It starts once the wallet is funded.
   enabled: false
-  # docker.io/mysten/walrus-service of the network, if empty. With a digest it stays the same one.
+  # -- Defaults to `docker.io/mysten/walrus-service:NETWORK`. Add a digest to pin it.
   image: ""
-  # A secret with a wallet of Sui: client.yaml and sui.keystore. If empty, one is made at the first start.
+  # -- Secret with a Sui wallet: `client.yaml` and `sui.keystore`. If empty, the publisher creates a wallet.
   wallet: {existingSecret: ""}
-  # It pays from so many wallets, and fills each to so many whole WAL and SUI: more than the four files cost that it stores at
-  # once. Several pay by turns, and a file that one has paid for in vain is paid for again by the next.
+  # -- Number of paying sub-wallets, and the WAL and SUI to keep in each: more than four files cost. With several, a retried upload
+  # may be paid for twice.
   payers: {count: 1, balance: 6}
-  # A full node of Sui that allows more calls than the public one, by gRPC: https://sui.example.com:443.
+  # -- gRPC URL of a Sui full node with higher rate limits than the public one, such as `https://sui.example.com:443`.
   fullNode: ""
-  # A secret with jwt, a text that control planes sign their calls with. If empty, one is made, and stays.
+  # -- Secret with `jwt`, the key with which control planes sign their requests. If empty, the chart generates one.
   token: {existingSecret: ""}
-  # The wallet. It stays when the release goes.
+  # -- Volume for the wallet. Kept on uninstall.
   persistence: {size: 1Gi, storageClass: "", accessMode: ReadWriteOncePod}
+  # -- The publisher stores four files at once, and each needs six times its size in memory.
   resources:
     requests: {cpu: 500m, memory: 1Gi}
-    # It stores four files at once, each of which takes six times its size.
     limits: {memory: 4Gi}
-  nodeSelector: {}
-  tolerations: []
-  affinity: {}
-  priorityClassName: ""
 
-# ClamAV, which looks at everything that is uploaded. While none is ready, nothing is taken.
 scanner:
+  # -- Scan every upload with ClamAV. Uploads are rejected while no scanner is ready.
   enabled: false
+  # -- Number of scanners.
   replicas: 1
+  # -- ClamAV image.
   image: docker.io/clamav/clamav:1.4
-  # For signatures, which are fetched once and then kept fresh.
+  # -- Volume for virus signatures.
   persistence: {size: 2Gi, storageClass: ""}
+  # -- Resource requests and limits.
   resources:
     requests: {cpu: 100m, memory: 3Gi}
     limits: {memory: 3Gi}
-  nodeSelector: {}
-  tolerations: []
-  affinity: {}
-  priorityClassName: ""
 
-# Datagrams between regions, where nodes reach each other; without them events come by sessions, a little later.
 gossip:
-  # Nodes of other regions to begin with: [gossip-eu-west.example.com:4519].
+  # -- Gossip addresses in other regions, such as `[gossip-eu-west.example.com:4519]`. Optional: gossip makes purges faster.
   seeds: []
-  # Of the service that has the addresses of all edges, for external-dns to make such a name of.
+  # -- Annotations of the headless edge Service, for example to publish a seed name with external-dns.
   annotations: {}
 
-# The tier that the edges of a region share: a server of yours, or, without urls, a Valkey of the chart's own.
 redis:
+  # -- URLs of your own Redis, which the region's edges share as a cache. If empty, the chart runs Valkey.
   urls: []
+  # -- Whether it is a Redis Cluster.
   cluster: false
+  # -- Redis user name.
   username: ""
-  # With the password, and the authority as ca.crt if ca is true.
+  # -- Secret with the password and, with `ca`, `ca.crt`.
   existingSecret: ""
+  # -- Key of the password in that Secret.
   existingSecretKey: password
+  # -- Verify the server with the CA in that Secret.
   ca: false
 
 valkey:
+  # -- Run Valkey if `redis.urls` is empty.
   enabled: true
-  # 1 is a single server; 3 and more are a cluster.
+  # -- 1 for a single server; 3 or more for a cluster.
   replicas: 1
+  # -- Valkey image.
   image: docker.io/valkey/valkey:8.1-alpine
+  # -- Three quarters of the memory limit are cache.
   resources:
     requests: {cpu: 100m, memory: 1Gi}
-    # Three quarters of it are for blobs.
     limits: {memory: 1Gi}
-  nodeSelector: {}
-  tolerations: []
-  affinity: {}
-  priorityClassName: ""
 
 networkPolicy:
+  # -- Create NetworkPolicies for ingress and egress.
   enabled: true
-  # Who may read metrics, and who may call the control planes; edges may, and `kubectl port-forward` always can. Peers as of
-  # a NetworkPolicy: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}].
+  # -- NetworkPolicy peers that may read metrics.
   metricsFrom: [{namespaceSelector: {}}]
+  # -- NetworkPolicy peers that may call the control plane, besides edges and `kubectl port-forward`.
   controlPlaneFrom: []
-  # Rules for what is neither in the internet nor named above.
+  # -- Egress rules for private addresses that no other value names.
   extraEgress: []
 
 monitoring:
-  # Of the Prometheus operator.
+  # -- ServiceMonitor for the Prometheus operator.
   serviceMonitor: {enabled: false, interval: 30s, labels: {}}
-  # The files of the folder rules, as a PrometheusRule.
+  # -- PrometheusRule with the chart's alerts.
   rules: {enabled: false, labels: {}}
-  # The files of the folder dashboards, as ConfigMaps that Grafana's sidecar finds.
+  # -- ConfigMaps with dashboards for Grafana's sidecar.
   dashboards: {enabled: false, labels: {grafana_dashboard: "1"}}
 
-# `helm test` reads this blob, a part of it, and purges it.
 test:
-  # It lives on mainnet and on testnet.
+  # -- Blob that `helm test` reads and purges. The default exists on mainnet and testnet.
   blob: bfH-ZqYV5faXTiq2-FVBT2cLQD61VYRuDje0cIkMWMo
+  # -- Image for `helm test`. It needs `curl`, `sh` and `getent`.
   image: docker.io/curlimages/curl:8.11.1
 
-# More manifests, with templates in them.
+# -- Additional manifests. They may contain templates.
 extraObjects: []

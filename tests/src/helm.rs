@@ -16,7 +16,7 @@ use tempfile::TempDir;
 
 pub use self::{
     cluster::Cluster,
-    container::{Container, programs},
+    container::{Container, config_checks, programs},
 };
 use crate::{
     deploy::told,

@@ -9,6 +9,8 @@ pub enum Signal {
     Stop,
     /// It goes on.
     Continue,
+    /// Requests a graceful shutdown.
+    Terminate,
     /// It is no more.
     Kill,
 }
@@ -22,6 +24,7 @@ impl Signal {
         let name = match self {
             Self::Stop => "-STOP",
             Self::Continue => "-CONT",
+            Self::Terminate => "-TERM",
             Self::Kill => "-KILL",
         };
         let status = Command::new("kill").args([name, &pid.to_string()]).status();

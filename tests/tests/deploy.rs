@@ -6,10 +6,14 @@
 mod chart;
 #[path = "deploy/chart_configs.rs"]
 mod chart_configs;
+#[path = "deploy/chart_hooks.rs"]
+mod chart_hooks;
 #[path = "deploy/chart_kept.rs"]
 mod chart_kept;
 #[path = "deploy/chart_live.rs"]
 mod chart_live;
+#[path = "deploy/chart_options.rs"]
+mod chart_options;
 #[path = "deploy/chart_pasted.rs"]
 mod chart_pasted;
 #[path = "deploy/chart_pods.rs"]

@@ -35,8 +35,16 @@ helm.sh/chart: {{ printf "%s-%s" .root.Chart.Name .root.Chart.Version | replace 
 {{- define "wcdn.image" -}}
 {{- $image := .root.Values.image -}}
 {{- $digest := dig "digests" (eq .name "wcdn-node" | ternary "edge" "controlPlane") "" $image -}}
-{{- with $image.registry }}{{ trimSuffix "/" . }}/{{ end }}{{ .name }}:{{ $image.tag | default .root.Chart.AppVersion -}}
+{{- range list ($image.registry | default (.root.Values.global | default dict).imageRegistry) $image.repository | compact -}}
+{{- trimSuffix "/" . }}/
+{{- end }}{{ .name }}:{{ $image.tag | default .root.Chart.AppVersion -}}
 {{- with $digest }}@{{ . }}{{ end -}}
+{{- end }}
+
+{{/* A third-party image. global.imageRegistry replaces Docker Hub. */}}
+{{- define "wcdn.image.mirrored" -}}
+{{- $registry := (.root.Values.global | default dict).imageRegistry | default "docker.io" | trimSuffix "/" -}}
+{{- regexReplaceAllLiteral "^docker\\.io/" .image (print $registry "/") -}}
 {{- end }}
 
 {{- define "wcdn.keys" -}}

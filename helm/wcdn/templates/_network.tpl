@@ -9,7 +9,7 @@
 {{- $authority := regexReplaceAll "^[a-z]+://([^/?]*@)?" . "" | regexFind "^[^/?]*" -}}
 {{- range splitList "," $authority -}}
 {{- $port := regexFind ":[0-9]+$" . | trimPrefix ":" | default (get $known $scheme) -}}
-{{- $ports = append $ports (int $port) -}}
+{{- with int $port }}{{ $ports = append $ports . }}{{ end -}}
 {{- end -}}
 {{- end -}}
 {{- $ports | uniq | toJson -}}

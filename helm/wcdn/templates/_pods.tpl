@@ -2,7 +2,7 @@
 
 {{- define "wcdn.pod.metadata" -}}
 labels:
-  {{- include "wcdn.labels" . | nindent 2 }}
+  {{- include "wcdn.pod.labels" . | nindent 2 }}
 annotations:
   {{- with .config }}
   # Pods are replaced when their configuration changes.
@@ -14,18 +14,22 @@ annotations:
   {{- end }}
 {{- end }}
 
-{{/* No program needs privileges or a word with the cluster. The user is that of our images, and all others do with it. */}}
+{{/* The chart's own labels win, because selectors depend on them. */}}
+{{- define "wcdn.pod.labels" -}}
+{{- merge (include "wcdn.labels" . | fromYaml) (.values.podLabels | default dict) (.root.Values.podLabels | default dict) | toYaml -}}
+{{- end }}
+
+{{/* No program needs privileges or the Kubernetes API. */}}
 {{- define "wcdn.pod.manners" -}}
+{{- with include "wcdn.serviceAccount" .root -}}
+serviceAccountName: {{ . }}
+# Kubernetes copies the name to this deprecated field. Unless Helm removes both, pods keep an account that was deleted.
+serviceAccount: {{ . }}
+{{ end -}}
 automountServiceAccountToken: false
 # A service called wcdn would set variables that look like configuration.
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+{{ include "wcdn.pod.securityContext" . }}
 {{- with .root.Values.image.pullSecrets }}
 imagePullSecrets:
   {{- toYaml . | nindent 2 }}
@@ -44,7 +48,13 @@ dnsPolicy: ClusterFirstWithHostNet
 {{ $key }}: {{ toJson . }}
 {{- end }}
 {{- end }}
-{{- if not (or (eq .part "test") (eq (.values.kind | default "") "DaemonSet")) }}
+{{- if .values.topologySpreadConstraints }}
+topologySpreadConstraints:
+  {{- $own := dict "labelSelector" (dict "matchLabels" (include "wcdn.selector" . | fromYaml)) }}
+  {{- range .values.topologySpreadConstraints }}
+  - {{ hasKey . "labelSelector" | ternary . (merge (deepCopy .) $own) | toJson }}
+  {{- end }}
+{{- else if not (or (eq .part "test") (eq (.values.kind | default "") "DaemonSet")) }}
 topologySpreadConstraints:
   {{- range $key := list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
   - topologyKey: {{ $key }}
@@ -57,11 +67,11 @@ topologySpreadConstraints:
 {{- end }}
 {{- end }}
 
-{{- define "wcdn.container.manners" -}}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
+{{/* Resources of the short-lived containers of hooks. */}}
+{{- define "wcdn.hook.resources" -}}
+resources:
+  requests: {cpu: 50m, memory: 64Mi}
+  limits: {memory: 128Mi}
 {{- end }}
 
 {{/*
@@ -105,6 +115,10 @@ readinessProbe:
 {{- end }}
 - name: WCDN_CONFIG
   value: /etc/wcdn/{{ .values.external.addresses | empty | ternary (printf "%s.toml" .part) "$(POD_NAME).toml" }}
+{{- with .values.logLevel | default .root.Values.logLevel }}
+- name: WCDN_LOG
+  value: {{ quote . }}
+{{- end }}
 {{- if not .values.external.addresses }}
 - name: WCDN_GOSSIP__ADVERTISE
   value: {{ printf ($six | ternary "[$(POD_IP)]:%v" "$(POD_IP):%v") .port | quote }}

@@ -108,7 +108,7 @@
 {{- if not $part.external.type }}
 {{- $wrong = append $wrong (printf "%s.external.addresses is given without %s.external.type; it is LoadBalancer or NodePort" $name $name) }}
 {{- end }}
-{{- if ne (len $addresses) (int $part.replicas) }}
+{{- if and $part.replicas (ne (len $addresses) (int $part.replicas)) }}
 {{- $wrong = append $wrong (printf "%s.external.addresses names %d, and %s.replicas is %v; each replica needs one of its own" $name (len $addresses) $name $part.replicas) }}
 {{- end }}
 {{- if $part.hostNetwork }}
@@ -225,6 +225,13 @@
 {{- $wrong = append $wrong (printf "controlPlane.gateway.grpcHostnames has %s, and controlPlane.gateway.hostnames %s; a gateway gives a name to REST or to gRPC: use two" $grpc $http) }}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{- range $name := list "edge" "controlPlane" "valkey" "scanner" }}
+{{- $budget := (get $.Values $name).podDisruptionBudget | default dict }}
+{{- if and (hasKey $budget "minAvailable") (hasKey $budget "maxUnavailable") }}
+{{- $wrong = append $wrong (printf "%s.podDisruptionBudget has both minAvailable and maxUnavailable; set only one" $name) }}
 {{- end }}
 {{- end }}
 

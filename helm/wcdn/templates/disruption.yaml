@@ -6,7 +6,9 @@
 {{- if include "wcdn.valkey.isHere" . }}{{ $_ := set $counts "valkey" .Values.valkey.replicas }}{{ end }}
 {{- if .Values.scanner.enabled }}{{ $_ := set $counts "scanner" .Values.scanner.replicas }}{{ end }}
 {{- range $part, $count := $counts }}
-{{- if gt (int $count) 1 }}
+{{- $budget := (get $.Values (eq $part "control-plane" | ternary "controlPlane" $part)).podDisruptionBudget | default dict }}
+{{- $limit := pick $budget "minAvailable" "maxUnavailable" }}
+{{- if dig "enabled" (or (gt (int $count) 1) $limit) $budget }}
 {{- $at := dict "root" $ "part" $part }}
 ---
 apiVersion: policy/v1
@@ -16,7 +18,7 @@ metadata:
   labels:
     {{- include "wcdn.labels" $at | nindent 4 }}
 spec:
-  maxUnavailable: 1
+  {{- $limit | default (dict "maxUnavailable" 1) | toYaml | nindent 2 }}
   # One that does not get ready must not keep a machine from being emptied.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:

@@ -1,10 +1,11 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- $edge := dict "root" . "part" "edge" }}
-{{- $origins := list }}
+{{- /* Edges and control planes both contact aggregators and storage nodes, which may have private addresses. */}}
+{{- $origins := dig "walrus" "storage_nodes" list .Values.edge.config }}
 {{- range .Values.edge.config.origin }}{{ $origins = append $origins .url }}{{ end }}
 {{- /* Control planes in the network of their machines have no labels there, and are reached by port. */}}
 {{- $planes := .Values.controlPlane.hostNetwork | ternary (include "wcdn.controlPlane.endpoints" . | fromJsonArray) .Values.controlPlane.endpoints }}
-{{- $urls := concat .Values.redis.urls $planes $origins }}
+{{- $urls := concat .Values.redis.urls $planes $origins (dig "ipfs" "gateways" list .Values.edge.config) }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -22,6 +23,9 @@ spec:
     - ports: [{port: tcp-peer}]
       from:
         {{- include "wcdn.from" $edge | nindent 8 }}
+    - ports: [{port: http-admin}]
+      from:
+        {{- include "wcdn.from" (dict "root" . "part" "test") | nindent 8 }}
     {{- with .Values.networkPolicy.metricsFrom }}
     - ports: [{port: http-admin}]
       from: {{ toJson . }}
@@ -31,7 +35,7 @@ spec:
 {{- if .Values.controlPlane.enabled }}
 {{- $plane := dict "root" . "part" "control-plane" }}
 {{- $config := .Values.controlPlane.config }}
-{{- range $config.origin }}{{ $origins = append $origins .url }}{{ end }}
+{{- range concat ($config.origin | default list) ($config.publisher | default list) }}{{ $origins = append $origins .url }}{{ end }}
 {{- /* Pods in the network of their machine have no labels there. */}}
 {{- $isOpen := or .Values.controlPlane.external.type .Values.edge.hostNetwork }}
 {{- $urls = concat $origins (list .Values.controlPlane.postgres.url (dig "limits" "redis_url" "" $config) (dig "walrus" "full_node" "" $config)) | compact }}

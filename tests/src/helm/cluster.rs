@@ -8,7 +8,7 @@ use crate::script::ScriptedOrigin;
 
 /// What templates ask for.
 const KINDS: [(&str, &[&str]); 3] = [
-    ("v1", &["Secret", "Service", "PersistentVolumeClaim"]),
+    ("v1", &["Secret", "ConfigMap", "Service", "ServiceAccount", "PersistentVolumeClaim"]),
     ("apps/v1", &["StatefulSet", "Deployment"]),
     ("autoscaling/v2", &["HorizontalPodAutoscaler"]),
 ];

@@ -31,6 +31,8 @@ pub struct Container {
     pub image: String,
     /// What it is started with.
     pub variables: Variables,
+    /// Its command-line arguments.
+    pub args: Vec<String>,
 }
 
 /// Containers with programs of ours, one for each replica.
@@ -44,9 +46,20 @@ pub fn programs(release: &Release) -> Vec<Container> {
     laid.filter(|container| container.image.starts_with("wcdn")).collect()
 }
 
+/// The containers of the Jobs that validate the configuration. They get only the Secrets that the chart generates.
+///
+/// # Panics
+/// When they require any other.
+pub fn config_checks(release: &Release) -> Vec<Container> {
+    let is_check =
+        |job: &&Value| job["metadata"]["labels"]["app.kubernetes.io/component"] == "config-check";
+    release.all("Job").filter(is_check).map(|job| Container::lay(release, job, 0)).collect()
+}
+
 impl Container {
     fn lay(release: &Release, workload: &Value, replica: u64) -> Self {
-        let pod = &workload["spec"]["template"]["spec"];
+        let template = &workload["spec"]["template"];
+        let pod = &template["spec"];
         let container = &pod["containers"][0];
         let image = container["image"].as_str().expect("an image").rsplit('/').next();
         let image = image.and_then(|name| name.split(':').next()).unwrap_or_default().to_owned();
@@ -57,7 +70,7 @@ impl Container {
             let volume = list(&pod["volumes"]).find(|one| one["name"] == mount["name"]);
             let folder = inside(home.path(), mount["mountPath"].as_str().expect("a path"));
             fs::create_dir_all(&folder).expect("a folder");
-            for (name, text) in volume.map(|it| files(release, it)).unwrap_or_default() {
+            for (name, text) in volume.map(|it| files(release, template, it)).unwrap_or_default() {
                 let here = home.path().display();
                 // Paths within URLs stay; the programs do not look there before they connect.
                 let text = text.replace("\"/run/", &format!("\"{here}/run/"));
@@ -67,7 +80,8 @@ impl Container {
                 fs::set_permissions(&file, fs::Permissions::from_mode(0o440)).expect("it is ours");
             }
         }
-        Self { home, image, variables }
+        let args = list(&container["args"]).map(|arg| arg.as_str().expect("text").to_owned());
+        Self { home, image, variables, args: args.collect() }
     }
 
     /// Its program, with what it is told.
@@ -97,8 +111,16 @@ pub(super) fn list(value: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// What a volume has in it, if it is one that others fill.
-fn files(release: &Release, volume: &Value) -> Files {
+fn files(release: &Release, template: &Value, volume: &Value) -> Files {
     let name = |kind: &str, key: &str| volume[kind][key].as_str();
+    if let Some(path) = volume["downwardAPI"]["items"][0]["path"].as_str() {
+        let config = template["metadata"]["annotations"]["wcdn/config"].as_str();
+        return Files::from([(path.to_owned(), config.expect("a configuration").to_owned())]);
+    }
+    let is_absent = |secret| release.find("Secret", secret).is_none();
+    if volume["secret"]["optional"] == true && name("secret", "secretName").is_some_and(is_absent) {
+        return Files::new();
+    }
     if let Some(name) = name("configMap", "name") {
         let map = release.find("ConfigMap", name).unwrap_or_else(|| panic!("no {name}"));
         return texts(&map["data"]).collect();

@@ -81,7 +81,8 @@ fn edges_of_each_region_find_every_control_plane() {
         let edge = programs(release).into_iter().find(|one| one.image == "wcdn-node").unwrap();
         let config: Table = edge.config().parse().unwrap();
         let endpoints = config["control"]["endpoints"].as_array().unwrap();
-        assert_eq!(endpoints.len(), 2, "its own within the cluster, others from outside");
+        let own = usize::from(release.find("StatefulSet", "wcdn-control-plane").is_some());
+        assert_eq!(endpoints.len(), 2 + own, "its own by both services, others from outside");
         let outside =
             endpoints.iter().filter_map(|one| one.as_str()).filter(|one| !one.contains(".svc"));
         assert!(outside.clone().all(|one| doors.contains(one)), "{endpoints:?}, {doors:?}");

@@ -77,8 +77,8 @@ fn the_test_stores_a_file_only_where_there_is_a_publisher() {
     let stores = |values: &str| {
         let release = Release::with(&["--set", values]);
         let pod = release.find("Pod", "wcdn-test").unwrap();
-        let mut containers = pod["spec"]["initContainers"].as_array().unwrap().iter();
-        containers.any(|one| one["name"] == "store-a-file")
+        let mut variables = pod["spec"]["containers"][0]["env"].as_array().unwrap().iter();
+        variables.any(|one| one["name"] == "VAULT")
     };
     assert!(stores(PUBLISHER));
     assert!(!stores("region=us-west"));

@@ -48,6 +48,10 @@ const MISTAKES: &[(&str, &[&str])] = &[
         &["controlPlane.endpoints", "keys.existingSecret", "helm/regions"],
     ),
     ("controlPlane.endpoints={control.example:4501}", &["endpoints"]),
+    (
+        "edge.podDisruptionBudget.minAvailable=1,edge.podDisruptionBudget.maxUnavailable=1",
+        &["edge.podDisruptionBudget has both"],
+    ),
     ("valkey.replicas=2", &["valkey.replicas is 2"]),
     ("redis.ca=true", &["redis.existingSecret"]),
     (

@@ -9,7 +9,10 @@
 {{- $all := .Values.controlPlane.endpoints -}}
 {{- if .Values.controlPlane.enabled -}}
 {{- $scheme := .Values.controlPlane.tls.enabled | ternary "https" "http" -}}
-{{- $all = prepend $all (printf "%s://%s:4501" $scheme (include "wcdn.controlPlane.host" .)) -}}
+{{- /* DNS caches keep a replaced pod's address for up to 30 s, but the ClusterIP does not change. Edges keep one session. */ -}}
+{{- $service := include "wcdn.host" (dict "root" . "part" "control-plane") -}}
+{{- $own := list (printf "%s://%s:4501" $scheme (include "wcdn.controlPlane.host" .)) (printf "%s://%s:4501" $scheme $service) -}}
+{{- $all = concat $own $all -}}
 {{- end -}}
 {{- toJson $all -}}
 {{- end }}
@@ -61,19 +64,22 @@
 {{- if .Values.publisher.enabled -}}
 {{- $given = mustMergeOverwrite $given (include "wcdn.controlPlane.publishers" . | fromJson) -}}
 {{- end -}}
+{{- /* A new pod finds the edges at once; they would look up its address only a minute later. */ -}}
+{{- $edges := printf "%s:4519" (include "wcdn.host" (dict "root" . "part" "edge-nodes")) -}}
+{{- $seeds := concat (list (printf "%s:4501" (include "wcdn.controlPlane.host" .)) $edges) .Values.gossip.seeds -}}
 {{- $own := dict
       "listen" (dict
         "grpc" (include "wcdn.everywhere" (dict "root" . "port" 4501 "values" $values))
         "http" (include "wcdn.everywhere" (dict "root" . "port" 4500 "values" $values))
         "admin" (include "wcdn.everywhere" (dict "root" . "port" 4600))
         "gossip" (include "wcdn.everywhere" (dict "root" . "port" 4501)))
-      "gossip" (dict "region" .Values.region "seeds" (prepend .Values.gossip.seeds (printf "%s:4501" (include "wcdn.controlPlane.host" .))))
+      "gossip" (dict "region" .Values.region "seeds" $seeds)
       "tls" $tls
       "store" $store
       "cluster" (dict "key_file" "/run/secrets/wcdn/cluster.key" "signing_key_file" "/run/secrets/wcdn/signing.key" "create_keys" false)
       "keys" (dict "fixed_key_file" "/run/secrets/wcdn/api.key")
       "walrus" (dict "network" .Values.network)
       "uploads" $uploads
-      "limits" (dict "replicas" $values.replicas "drain_delay" "5s" "drain_timeout" "10s") -}}
+      "limits" (dict "replicas" (max 1 $values.replicas) "drain_delay" "5s" "drain_timeout" "10s") -}}
 {{- toJson (merge $given $own) -}}
 {{- end }}

@@ -14,6 +14,9 @@ spec:
   replicas: {{ $values.replicas }}
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel
+  {{- with $values.updateStrategy }}
+  updateStrategy: {{ toJson . }}
+  {{- end }}
   selector:
     matchLabels:
       {{- include "wcdn.selector" $at | nindent 6 }}
@@ -24,11 +27,15 @@ spec:
       {{- include "wcdn.pod.manners" $at | nindent 6 }}
       # A drain takes 15 s at most.
       terminationGracePeriodSeconds: 25
+      {{- with $values.extraInitContainers }}
+      initContainers:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: control-plane
           image: {{ include "wcdn.image" (dict "root" . "name" "wcdn-control-plane") }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- include "wcdn.container.manners" . | nindent 10 }}
+          {{- include "wcdn.container.manners" $at | nindent 10 }}
           env:
             {{- include "wcdn.container.identity" $at | nindent 12 }}
             - name: WCDN_GOSSIP__NODE
@@ -52,7 +59,11 @@ spec:
             - {name: grpc, containerPort: 4501}
             - {name: udp-gossip, containerPort: 4501, protocol: UDP}
             - {name: http-admin, containerPort: 4600}
+          {{- if $values.maintenance }}
+          args: [idle]
+          {{- else }}
           {{- include "wcdn.container.probes" (dict "delay" 5) | nindent 10 }}
+          {{- end }}
           resources:
             {{- toYaml $values.resources | nindent 12 }}
           volumeMounts:

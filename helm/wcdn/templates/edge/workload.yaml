@@ -27,6 +27,9 @@ spec:
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel
   {{- end }}
+  {{- with $values.updateStrategy }}
+  {{ eq $kind "Deployment" | ternary "strategy" "updateStrategy" }}: {{ toJson . }}
+  {{- end }}
   # A node that was just replaced has an empty cache, and balancers learn as late that it is there as that it goes. The next
   # one waits for both.
   minReadySeconds: {{ max 10 $values.drain.delay }}
@@ -40,11 +43,15 @@ spec:
       {{- include "wcdn.pod.manners" $at | nindent 6 }}
       # From SIGTERM on /readyz says "draining"; viewers are taken for the delay, and served to their end for the timeout.
       terminationGracePeriodSeconds: {{ add $values.drain.delay $values.drain.timeout 10 }}
+      {{- with $values.extraInitContainers }}
+      initContainers:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: edge
           image: {{ include "wcdn.image" (dict "root" . "name" "wcdn-node") }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- include "wcdn.container.manners" . | nindent 10 }}
+          {{- include "wcdn.container.manners" $at | nindent 10 }}
           env:
             {{- include "wcdn.container.identity" $at | nindent 12 }}
             - name: WCDN_NODE__ID

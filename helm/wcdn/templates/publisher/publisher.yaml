@@ -41,8 +41,9 @@ spec:
       terminationGracePeriodSeconds: 600
       containers:
         - name: publisher
-          image: {{ $values.image | default (printf "docker.io/mysten/walrus-service:%s" .Values.network) }}
-          {{- include "wcdn.container.manners" . | nindent 10 }}
+          {{- $image := $values.image | default (printf "docker.io/mysten/walrus-service:%s" .Values.network) }}
+          image: {{ include "wcdn.image.mirrored" (dict "root" . "image" $image) }}
+          {{- include "wcdn.container.manners" $at | nindent 10 }}
           command: [sh, /etc/walrus/publisher.sh]
           env:
             - name: PUBLISHER_NETWORK

@@ -36,8 +36,8 @@ spec:
       {{- include "wcdn.pod.manners" $at | nindent 6 }}
       containers:
         - name: scanner
-          image: {{ $values.image }}
-          {{- include "wcdn.container.manners" . | nindent 10 }}
+          image: {{ include "wcdn.image.mirrored" (dict "root" . "image" $values.image) }}
+          {{- include "wcdn.container.manners" $at | nindent 10 }}
           command: [sh, /etc/scanner/scanner.sh]
           env:
             - name: SCANNER_MAX_FILE

@@ -40,8 +40,8 @@ spec:
       {{- include "wcdn.pod.manners" $at | nindent 6 }}
       containers:
         - name: valkey
-          image: {{ $values.image }}
-          {{- include "wcdn.container.manners" . | nindent 10 }}
+          image: {{ include "wcdn.image.mirrored" (dict "root" . "image" $values.image) }}
+          {{- include "wcdn.container.manners" $at | nindent 10 }}
           {{- if $isCluster }}
           command: [sh, /etc/valkey/start.sh]
           {{- else }}

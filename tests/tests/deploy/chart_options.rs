@@ -1,0 +1,158 @@
+//! The values that most charts accept, the README and the notes.
+
+use std::{fs, process::Command};
+
+use serde_json::{Value, json};
+use toml::Table;
+use wcdn_tests::{
+    deploy::told,
+    helm::{self, MAJORS, Release, programs},
+};
+
+fn with(values: &str) -> Release {
+    Release::with(&["--set=region=us-west", "--set", values])
+}
+
+fn spec<'a>(release: &'a Release, name: &str) -> &'a Value {
+    &release.find("StatefulSet", name).unwrap()["spec"]
+}
+
+#[test]
+fn component_values_override_chart_wide_values_and_keep_other_defaults() {
+    let release = Release::of(&helm::file("wcdn/ci/customized-values.yaml"));
+    for (name, user, team) in [("edge", 20_000, "edge"), ("valkey", 1_000_660_000, "cdn")] {
+        let pod = &spec(&release, &format!("wcdn-{name}"))["template"];
+        let (labels, context) = (&pod["metadata"]["labels"], &pod["spec"]["securityContext"]);
+        assert_eq!([&labels["team"], &labels["app.kubernetes.io/component"]], [team, name]);
+        assert_eq!(context["runAsUser"], user);
+        assert!(context["runAsGroup"].is_null() && context["runAsNonRoot"] == true, "{context}");
+        let context = &pod["spec"]["containers"][0]["securityContext"];
+        assert!(context["runAsNonRoot"] == true && context["readOnlyRootFilesystem"] == true);
+        for field in ["serviceAccountName", "serviceAccount"] {
+            assert_eq!(pod["spec"][field], "wcdn");
+        }
+    }
+    assert!(release.find("ServiceAccount", "wcdn").is_some());
+    for program in programs(&release) {
+        let level = if program.image == "wcdn-node" { "debug" } else { "warn" };
+        assert_eq!(program.variables["WCDN_LOG"], level);
+    }
+    let edge = spec(&release, "wcdn-edge");
+    assert_eq!(edge["updateStrategy"]["type"], "OnDelete");
+    assert_eq!(edge["template"]["spec"]["initContainers"][0]["name"], "prepare");
+    assert_eq!(edge["template"]["spec"]["topologySpreadConstraints"][0]["maxSkew"], 2);
+    let budgets: Vec<_> = release.all("PodDisruptionBudget").map(|one| &one["spec"]).collect();
+    let [budget] = budgets[..] else { panic!("{budgets:?}") };
+    assert!(budget["minAvailable"] == "50%" && budget["maxUnavailable"].is_null(), "{budget}");
+
+    let release = with("edge.kind=Deployment,edge.updateStrategy.type=Recreate");
+    let deployment = release.find("Deployment", "wcdn-edge").unwrap();
+    assert_eq!(deployment["spec"]["strategy"]["type"], "Recreate");
+}
+
+#[test]
+fn the_global_registry_applies_to_every_image_without_its_own() {
+    let all = "global.imageRegistry=mirror.example,publisher.enabled=true,scanner.enabled=true";
+    let manifests = json!(with(all).manifests()).to_string();
+    let images: Vec<_> = manifests.split("\"image\":\"").skip(1).collect();
+    assert!(images.len() > 5 && images.iter().all(|image| image.starts_with("mirror.example/")));
+
+    let release = with(&format!("{all},image.registry=own.example,image.repository=cdn"));
+    let image = &spec(&release, "wcdn-edge")["template"]["spec"]["containers"][0]["image"];
+    assert!(image.as_str().unwrap().starts_with("own.example/cdn/wcdn-node:"), "{image}");
+}
+
+/// `helm upgrade --reuse-values` passes the old chart's values, which lack the newer keys.
+#[test]
+fn values_that_an_older_release_lacks_are_optional() {
+    let absent = "global=null,serviceAccount=null,configCheck=null,podLabels=null,logLevel=null,\
+                  podSecurityContext=null,securityContext=null,image.repository=null,\
+                  edge.podLabels=null,edge.podDisruptionBudget=null,edge.podSecurityContext=null,\
+                  controlPlane.maintenance=null,controlPlane.podDisruptionBudget=null";
+    let without_keys = ["--set=region=us-west,keys.existingSecret=keys", "--set", absent];
+    for major in MAJORS {
+        let defaults = helm::template(major, &without_keys[..1]).unwrap();
+        assert_eq!(helm::template(major, &without_keys).unwrap(), defaults);
+    }
+}
+
+#[test]
+fn a_replaced_control_plane_is_found_without_waiting_for_dns() {
+    for program in programs(&with("edge.replicas=1")) {
+        let config: Table = program.config().parse().unwrap();
+        let (list, stable) = match program.image.as_str() {
+            "wcdn-node" => {
+                (&config["control"]["endpoints"], "http://wcdn-control-plane.wcdn.svc:4501")
+            }
+            _ => (&config["gossip"]["seeds"], "wcdn-edge-nodes.wcdn.svc:4519"),
+        };
+        assert!(list.as_array().unwrap().contains(&stable.into()), "{list}");
+    }
+}
+
+#[test]
+fn network_policies_allow_the_test_pod_and_private_walrus_servers() {
+    let release = with(
+        "networkPolicy.metricsFrom=null,edge.config.walrus.storage_nodes={https://10.0.0.1:9185},\
+         controlPlane.config.publisher[0].name=own,controlPlane.config.publisher[0].url=http://10.0.0.2:31416",
+    );
+    let rules = |name, direction| {
+        release.find("NetworkPolicy", name).unwrap()["spec"][direction].as_array().unwrap()
+    };
+    for (name, port) in
+        [("wcdn-edge", 9185), ("wcdn-control-plane", 9185), ("wcdn-control-plane", 31416)]
+    {
+        let ports = rules(name, "egress").last().unwrap()["ports"].as_array().unwrap();
+        assert!(ports.contains(&json!({"port": port})), "{name}: {ports:?}");
+    }
+    let admin =
+        rules("wcdn-edge", "ingress").iter().find(|rule| rule["ports"][0]["port"] == "http-admin");
+    let labels = &admin.unwrap()["from"][0]["podSelector"]["matchLabels"];
+    assert_eq!(labels["app.kubernetes.io/component"], "test");
+}
+
+#[test]
+fn the_notes_state_the_upgrade_timeout_and_warn_about_an_empty_url() {
+    let notes = |values: &str| {
+        let mut helm = helm::helm(4);
+        helm.env("KUBECONFIG", "/dev/null").args(["install", "wcdn", "--dry-run=client"]);
+        helm.arg(helm::file("wcdn")).args(["--set=region=us-west", "--set", values]);
+        let output = String::from_utf8(helm.output().unwrap().stdout).unwrap();
+        output.split_once("\nNOTES:\n").unwrap().1.to_owned()
+    };
+    let four = notes("edge.replicas=4");
+    for words in ["--timeout 600s", "edge.url is empty", "wcdn doctor", "exec -i", "api\\.key"] {
+        assert!(four.contains(words), "{words} is not in {four}");
+    }
+    assert!(!notes("edge.url=https://cdn.example.com").contains("WARNING"));
+    assert!(notes("controlPlane.maintenance=true").contains("restore - < backup.db"));
+}
+
+#[test]
+fn the_readme_describes_every_value() {
+    let check = Command::new(helm::file("values-table")).arg("--check").output().unwrap();
+    assert_eq!(told(check), "");
+}
+
+#[test]
+fn the_readme_states_the_default_footprint() {
+    let number = |value: &Value| -> u64 {
+        let text = value.as_str().unwrap();
+        let number: u64 = text.trim_end_matches(char::is_alphabetic).parse().unwrap();
+        if text.ends_with("Gi") { number * 1024 } else { number }
+    };
+    let release = Release::with(&["--set=region=us-west"]);
+    let size = |claim: &Value| number(&claim["spec"]["resources"]["requests"]["storage"]);
+    let mut disk: u64 = release.all("PersistentVolumeClaim").map(size).sum();
+    let (mut pods, mut cpu, mut memory) = (0, 0, 0);
+    for spec in release.workloads().map(|workload| &workload["spec"]) {
+        let replicas = spec["replicas"].as_u64().unwrap();
+        let requests = &spec["template"]["spec"]["containers"][0]["resources"]["requests"];
+        pods += replicas;
+        cpu += replicas * number(&requests["cpu"]);
+        memory += replicas * number(&requests["memory"]);
+        disk += replicas * spec["volumeClaimTemplates"].get(0).map_or(0, size);
+    }
+    let total = format!("| {pods} | {cpu}m | {memory}Mi | {}Gi |", disk / 1024);
+    assert!(fs::read_to_string(helm::file("wcdn/README.md")).unwrap().contains(&total), "{total}");
+}
