@@ -1,5 +1,6 @@
 //! The HTTP client that aggregators and publishers are asked with.
 
+mod connector;
 pub(crate) mod dial;
 pub(crate) mod dns;
 pub(crate) mod outage;
@@ -7,28 +8,20 @@ mod payload;
 mod pinned;
 mod pool;
 pub(crate) mod public;
-mod wire;
 
 use std::{sync::Arc, time::Duration};
 
-use http::{HeaderValue, Method, Request, Response, Uri, header};
+use http::{HeaderValue, Request, Response, header};
 use http_body_util::BodyExt;
-use hyper::body::Incoming;
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder, MaybeHttpsStream};
-use hyper_util::rt::TokioIo;
-use tokio::net::TcpStream;
-use tower::ServiceExt;
+pub use hyper::body::Incoming as Body;
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 
+pub use self::payload::{Payload, Pieces};
 use self::{
     dial::Dial,
     dns::{DnsOptions, Resolver},
     outage::Unanswered,
-    pool::{Place, Pool},
-    wire::{Question, Wire, met_closing},
-};
-pub use self::{
-    payload::{Payload, Pieces},
-    wire::Body,
+    pool::{ClientError, Pool},
 };
 use crate::NetworkKey;
 
@@ -36,13 +29,9 @@ use crate::NetworkKey;
 #[derive(Debug, Clone)]
 pub struct HttpClient {
     dial: Dial,
-    /// Names to addresses to TCP to TLS.
-    connector: HttpsConnector<Dial>,
     pool: Arc<Pool>,
     user_agent: HeaderValue,
 }
-
-type Stream = MaybeHttpsStream<TokioIo<TcpStream>>;
 
 /// How connections are made and kept.
 #[derive(Debug, Clone)]
@@ -100,18 +89,19 @@ impl HttpClient {
             .https_or_http()
             .enable_http1()
             .wrap_connector(dial.clone());
-        let pool = Arc::new(Pool::new(options.max_idle_per_host, options.pool_idle_timeout));
-        Self { dial, connector, pool, user_agent: HeaderValue::from_static(options.user_agent) }
+        let pool =
+            Arc::new(Pool::new(connector, options.max_idle_per_host, options.pool_idle_timeout));
+        Self { dial, pool, user_agent: HeaderValue::from_static(options.user_agent) }
     }
 
     /// The same for a host that is known by its key: it is let in if it proves to hold that, whatever its
     /// certificate says, and not otherwise. What is known of names is shared, connections are not.
     #[must_use]
     pub fn pinned(&self, key: NetworkKey) -> Self {
+        let connector = HttpsConnector::from((self.dial.clone(), pinned::config(key)));
         Self {
             dial: self.dial.clone(),
-            connector: HttpsConnector::from((self.dial.clone(), pinned::config(key))),
-            pool: Arc::new(self.pool.another()),
+            pool: Arc::new(self.pool.with_connector(connector)),
             user_agent: self.user_agent.clone(),
         }
     }
@@ -126,68 +116,19 @@ impl HttpClient {
     ///
     /// # Errors
     /// [`Unanswered`]; any answer is a success.
-    ///
-    /// # Panics
-    /// When the URL is not absolute.
     pub fn send(
         &self,
         request: Request<impl Into<Payload>>,
     ) -> impl Future<Output = Result<Response<Body>, Unanswered>> {
-        self.ask(request.map(Into::into))
-    }
-
-    async fn ask(&self, mut question: Question) -> Result<Response<Body>, Unanswered> {
-        let place = Place::of(question.uri());
-        self.address(&mut question, &place);
-        if let Some(mut wire) = self.pool.take(&place).await {
-            let only_reads = matches!(*question.method(), Method::GET | Method::HEAD);
-            let again = if only_reads { copy(&question) } else { None };
-            match wire.ask(question).await {
-                Ok(answer) => return Ok(self.lend(answer, wire, place)),
-                Err(mut error) => {
-                    let again = again.filter(|_| met_closing(error.error()));
-                    let again = error.take_message().or(again);
-                    question = again.ok_or_else(|| Unanswered::Broken(error.into_error()))?;
-                }
-            }
-        }
-        // Apart, or every request would have room for a handshake.
-        let mut wire = Box::pin(self.connect(&place)).await?;
-        let answer = wire.ask(question).await;
-        let answer = answer.map_err(|error| Unanswered::Broken(error.into_error()))?;
-        Ok(self.lend(answer, wire, place))
-    }
-
-    /// Makes a request one that is sent over a connection to `place`.
-    fn address(&self, question: &mut Question, place: &Place) {
-        let path = question.uri().path_and_query().cloned();
-        *question.uri_mut() = path.map(Uri::from).unwrap_or_default();
-        let headers = question.headers_mut();
-        headers.insert(header::HOST, place.host());
+        let mut request = request.map(Into::into);
+        let headers = request.headers_mut();
+        // The pool sets `Host` from the URL.
+        headers.remove(header::HOST);
         headers.insert(header::USER_AGENT, self.user_agent.clone());
         // Aggregators copy Accept into Content-Type unless it has an asterisk.
         headers.entry(header::ACCEPT).or_insert(HeaderValue::from_static("*/*"));
+        self.pool.send(request)
     }
-
-    async fn connect(&self, place: &Place) -> Result<Box<Wire>, Unanswered> {
-        let stream = self.connector.clone().oneshot(place.uri()).await;
-        let stream = stream.map_err(Unanswered::Unconnected)?;
-        Wire::over(stream).await.map_err(Unanswered::Broken)
-    }
-
-    fn lend(&self, answer: Response<Incoming>, wire: Box<Wire>, place: Place) -> Response<Body> {
-        answer.map(|body| Body::new(body, wire, place, Arc::clone(&self.pool)))
-    }
-}
-
-/// The same request once more, if what it carries can be had again.
-fn copy(question: &Question) -> Option<Question> {
-    let Payload::Whole(body) = question.body() else { return None };
-    let mut copy = Request::new(Payload::Whole(body.clone()));
-    copy.method_mut().clone_from(question.method());
-    copy.uri_mut().clone_from(question.uri());
-    copy.headers_mut().clone_from(question.headers());
-    Some(copy)
 }
 
 /// An error and what caused it, down to the first cause.
@@ -195,6 +136,7 @@ fn causes<'a>(
     error: &'a (dyn std::error::Error + 'static),
 ) -> impl Iterator<Item = &'a (dyn std::error::Error + 'static)> {
     std::iter::successors(Some(error), |error| error.source())
+        .map(|error| error.downcast_ref().map_or(error, ClientError::inner))
 }
 
 /// The beginning of an error's body, as text; what has come of it, if it breaks off.

@@ -1,152 +1,138 @@
-//! Connections that stand idle, by where they lead.
+//! The connection pool: hyper-util's client, plus one retry when a server closes an idle connection.
 
-use std::{
-    collections::HashMap,
-    future::poll_fn,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
-    task::Poll,
-    time::Duration,
+use std::{error::Error, fmt, io, sync::atomic::Ordering::Relaxed, time::Duration};
+
+use http::{Extensions, Method, Request, Response};
+use hyper::body::Incoming;
+use hyper_rustls::HttpsConnector;
+use hyper_util::{
+    client::legacy::{self, Builder, Client},
+    rt::{TokioExecutor, TokioTimer},
 };
 
-use http::{
-    HeaderValue, Uri,
-    uri::{Authority, PathAndQuery, Scheme},
+use super::{
+    causes,
+    connector::{Connector, HasResponded},
+    dial::Dial,
+    outage::Unanswered,
+    payload::Payload,
 };
-use tokio::time::{Instant, sleep};
-use tokio_util::task::TaskTracker;
 
-use super::wire::Wire;
-
-/// Where a connection leads.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) struct Place {
-    pub(super) scheme: Scheme,
-    pub(super) authority: Authority,
-}
-
-/// The connections. The one used last is used next, so that those that are not needed grow old.
+/// Keep-alive connections, by scheme and authority.
 #[derive(Debug)]
 pub(super) struct Pool {
-    idle: Mutex<ByPlace>,
-    /// To one place.
-    most: usize,
-    /// How long one is kept.
-    longest: Duration,
+    builder: Builder,
+    pooled: Client<Connector, Payload>,
+    /// Keeps no connections. Retries use it, because other idle connections may be closing too.
+    unpooled: Client<Connector, Payload>,
 }
 
-type ByPlace = HashMap<Place, Vec<Idle>, foldhash::fast::RandomState>;
-
+/// An error of hyper-util's client that displays as its cause, without the "client error" prefix.
 #[derive(Debug)]
-struct Idle {
-    wire: Box<Wire>,
-    since: Instant,
-}
+pub(super) struct ClientError(legacy::Error);
 
-impl Place {
-    /// That of an absolute URL.
-    ///
-    /// # Panics
-    /// When it is none.
-    pub(super) fn of(uri: &Uri) -> Self {
-        let parts = uri.scheme().zip(uri.authority());
-        let (scheme, authority) = parts.expect("requests are sent to absolute URLs");
-        Self { scheme: scheme.clone(), authority: authority.clone() }
-    }
-
-    /// What `Host` says: the port only where it is not that of the scheme.
-    pub(super) fn host(&self) -> HeaderValue {
-        let own = if self.scheme == Scheme::HTTPS { 443 } else { 80 };
-        let text = match self.authority.port_u16() {
-            Some(port) if port != own => self.authority.as_str(),
-            _ => self.authority.host(),
-        };
-        HeaderValue::from_str(text).expect("hosts are visible ASCII")
-    }
-
-    /// The root of it.
-    pub(super) fn uri(&self) -> Uri {
-        let mut parts = http::uri::Parts::default();
-        parts.scheme = Some(self.scheme.clone());
-        parts.authority = Some(self.authority.clone());
-        parts.path_and_query = Some(PathAndQuery::from_static("/"));
-        Uri::from_parts(parts).expect("these are all the parts")
-    }
-}
+/// Size limit of a connection's buffer, and therefore of a response head. With hyper's default of
+/// 400 KiB, a thousand connections would use too much memory.
+const MAX_BUFFER: usize = 64 << 10;
 
 impl Pool {
-    /// An empty one that keeps so many connections to one place, for so long.
-    pub(super) fn new(most: usize, longest: Duration) -> Self {
-        Self { idle: Mutex::default(), most, longest }
+    pub(super) fn new(
+        connector: HttpsConnector<Dial>,
+        max_idle_per_host: usize,
+        idle_timeout: Duration,
+    ) -> Self {
+        let mut builder = Client::builder(TokioExecutor::new());
+        builder.pool_timer(TokioTimer::new()).pool_idle_timeout(idle_timeout);
+        builder.pool_max_idle_per_host(max_idle_per_host).http1_max_buf_size(MAX_BUFFER);
+        Self::build(builder, connector)
     }
 
-    /// An empty one that keeps as many, for as long.
-    pub(super) fn another(&self) -> Self {
-        Self::new(self.most, self.longest)
+    /// Returns an empty pool with the same limits.
+    pub(super) fn with_connector(&self, connector: HttpsConnector<Dial>) -> Self {
+        Self::build(self.builder.clone(), connector)
     }
 
-    /// A connection to this place that is still open, if there is one.
-    pub(super) async fn take(&self, place: &Place) -> Option<Box<Wire>> {
-        poll_fn(|cx| {
-            while let Some(mut wire) = self.youngest(place) {
-                // Only now it hears that its server has closed it.
-                wire.drive(cx);
-                if wire.is_free() {
-                    return Poll::Ready(Some(wire));
-                }
+    fn build(builder: Builder, connector: HttpsConnector<Dial>) -> Self {
+        let connector = Connector(connector);
+        let unpooled = builder.clone().pool_max_idle_per_host(0).build(connector.clone());
+        Self { pooled: builder.build(connector), unpooled, builder }
+    }
+
+    /// Sends a request. hyper-util retries a request that it had not started to write; this also
+    /// retries a GET or HEAD that was written to a connection which the server was closing.
+    pub(super) async fn send(
+        &self,
+        request: Request<Payload>,
+    ) -> Result<Response<Incoming>, Unanswered> {
+        let retry = copy_for_retry(&request);
+        let result = match (self.pooled.request(request).await, retry) {
+            (Err(error), Some(retry)) if is_idle_close(&error) => {
+                self.unpooled.request(retry).await
             }
-            Poll::Ready(None)
-        })
-        .await
-    }
-
-    fn youngest(&self, place: &Place) -> Option<Box<Wire>> {
-        let Idle { wire, since } = self.idle().get_mut(place)?.pop()?;
-        (since.elapsed() < self.longest).then_some(wire)
-    }
-
-    /// Keeps a connection, if there is room for it.
-    pub(super) fn keep(self: &Arc<Self>, place: Place, wire: Box<Wire>) {
-        let mut idle = self.idle();
-        let is_first = idle.is_empty();
-        let there = idle.entry(place).or_default();
-        if there.len() < self.most {
-            there.push(Idle { wire, since: Instant::now() });
+            (result, _) => result,
+        };
+        let response = result.map_err(|error| match error.is_connect() {
+            true => Unanswered::Unconnected(Box::new(ClientError(error))),
+            false => Unanswered::Disconnected(Box::new(ClientError(error))),
+        })?;
+        if let Some(HasResponded(flag)) = response.extensions().get() {
+            flag.store(true, Relaxed);
         }
-        drop(idle);
-        if is_first {
-            // Nobody waits for it: it ends with the pool, or when nothing is left in it.
-            TaskTracker::new().spawn(sweep(Arc::downgrade(self), self.longest));
-        }
-    }
-
-    /// Closes those that have stood here for too long; `false` if no other is left.
-    fn close_old(&self) -> bool {
-        // Dropped after the lock, for to close them takes a while.
-        let mut old = Vec::new();
-        let mut idle = self.idle();
-        idle.retain(|_, there| {
-            // They lie in the order in which they came.
-            let young = there.partition_point(|idle| idle.since.elapsed() >= self.longest);
-            old.extend(there.drain(..young));
-            !there.is_empty()
-        });
-        !idle.is_empty()
-    }
-
-    fn idle(&self) -> MutexGuard<'_, ByPlace> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+        Ok(response)
     }
 }
 
-/// Sees that nobody's connections are closed in time, as long as there are any.
-async fn sweep(pool: Weak<Pool>, period: Duration) {
-    loop {
-        sleep(period).await;
-        let is_needed = pool.upgrade().is_some_and(|pool| pool.close_old());
-        if !is_needed {
-            return;
-        }
+impl ClientError {
+    /// Returns the error that this one stands for.
+    pub(super) fn inner(&self) -> &(dyn Error + 'static) {
+        self.0.source().unwrap_or(&self.0)
     }
+}
+
+impl fmt::Display for ClientError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self.inner(), f)
+    }
+}
+
+impl Error for ClientError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        self.inner().source()
+    }
+}
+
+/// Copies a request if it is safe and possible to send it twice.
+fn copy_for_retry(request: &Request<Payload>) -> Option<Request<Payload>> {
+    let (&Method::GET | &Method::HEAD, Payload::Whole(body)) = (request.method(), request.body())
+    else {
+        return None;
+    };
+    let mut copy = Request::new(Payload::Whole(body.clone()));
+    copy.method_mut().clone_from(request.method());
+    copy.uri_mut().clone_from(request.uri());
+    copy.headers_mut().clone_from(request.headers());
+    Some(copy)
+}
+
+/// Returns true if the server closed a connection on which it had responded before. That is a race
+/// with its keep-alive timeout, not a failure of the server.
+fn is_idle_close(error: &legacy::Error) -> bool {
+    let mut extras = Extensions::new();
+    if let Some(connection) = error.connect_info() {
+        connection.get_extras(&mut extras);
+    }
+    let was_reused = extras.get().is_some_and(|HasResponded(flag)| flag.load(Relaxed));
+    was_reused && causes(error).any(is_close)
+}
+
+fn is_close(error: &(dyn Error + 'static)) -> bool {
+    use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, NotConnected};
+    if let Some(error) = error.downcast_ref::<hyper::Error>() {
+        return error.is_incomplete_message() || error.is_canceled() || error.is_closed();
+    }
+    error.downcast_ref::<io::Error>().is_some_and(|error| {
+        matches!(error.kind(), BrokenPipe | ConnectionAborted | ConnectionReset | NotConnected)
+    })
 }
 
 #[cfg(test)]

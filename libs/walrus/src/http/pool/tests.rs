@@ -3,6 +3,7 @@ use tokio::{
     net::{TcpListener, TcpStream},
     sync::mpsc,
 };
+use tokio_util::task::TaskTracker;
 
 use super::*;
 use crate::{Aggregator, AggregatorError, BlobId, HttpClient, HttpOptions};
@@ -135,17 +136,4 @@ async fn no_more_connections_are_kept_than_may_be() {
         aggregator.blob(&ID).await.unwrap().chunk().await.unwrap();
     });
     assert_eq!(made.await, 2);
-}
-
-#[test]
-fn a_host_is_named_with_its_port_unless_that_is_the_usual_one() {
-    for (url, host) in [
-        ("http://a.example/x", "a.example"),
-        ("http://a.example:80", "a.example"),
-        ("https://a.example:443", "a.example"),
-        ("https://a.example:80", "a.example:80"),
-        ("http://[::1]:9000", "[::1]:9000"),
-    ] {
-        assert_eq!(Place::of(&url.parse().unwrap()).host(), host);
-    }
 }
