@@ -9,6 +9,7 @@ mod writer;
 
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER;
 use tokio::time::Instant;
 use wcdn_gossip::frame::SigningKey;
 use wcdn_proto::audit::{AuditHead, AuditLink};
@@ -92,7 +93,7 @@ impl AuditLog {
         let floor = Some(floor);
         let mut head = AuditHead { seq, at_ms: now_ms(), hash, floor, issuer, signature };
         let signature = self.signing.sign_audit_head(&head.message());
-        head.signature = signature.iter().map(|byte| format!("{byte:02x}")).collect();
+        head.signature = HEXLOWER.encode(&signature);
         head
     }
 }

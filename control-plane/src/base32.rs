@@ -1,28 +1,18 @@
 //! Bytes as text that is easy to select, to dictate and to compare: base 32, lower case.
 
+use std::sync::LazyLock;
+
+use data_encoding::{Encoding, Specification};
+
 /// Crockford's digits: no i, l, o, u. They sort as their values do.
-const DIGITS: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
+static CROCKFORD: LazyLock<Encoding> = LazyLock::new(|| {
+    let symbols = "0123456789abcdefghjkmnpqrstvwxyz".to_owned();
+    Specification { symbols, ..Specification::new() }.encoding().expect("the alphabet is valid")
+});
 
 /// Five bits a digit, the last one filled up with zeros.
 pub(crate) fn encode(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len() * 8 / 5 + 1);
-    let (mut held, mut bits) = (0_u32, 0);
-    for byte in bytes {
-        held = held << 8 | u32::from(*byte);
-        bits += 8;
-        while bits >= 5 {
-            bits -= 5;
-            text.push(digit(held >> bits));
-        }
-    }
-    if bits > 0 {
-        text.push(digit(held << (5 - bits)));
-    }
-    text
-}
-
-fn digit(value: u32) -> char {
-    char::from(DIGITS[(value & 31) as usize])
+    CROCKFORD.encode(bytes)
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use std::{
     sync::Arc,
 };
 
+use data_encoding::HEXLOWER;
 use wcdn_daemon::{
     config::Problems,
     secret::{Key, Secret},
@@ -240,7 +241,7 @@ fn create_key(path: &Path) -> Result<bool, FileError> {
     create_folder(path).map_err(|error| failed(std::io::Error::other(error)))?;
     let mut file =
         OpenOptions::new().write(true).create_new(true).mode(0o600).open(path).map_err(failed)?;
-    let digits: String = rand::random::<[u8; 32]>().iter().map(|it| format!("{it:02x}")).collect();
+    let digits = HEXLOWER.encode(&rand::random::<[u8; 32]>());
     writeln!(file, "{digits}").and_then(|()| file.sync_all()).map_err(failed)?;
     Ok(true)
 }

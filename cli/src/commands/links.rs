@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use data_encoding::HEXLOWER;
 use serde::Serialize;
 use wcdn_proto::{
     Region, Span,
@@ -169,7 +170,7 @@ async fn rotate(
 async fn secret(client: &mut Client, output: &Output, vault: String) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.links.get_link_secret(request).await;
     let told = client.call(KEY, GetLinkSecretRequest { vault }, rpc).await?;
-    let secret: String = told.secret.iter().map(|byte| format!("{byte:02x}")).collect();
+    let secret = HEXLOWER.encode(&told.secret);
     let number = told.number;
     if output.is_json() {
         output.document(&SecretDocument { secret, number })?;

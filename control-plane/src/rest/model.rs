@@ -17,8 +17,7 @@ pub(super) mod origin;
 pub(super) mod vault;
 pub(super) mod webhook;
 
-use std::fmt::Write as _;
-
+use data_encoding::HEXLOWER;
 use serde::Serialize;
 use utoipa::ToSchema;
 use wcdn_proto::{Position, pb::event::v1 as event};
@@ -56,10 +55,7 @@ pub(super) fn position(wire: Option<event::Position>) -> Option<String> {
 
 /// Bytes as hexadecimal digits.
 pub(super) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::with_capacity(2 * bytes.len()), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("writing to a string succeeds");
-        text
-    })
+    HEXLOWER.encode(bytes)
 }
 
 /// A text; none if it is empty.

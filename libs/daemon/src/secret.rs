@@ -13,6 +13,7 @@ use base64::{
     Engine, alphabet,
     engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig},
 };
+use data_encoding::HEXLOWER_PERMISSIVE;
 use wcdn_proto::written;
 
 /// 256 bits that nobody else knows.
@@ -106,7 +107,7 @@ impl Key {
     fn parse(text: &str) -> Option<Self> {
         let text = written::bare(text);
         match text.len() {
-            64 => hexadecimal(text.as_bytes()),
+            64 => HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok()?.try_into().ok(),
             43 | 44 => [alphabet::URL_SAFE, alphabet::STANDARD].iter().find_map(|alphabet| {
                 let engine = GeneralPurpose::new(alphabet, UNPADDED_OR_PADDED);
                 engine.decode(text).ok()?.try_into().ok()
@@ -119,18 +120,6 @@ impl Key {
 
 const UNPADDED_OR_PADDED: GeneralPurposeConfig =
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent);
-
-fn hexadecimal(digits: &[u8]) -> Option<[u8; 32]> {
-    let mut key = [0; 32];
-    for (byte, pair) in key.iter_mut().zip(digits.chunks_exact(2)) {
-        let mut value = 0;
-        for &digit in pair {
-            value = value << 4 | char::from(digit).to_digit(16)?;
-        }
-        *byte = u8::try_from(value).ok()?;
-    }
-    Some(key)
-}
 
 impl PartialEq for Key {
     fn eq(&self, other: &Self) -> bool {

@@ -2,108 +2,68 @@
 //!
 //! Every text has one meaning and every meaning one text in each base: what could be left out is refused.
 
-/// A base, by the letter that stands before its digits.
-struct Base {
-    prefix: u8,
-    radix: u8,
-    /// What each byte of a text stands for.
-    values: [u8; 256],
-}
+use std::sync::LazyLock;
 
-const NO_DIGIT: u8 = 0xff;
+use data_encoding::{
+    BASE32_NOPAD, BASE32HEX_NOPAD, BASE64_NOPAD, BASE64URL_NOPAD, Encoding, HEXLOWER, HEXUPPER,
+    Specification,
+};
 
-const BASE32: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
+static BASE32_LOWER: LazyLock<Encoding> = LazyLock::new(|| lowercase(&BASE32_NOPAD));
+static BASE32HEX_LOWER: LazyLock<Encoding> = LazyLock::new(|| lowercase(&BASE32HEX_NOPAD));
 
-static BASES: [Base; 11] = [
-    Base::new(b'b', BASE32),
-    Base::new(b'z', b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"),
-    Base::new(b'k', b"0123456789abcdefghijklmnopqrstuvwxyz"),
-    Base::new(b'f', b"0123456789abcdef"),
-    Base::new(b'u', b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"),
-    Base::new(b'm', b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"),
-    Base::new(b'v', b"0123456789abcdefghijklmnopqrstuv"),
-    Base::new(b'B', b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"),
-    Base::new(b'K', b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"),
-    Base::new(b'F', b"0123456789ABCDEF"),
-    Base::new(b'V', b"0123456789ABCDEFGHIJKLMNOPQRSTUV"),
-];
+const BASE58: &[u8] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
+const BASE36_LOWER: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
+const BASE36_UPPER: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
 /// The bytes that digits behind this prefix stand for. Takes time by the square of their number.
 pub(crate) fn decode(prefix: u8, digits: &[u8]) -> Option<Vec<u8>> {
-    let base = BASES.iter().find(|base| base.prefix == prefix)?;
-    if base.radix.is_power_of_two() { base.unpack(digits) } else { base.convert(digits) }
+    match prefix {
+        b'b' => BASE32_LOWER.decode(digits).ok(),
+        b'B' => BASE32_NOPAD.decode(digits).ok(),
+        b'v' => BASE32HEX_LOWER.decode(digits).ok(),
+        b'V' => BASE32HEX_NOPAD.decode(digits).ok(),
+        b'f' => HEXLOWER.decode(digits).ok(),
+        b'F' => HEXUPPER.decode(digits).ok(),
+        b'u' => BASE64URL_NOPAD.decode(digits).ok(),
+        b'm' => BASE64_NOPAD.decode(digits).ok(),
+        b'z' => convert(BASE58, digits),
+        b'k' => convert(BASE36_LOWER, digits),
+        b'K' => convert(BASE36_UPPER, digits),
+        _ => None,
+    }
 }
 
 /// Bytes in base32, without its prefix.
 pub(crate) fn base32(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity((8 * bytes.len()).div_ceil(5));
-    let (mut held, mut bits) = (0_usize, 0);
-    for byte in bytes {
-        held = (held & 0x1f) << 8 | usize::from(*byte);
-        bits += 8;
-        while bits >= 5 {
-            bits -= 5;
-            text.push(char::from(BASE32[held >> bits & 0x1f]));
-        }
-    }
-    if bits > 0 {
-        text.push(char::from(BASE32[held << (5 - bits) & 0x1f]));
-    }
-    text
+    BASE32_LOWER.encode(bytes)
 }
 
-impl Base {
-    const fn new(prefix: u8, alphabet: &[u8]) -> Self {
-        let mut values = [NO_DIGIT; 256];
-        let mut value = 0;
-        while (value as usize) < alphabet.len() {
-            values[alphabet[value as usize] as usize] = value;
-            value += 1;
-        }
-        Self { prefix, radix: value, values }
-    }
+/// Returns the unpadded encoding that uses and accepts only the lowercase form of an alphabet.
+fn lowercase(upper: &Encoding) -> Encoding {
+    let symbols = upper.specification().symbols.to_ascii_lowercase();
+    Specification { symbols, ..Specification::new() }.encoding().expect("the alphabet is valid")
+}
 
-    fn value(&self, digit: u8) -> Option<u32> {
-        let value = self.values[usize::from(digit)];
-        (value != NO_DIGIT).then_some(u32::from(value))
-    }
-
-    /// Digits of whole bits, one behind the other. What is left over is less than a digit, and zero.
-    fn unpack(&self, digits: &[u8]) -> Option<Vec<u8>> {
-        let each = self.radix.trailing_zeros();
-        let (mut held, mut bits, mut bytes) = (0, 0, Vec::with_capacity(digits.len()));
-        for digit in digits {
-            held = held << each | self.value(*digit)?;
-            bits += each;
-            if bits >= 8 {
-                bits -= 8;
-                bytes.push(u8::try_from(held >> bits).expect("eight bits"));
-                held &= (1 << bits) - 1;
-            }
+/// Digits of one large number. Zeros before it would be bytes of their own, and no CID begins with one.
+fn convert(alphabet: &[u8], digits: &[u8]) -> Option<Vec<u8>> {
+    let mut bytes: Vec<u8> = Vec::with_capacity(digits.len());
+    for digit in digits {
+        let mut carry = alphabet.iter().position(|symbol| symbol == digit)?;
+        for byte in &mut bytes {
+            carry += usize::from(*byte) * alphabet.len();
+            *byte = carry.to_le_bytes()[0];
+            carry >>= 8;
         }
-        (bits < each && held == 0).then_some(bytes)
-    }
-
-    /// Digits of one large number. Zeros before it would be bytes of their own, and no CID begins with one.
-    fn convert(&self, digits: &[u8]) -> Option<Vec<u8>> {
-        let mut bytes: Vec<u8> = Vec::with_capacity(digits.len());
-        for digit in digits {
-            let mut carry = self.value(*digit)?;
-            for byte in &mut bytes {
-                carry += u32::from(*byte) * u32::from(self.radix);
-                *byte = carry.to_le_bytes()[0];
-                carry >>= 8;
-            }
-            if carry > 0 {
-                bytes.push(carry.to_le_bytes()[0]);
-            }
-            if bytes.is_empty() {
-                return None;
-            }
+        if carry > 0 {
+            bytes.push(carry.to_le_bytes()[0]);
         }
-        bytes.reverse();
-        Some(bytes)
+        if bytes.is_empty() {
+            return None;
+        }
     }
+    bytes.reverse();
+    Some(bytes)
 }
 
 #[cfg(test)]
@@ -131,6 +91,24 @@ mod tests {
         assert_eq!(cases.map(bytes), [None, None, None, None, None, Some(vec![0, 0])]);
         assert_eq!(decode(b'u', b"AAB"), None, "the last two bits are of no byte");
         assert_eq!(decode(b'Z', b"A"), None, "no CID is written so");
+    }
+
+    #[test]
+    fn each_base_accepts_only_its_own_case_and_no_padding() {
+        let bytes = Some(vec![0xfb, 0xff]);
+        for (prefix, valid, invalid) in [
+            (b'b', "7p7q", "7P7Q"),
+            (b'B', "7P7Q", "7P7Q===="),
+            (b'v', "vfvg", "VFVG"),
+            (b'V', "VFVG", "vfvg"),
+            (b'f', "fbff", "FBFF"),
+            (b'F', "FBFF", "fbff"),
+            (b'u', "-_8", "+/8"),
+            (b'm', "+/8", "+/8="),
+        ] {
+            assert_eq!(decode(prefix, valid.as_bytes()), bytes, "{valid}");
+            assert_eq!(decode(prefix, invalid.as_bytes()), None, "{invalid}");
+        }
     }
 
     proptest! {

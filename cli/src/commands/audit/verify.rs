@@ -7,6 +7,7 @@ use std::{
 };
 
 use aws_lc_rs::signature::{ED25519, UnparsedPublicKey};
+use data_encoding::HEXLOWER_PERMISSIVE;
 use serde::Serialize;
 use wcdn_proto::{
     Span,
@@ -172,11 +173,7 @@ fn next(lines: &mut impl BufRead, file: &str, line: u64) -> Result<Option<String
 
 /// Hexadecimal digits as bytes.
 fn bytes(digits: &str) -> Option<Vec<u8>> {
-    if !digits.len().is_multiple_of(2) || !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-        return None;
-    }
-    let pairs = (0..digits.len()).step_by(2);
-    pairs.map(|at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok()).collect()
+    HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok()
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::{
 
 use aws_lc_rs::hmac;
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use data_encoding::HEXLOWER_PERMISSIVE;
 use http::HeaderValue;
 use serde::Serialize;
 
@@ -89,10 +90,7 @@ fn signature(key: &hmac::Key, text: &str) -> String {
 }
 
 fn hexadecimal(digits: &str) -> Option<Vec<u8>> {
-    let digits: Option<Vec<u8>> =
-        digits.chars().map(|it| u8::try_from(it.to_digit(16)?).ok()).collect();
-    let digits = digits.filter(|digits| !digits.is_empty() && digits.len().is_multiple_of(2))?;
-    Some(digits.chunks(2).map(|pair| pair[0] << 4 | pair[1]).collect())
+    HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok().filter(|bytes| !bytes.is_empty())
 }
 
 impl fmt::Debug for TokenSecret {
