@@ -1,5 +1,7 @@
 //! Tables of text, aligned.
 
+use unicode_width::UnicodeWidthStr as _;
+
 use crate::text::plain;
 
 /// What a cell says, beyond its text.
@@ -74,7 +76,7 @@ impl<const N: usize> Table<N> {
 
     fn widths(&self, has_headings: bool) -> [usize; N] {
         std::array::from_fn(|column| {
-            let rows = self.rows.iter().map(|row| row[column].text.chars().count());
+            let rows = self.rows.iter().map(|row| row[column].text.width());
             let heading = if has_headings { self.headings[column].len() } else { 0 };
             rows.max().unwrap_or(0).max(heading)
         })
@@ -87,7 +89,7 @@ fn line(text: &mut String, cells: &[Cell], widths: &[usize], look: Look) {
     for (column, (cell, width)) in cells.iter().zip(widths).enumerate() {
         let is_last = column + 1 == cells.len();
         let shown = if is_last { cut(&cell.text, look.width, used) } else { cell.text.clone() };
-        let length = shown.chars().count();
+        let length = shown.width();
         text.push_str(&coloured(&shown, if look.has_colour { cell.tone } else { Tone::Plain }));
         if !is_last {
             let padding = width.saturating_sub(length) + GAP;
@@ -105,10 +107,12 @@ fn cut(text: &str, width: Option<usize>, used: usize) -> String {
     const LEAST: usize = 8;
     let room = width.map_or(usize::MAX, |width| width.saturating_sub(used).max(LEAST));
     // Half an id or half a URL is of no use: those wrap.
-    if text.chars().count() <= room || !text.contains(' ') {
+    if text.width() <= room || !text.contains(' ') {
         return text.to_owned();
     }
-    text.chars().take(room - 1).chain(['…']).collect()
+    let prefixes = text.char_indices().map(|(at, _)| text.split_at(at).0);
+    let kept = prefixes.take_while(|prefix| prefix.width() < room).last();
+    format!("{}…", kept.unwrap_or_default())
 }
 
 fn coloured(text: &str, tone: Tone) -> String {
@@ -146,6 +150,15 @@ mod tests {
         let text = table().render(Look { width: Some(30), has_headings: false, ..PLAIN });
         assert_eq!(text, "a          applied\neu-west-1  lost     it is gon…\n");
         assert!(text.lines().all(|line| line.chars().count() <= 30));
+    }
+
+    #[test]
+    fn columns_are_measured_in_terminal_cells() {
+        let mut table = Table::new(["NAME", "NOTE"]);
+        table.row(["写真集".into(), "東京 の写真と動画".into()]);
+        table.row(["cafe\u{301}".into(), "ok".into()]);
+        let text = table.render(Look { width: Some(17), ..PLAIN });
+        assert_eq!(text, "NAME    NOTE\n写真集  東京 の…\ncafe\u{301}    ok\n");
     }
 
     #[test]
