@@ -8,6 +8,7 @@
 //! - `standing`, `trend`, `usual`, `history`: whether an alert begins or ends, where a figure goes, and what is usual
 //! - `book`, `words`: all rules with all that they are on, and what people are told
 //! - `message`, `channels`: what leaves, in the form of each channel
+//! - `outbox`: which recipient still needs which alert, and when to retry
 //! - `telling`: who hears of what, and what happens if that fails
 //! - `turn`: the work of whoever has the job
 
@@ -17,6 +18,7 @@ mod defaults;
 pub(crate) mod figures;
 mod history;
 mod message;
+mod outbox;
 mod readings;
 pub(crate) mod rule;
 mod sources;
@@ -37,7 +39,7 @@ use wcdn_proto::{
 
 pub(crate) use self::sources::Sources;
 use self::{
-    channels::{NotDelivered, Relay, Settings, Way},
+    channels::{Relay, Settings, Way},
     message::{Item, Message},
     rule::Rule,
     turn::Turn,
@@ -159,7 +161,10 @@ impl Alerting {
         };
         let item = |alert| Item { alert, note: String::new() };
         let message = Message { items: alerts.into_iter().map(item).collect() };
-        let tried = self.send(channel, &message).await;
+        let tried = match self.way(channel) {
+            Ok(way) => way.send(&message, &self.0.courier, &self.0.relay).await,
+            Err(problem) => Err(problem),
+        };
         let failing_since_ms = match (&tried, channel.failing_since_ms) {
             (Ok(_), _) => 0,
             (Err(_), 0) => now,
@@ -171,14 +176,13 @@ impl Alerting {
         Ok(tried)
     }
 
-    async fn send(&self, channel: &Channel, message: &Message) -> Tried {
+    /// Decrypts and parses a channel's settings.
+    fn way(&self, channel: &Channel) -> Result<Way, String> {
         const LOST: &str = "its settings cannot be read, since the cluster has another key by now: \
             set them again";
-        let Shared { courier, relay, .. } = &*self.0;
         let settings = self.settings(channel).ok_or_else(|| LOST.to_owned())?;
         let way = Way::parse(channel.kind, &settings);
-        let way = way.map_err(|_| "its settings are not understood: set them again".to_owned())?;
-        way.send(message, courier, relay).await.map_err(|error: NotDelivered| error.to_string())
+        way.map_err(|_| "its settings are not understood: set them again".to_owned())
     }
 
     fn moment(&self) -> Moment {

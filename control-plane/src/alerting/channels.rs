@@ -5,25 +5,31 @@
 
 mod discord;
 mod email;
+mod failure;
 mod pagerduty;
 mod settings;
 mod slack;
 mod sms;
 mod webhook;
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, header::CONTENT_TYPE};
 use serde_json::Value;
+use tokio::time::Instant;
 use wcdn_proto::pb::admin::v1::ChannelKind;
 
-pub(crate) use self::{email::Relay, settings::Settings};
+pub(crate) use self::{
+    email::Relay,
+    failure::{Failure, Retry, summarize},
+    settings::Settings,
+};
 use super::message::Message;
 use crate::{
     model::webhook::Url,
     refusal::Violation,
-    sending::{Answer, Courier, SendError},
+    sending::{Answer, Courier},
 };
 
 /// A channel that makes sense, as its kind has it.
@@ -37,16 +43,11 @@ pub(crate) enum Way {
     Webhook(webhook::Receiver),
 }
 
-/// Why a message did not arrive, for people. Nothing secret is in it.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum NotDelivered {
-    #[error(transparent)]
-    Unsent(#[from] SendError),
-    /// The other side says no.
-    #[error("it answered {status}: {body}")]
-    Refused { status: u16, body: String },
-    #[error(transparent)]
-    Mail(#[from] email::MailError),
+/// The content and recipients of one HTTP request or SMTP transaction. Only e-mail has several recipients per request.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Batch {
+    pub(crate) recipients: Vec<String>,
+    pub(crate) message: Message,
 }
 
 /// What is sent by HTTP.
@@ -82,30 +83,93 @@ impl Way {
         read.done(way)
     }
 
-    /// Sends a message. Gives what was answered.
+    /// Returns the distinct recipients. A channel with a single destination has one, with an empty name.
+    pub(crate) fn recipients(&self) -> Vec<String> {
+        let mut recipients = match self {
+            Self::Email(mail) => mail.recipients(),
+            Self::Sms(gateway) => gateway.recipients(),
+            _ => vec![String::new()],
+        };
+        let mut seen = BTreeSet::new();
+        recipients.retain(|recipient| seen.insert(recipient.clone()));
+        recipients
+    }
+
+    /// Splits each recipient's message into the requests that this kind of channel needs.
+    pub(crate) fn batches(&self, messages: Vec<(String, Message)>) -> Vec<Batch> {
+        let mut batches: Vec<Batch> = Vec::new();
+        for (recipient, message) in messages {
+            if let Self::PagerDuty(_) = self {
+                batches.extend(message.items.into_iter().map(|item| Batch {
+                    recipients: vec![recipient.clone()],
+                    message: Message { items: vec![item] },
+                }));
+            } else if let Self::Email(_) = self
+                && let Some(same) = batches.iter_mut().find(|batch| batch.message == message)
+            {
+                same.recipients.push(recipient);
+            } else {
+                batches.push(Batch { recipients: vec![recipient], message });
+            }
+        }
+        batches
+    }
+
+    /// Returns the delay to keep after each request.
+    pub(crate) fn request_interval(&self) -> Duration {
+        match self {
+            Self::PagerDuty(_) => pagerduty::EVENT_INTERVAL,
+            _ => Duration::ZERO,
+        }
+    }
+
+    /// Sends one of [`Self::batches`]. Returns the provider's response or the failure for each recipient, in order.
+    pub(crate) async fn send_batch(
+        &self,
+        batch: &Batch,
+        courier: &Courier,
+        relay: &Relay,
+    ) -> Vec<Result<String, Failure>> {
+        let Batch { recipients, message } = batch;
+        let Letter { url, headers, body } = match self {
+            Self::Slack(url) => Letter::json(url, &slack::body(message)),
+            Self::Discord(url) => Letter::json(url, &discord::body(message)),
+            Self::Email(mail) => return mail.send(message, recipients, relay).await,
+            Self::Sms(gateway) => gateway.letter(message, &recipients[0]),
+            Self::PagerDuty(service) => service.letter(&message.items[0]),
+            Self::Webhook(receiver) => receiver.letter(message),
+        };
+        let answer = courier.post(&url, headers, body, PATIENCE).await;
+        vec![answer.map_err(Failure::from).and_then(|answer| accepted(&answer))]
+    }
+
+    /// Sends a message to every recipient once, without retries. Returns the last response.
     ///
     /// # Errors
-    /// [`NotDelivered`]. A part of it may have arrived all the same.
+    /// A description of the failures. The other recipients have the message.
     pub(crate) async fn send(
         &self,
         message: &Message,
         courier: &Courier,
         relay: &Relay,
-    ) -> Result<String, NotDelivered> {
-        let letters = match self {
-            Self::Slack(url) => vec![Letter::json(url, &slack::body(message))],
-            Self::Discord(url) => vec![Letter::json(url, &discord::body(message))],
-            Self::Email(mail) => return Ok(mail.send(message, relay).await?),
-            Self::Sms(gateway) => gateway.letters(message),
-            Self::PagerDuty(service) => service.letters(message),
-            Self::Webhook(receiver) => vec![receiver.letter(message)],
-        };
-        let mut said = String::new();
-        for Letter { url, headers, body } in letters {
-            let answer = courier.post(&url, headers, body, PATIENCE).await?;
-            said = accepted(answer)?;
+    ) -> Result<String, String> {
+        let messages = self.recipients().into_iter().map(|to| (to, message.clone())).collect();
+        let (mut response, mut problems) = (String::new(), Vec::new());
+        let started = Instant::now();
+        for batch in self.batches(messages) {
+            let results = self.send_batch(&batch, courier, relay).await;
+            for (recipient, result) in batch.recipients.iter().zip(results) {
+                match result {
+                    Ok(accepted) => response = accepted,
+                    Err(failure) => problems.push(failure.describe(recipient)),
+                }
+            }
+            // The caller is waiting, so an unresponsive gateway gets one timeout and not one per recipient.
+            if !problems.is_empty() && started.elapsed() >= PATIENCE {
+                break;
+            }
         }
-        Ok(said)
+        summarize(problems).map_or(Ok(response), Err)
     }
 }
 
@@ -117,14 +181,14 @@ impl Letter {
     }
 }
 
-fn accepted(answer: Answer) -> Result<String, NotDelivered> {
+fn accepted(answer: &Answer) -> Result<String, Failure> {
     let plain = answer.body.chars().map(|c| if c.is_control() { ' ' } else { c });
-    let body = plain.take(TOLD).collect();
+    let body: String = plain.take(TOLD).collect();
     let status = answer.status.as_u16();
     if answer.status.is_success() {
         Ok(format!("{status} {body}").trim_end().to_owned())
     } else {
-        Err(NotDelivered::Refused { status, body })
+        Err(Failure { problem: format!("it answered {status}: {body}"), retry: Retry::of(answer) })
     }
 }
 

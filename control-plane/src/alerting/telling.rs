@@ -1,23 +1,32 @@
-//! Who hears of what: all that waits for a channel is one message. What does not arrive is tried again for an hour; then the channel counts
-//! as failing, which the others are told.
+//! Sends queued alerts to their channels, records the result of each request, and reports channels that fail.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::future::join_all;
+use tokio::time::{Instant, sleep};
 
 use super::{
     Alerting,
-    message::{Item, Message},
+    channels::{Batch, Failure, Retry, Way, summarize},
+    outbox::Outbox,
 };
 use crate::{
-    model::alert::{Fate, Notice},
+    model::alert::{Fate, Notice, Outcome},
     store::{StoreError, alerts::Channel, jobs::Fence, now_ms},
 };
 
-/// How long it is tried, and between the first two tries; then twice as long each time, up to the last one.
-const PATIENCE_MS: u64 = 3_600_000;
-const FIRST_MS: u64 = 30_000;
-const LONGEST_MS: u64 = 900_000;
+/// Time after which a channel starts no more requests in one round, so that it cannot hold up the other channels. The next round
+/// sends the rest.
+const ROUND_BUDGET: Duration = Duration::from_secs(2);
+
+/// Descriptions of the failures in one round.
+#[derive(Debug, Default)]
+struct Problems {
+    permanent: Vec<String>,
+    /// Time of the first permanent failure.
+    failed_at_ms: Option<u64>,
+    transient: Vec<String>,
+}
 
 impl Alerting {
     /// Tells every channel what is due. What to do about an alert is what its rule says now.
@@ -49,89 +58,102 @@ impl Alerting {
         let store = &self.0.records.store;
         let Some(channel) = channel else {
             // It was removed, or disabled, since.
-            let dropped: Vec<_> = notices.into_iter().map(|it| (it, Fate::GivenUp)).collect();
-            return store
-                .in_time(store.settle_notices(&name, &dropped, self.moment(), fence))
-                .await;
+            let dropped: Vec<_> = notices.into_iter().map(|it| (it, Fate::Done)).collect();
+            return store.in_time(store.settle_notices(&name, &dropped, fence)).await;
         };
-        let tried = self.send(channel, &message(&notices, notes)).await;
-        let at = self.moment();
-        let now_ms = at.now_ms;
-        let fate = |notice: Notice| {
-            let fate = if tried.is_ok() { Fate::Told } else { after_failure(&notice, now_ms) };
-            (notice, fate)
+        let way = self.way(channel);
+        let recipients = way.as_ref().map_or_else(|_| vec![String::new()], Way::recipients);
+        let deliveries = store.in_time(store.alert_deliveries(&name)).await?;
+        let mut outbox = Outbox::new(notices, notes, recipients, deliveries);
+        let problems = self.send_due(&name, &way, &mut outbox, fence).await?;
+        self.update_status(channel, problems, &outbox).await?;
+        store.in_time(store.settle_notices(&name, &outbox.fates(now_ms()), fence)).await
+    }
+
+    /// Sends the requests that are due. Each result is stored before the next request starts.
+    async fn send_due(
+        &self,
+        name: &str,
+        way: &Result<Way, String>,
+        outbox: &mut Outbox,
+        fence: Fence,
+    ) -> Result<Problems, StoreError> {
+        let (store, started) = (&self.0.records.store, Instant::now());
+        let mut problems = Problems::default();
+        let messages = outbox.messages(now_ms());
+        let batches = match way {
+            Ok(way) => way.batches(messages),
+            Err(_) => {
+                let batch = |(to, message)| Batch { recipients: vec![to], message };
+                messages.into_iter().map(batch).collect()
+            }
         };
-        let fates: Vec<(Notice, Fate)> = notices.into_iter().map(fate).collect();
-        store.in_time(store.settle_notices(&name, &fates, at, fence)).await?;
-        let is_given_up = fates.iter().any(|(_, fate)| *fate == Fate::GivenUp);
-        match &tried {
-            Ok(_) if channel.failing_since_ms == 0 && channel.problem.is_empty() => Ok(()),
-            Ok(_) => store.in_time(store.channel_did(&name, 0, "")).await,
-            Err(problem) => {
-                tracing::warn!(channel = name, problem, "alerts did not arrive");
-                let mut since_ms = channel.failing_since_ms;
-                if is_given_up && since_ms == 0 {
-                    since_ms = now_ms;
-                    self.note_failure(&name, problem);
+        for batch in batches {
+            if !outbox.is_due(&batch, now_ms()) {
+                continue;
+            }
+            let results = match way {
+                Ok(way) => way.send_batch(&batch, &self.0.courier, &self.0.relay).await,
+                // During an upgrade or a key rotation, another control plane may be able to read the settings.
+                Err(problem) => {
+                    vec![Err(Failure { problem: problem.clone(), retry: Retry::Backoff })]
                 }
-                store.in_time(store.channel_did(&name, since_ms, problem)).await
+            };
+            let (at, mut deliveries) = (self.moment(), Vec::new());
+            for (recipient, result) in batch.recipients.iter().zip(results) {
+                let retry = result.as_ref().err().map(|failure| failure.retry);
+                let recorded = outbox.record(recipient, &batch.message, retry, at.now_ms);
+                if let Err(failure) = result {
+                    let problem = failure.describe(recipient);
+                    let is_final = recorded.iter().any(|it| it.outcome == Outcome::Failed);
+                    tracing::warn!(channel = name, problem, is_final, "alert delivery failed");
+                    if is_final {
+                        problems.failed_at_ms.get_or_insert(at.now_ms);
+                        problems.permanent.push(problem);
+                    } else {
+                        problems.transient.push(problem);
+                    }
+                }
+                deliveries.extend(recorded);
+            }
+            store.in_time(store.record_alert_deliveries(name, &deliveries, at, fence)).await?;
+            if let Ok(way) = way {
+                sleep(way.request_interval()).await;
+            }
+            if started.elapsed() >= ROUND_BUDGET {
+                break;
             }
         }
-    }
-}
-
-/// Each alert once, as it is now.
-fn message(notices: &[Notice], notes: &BTreeMap<String, String>) -> Message {
-    let mut seen = BTreeSet::new();
-    let once = notices.iter().filter(|notice| seen.insert(&notice.alert.id));
-    let item = |notice: &Notice| Item {
-        alert: notice.alert.clone(),
-        note: notes.get(&notice.alert.rule).cloned().unwrap_or_default(),
-    };
-    Message { items: once.map(item).collect() }.sorted()
-}
-
-/// When a notice is tried again, or that it is not.
-fn after_failure(notice: &Notice, now_ms: u64) -> Fate {
-    if now_ms.saturating_sub(notice.queued_at_ms) >= PATIENCE_MS {
-        return Fate::GivenUp;
-    }
-    let pause = FIRST_MS.saturating_mul(1 << notice.tries.min(10)).min(LONGEST_MS);
-    Fate::Later(now_ms.saturating_add(pause))
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-    use wcdn_proto::pb::admin::v1::Alert;
-
-    use super::*;
-
-    fn notice(id: &str, is_end: bool, ended_at_ms: u64, tries: u32) -> Notice {
-        let (id, rule) = (id.to_owned(), "errors".to_owned());
-        let alert = Alert { id, rule, ended_at_ms, ..Alert::default() };
-        Notice { alert, is_end, queued_at_ms: 0, tries }
+        Ok(problems)
     }
 
-    #[test]
-    fn an_alert_that_began_and_ended_is_told_once_with_what_to_do() {
-        let notices = [notice("a", false, 9, 0), notice("a", true, 9, 0), notice("b", false, 0, 0)];
-        let notes = BTreeMap::from([("errors".to_owned(), "Look.".to_owned())]);
-        let message = message(&notices, &notes);
-        let ids: Vec<&str> = message.items.iter().map(|item| item.alert.id.as_str()).collect();
-        assert_eq!(ids, ["b", "a"], "what goes on comes first");
-        assert_eq!(message.items[0].note, "Look.");
-    }
-
-    proptest! {
-        #[test]
-        fn what_fails_is_tried_some_ten_times_within_an_hour_and_then_given_up(jitter in 0_u64..60_000) {
-            let (mut now_ms, mut tries) = (30_000, 0);
-            while let Fate::Later(next) = after_failure(&notice("a", false, 0, tries), now_ms) {
-                prop_assert!(next > now_ms && next - now_ms <= LONGEST_MS);
-                (now_ms, tries) = (next + jitter, tries + 1);
-            }
-            prop_assert!((5..=12).contains(&tries) && now_ms >= PATIENCE_MS);
+    /// Updates the state that operators see. A channel is failing from a permanent failure until a later alert reaches every
+    /// recipient.
+    async fn update_status(
+        &self,
+        channel: &Channel,
+        problems: Problems,
+        outbox: &Outbox,
+    ) -> Result<(), StoreError> {
+        let since_ms = channel.failing_since_ms;
+        let (since_ms, problem) =
+            match (summarize(problems.permanent), summarize(problems.transient)) {
+                (Some(problem), _) => {
+                    if since_ms == 0 || problem != channel.problem {
+                        self.note_failure(&channel.name, &problem);
+                    }
+                    (problems.failed_at_ms.filter(|_| since_ms == 0).unwrap_or(since_ms), problem)
+                }
+                (None, Some(problem)) if since_ms == 0 => (0, problem),
+                (None, None) if outbox.has_delivered_alert_queued_since(since_ms) => {
+                    (0, String::new())
+                }
+                (None, _) => return Ok(()),
+            };
+        if since_ms == channel.failing_since_ms && problem == channel.problem {
+            return Ok(());
         }
+        let store = &self.0.records.store;
+        store.in_time(store.channel_did(&channel.name, since_ms, &problem)).await
     }
 }

@@ -50,8 +50,6 @@ pub(crate) struct Notice {
     pub(crate) is_end: bool,
     /// Unix time in milliseconds.
     pub(crate) queued_at_ms: u64,
-    /// How often it was tried in vain.
-    pub(crate) tries: u32,
 }
 
 /// When something is written down.
@@ -66,10 +64,35 @@ pub(crate) struct Moment {
 /// What became of a notice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fate {
-    Told,
+    /// No recipient is left to retry.
+    Done,
     /// It is tried again then: Unix time in milliseconds.
     Later(u64),
-    GivenUp,
+}
+
+/// The latest attempt to deliver an alert to one recipient of a channel.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Delivery {
+    /// The alert's id.
+    pub(crate) alert: String,
+    /// A phone number or an e-mail address. Empty for a channel with a single destination.
+    pub(crate) recipient: String,
+    /// Whether the message reported the alert as resolved.
+    pub(crate) is_resolved: bool,
+    pub(crate) attempts: u32,
+    pub(crate) outcome: Outcome,
+}
+
+/// The result of a delivery attempt. Times are Unix time in milliseconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Delivered,
+    /// Rejected permanently, or out of retries.
+    Failed,
+    /// To be retried at this time, or earlier together with a new alert.
+    RetryAt(u64),
+    /// The recipient must not be sent anything before this time.
+    ThrottledUntil(u64),
 }
 
 impl AlertChanges {

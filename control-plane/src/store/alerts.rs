@@ -2,6 +2,7 @@
 
 mod channels;
 mod cordons;
+mod deliveries;
 pub(crate) mod figures;
 mod notices;
 

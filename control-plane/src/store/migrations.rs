@@ -14,7 +14,7 @@ macro_rules! files {
     };
 }
 
-const FILES: [(&str, &str); 25] = files! {
+const FILES: [(&str, &str); 26] = files! {
     "0001_start"
     "0002_leases"
     "0003_replicas"
@@ -40,6 +40,7 @@ const FILES: [(&str, &str); 25] = files! {
     "0023_key_makers"
     "0024_needs_operator"
     "0025_unconfirmed_purchases"
+    "0026_alert_deliveries"
 };
 
 /// Each file as a migration: its number, and its name in words.

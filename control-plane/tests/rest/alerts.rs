@@ -1,5 +1,8 @@
 //! What is wrong, and who hears of it, on a socket of its own.
 
+#[path = "alerts_delivery.rs"]
+mod delivery;
+
 use axum::{Json, Router, routing::post};
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, sync::mpsc, time::timeout};

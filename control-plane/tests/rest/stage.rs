@@ -24,6 +24,7 @@ pub(crate) struct Stage {
     pub(crate) key: String,
     client: Client<HttpConnector, Full<Bytes>>,
     pub(crate) shutdown: CancellationToken,
+    config: Config,
     _folder: TempDir,
 }
 
@@ -63,10 +64,20 @@ impl Stage {
         change(&mut config);
         let shutdown = CancellationToken::new();
         let listeners = Listeners::bind(&config.listen).unwrap();
-        let plane = start(config, listeners, shutdown.clone()).await.unwrap();
+        let plane = start(config.clone(), listeners, shutdown.clone()).await.unwrap();
         let key = plane.first_key().unwrap().expose().to_owned();
         let client = Client::builder(TokioExecutor::new()).build_http();
-        Self { plane, key, client, shutdown, _folder: folder }
+        Self { plane, key, client, shutdown, config, _folder: folder }
+    }
+
+    /// Stops the control plane and starts a new one on the same store.
+    pub(crate) async fn restart(mut self) -> Self {
+        self.shutdown.cancel();
+        timeout(PATIENCE, self.plane.join()).await.expect("the control plane stops");
+        self.shutdown = CancellationToken::new();
+        let listeners = Listeners::bind(&self.config.listen).unwrap();
+        self.plane = start(self.config.clone(), listeners, self.shutdown.clone()).await.unwrap();
+        self
     }
 
     /// A request with the first key, of a path under `/api/v1`.

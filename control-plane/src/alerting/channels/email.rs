@@ -3,6 +3,7 @@
 mod text;
 
 use std::{
+    collections::HashMap,
     net::{IpAddr, SocketAddr},
     time::Duration,
 };
@@ -10,17 +11,18 @@ use std::{
 use http::uri::Authority;
 use lettre::{
     Address,
-    address::Envelope,
     transport::smtp::{
         authentication::{Credentials, Mechanism},
         client::{AsyncSmtpConnection, Certificate, TlsParameters},
+        commands::{self, Data, Rcpt},
         extension::ClientId,
+        response::{Response, Severity},
     },
 };
 use tokio::time::timeout;
 use wcdn_walrus::{DnsOptions, Resolver, Unresolved, is_public};
 
-use super::{Message, settings::Read};
+use super::{Failure, Message, settings::Read};
 
 /// How servers are reached.
 #[derive(Debug, Clone)]
@@ -35,7 +37,7 @@ pub(crate) struct Mail {
     port: u16,
     encryption: Encryption,
     credentials: Option<Credentials>,
-    envelope: Envelope,
+    to: Vec<Address>,
     from: Address,
 }
 
@@ -60,6 +62,8 @@ pub(crate) enum MailError {
     Private { host: String },
     #[error("{host} took longer than {} s", PATIENCE.as_secs())]
     Silent { host: String },
+    #[error("the mail server sent the unexpected reply code {code}")]
+    UnexpectedReply { code: String },
     /// It says no, or something else than it should.
     #[error(transparent)]
     Smtp(#[from] lettre::transport::smtp::Error),
@@ -126,20 +130,76 @@ impl Mail {
                 None
             }
         };
-        let envelope = Envelope::new(Some(from.clone()), to).ok()?;
         let port = server.port_u16().unwrap_or(port);
-        Some(Self { host, port, encryption, credentials, envelope, from })
+        Some(Self { host, port, encryption, credentials, to, from })
     }
 
-    /// Sends a message to all who are to have it. Gives what the server said.
-    pub(super) async fn send(&self, message: &Message, relay: &Relay) -> Result<String, MailError> {
+    pub(super) fn recipients(&self) -> Vec<String> {
+        self.to.iter().map(ToString::to_string).collect()
+    }
+
+    /// Sends a message to some of the recipients in one transaction. Returns the result for each, in order.
+    pub(super) async fn send(
+        &self,
+        message: &Message,
+        recipients: &[String],
+        relay: &Relay,
+    ) -> Vec<Result<String, Failure>> {
+        let mut rejected = HashMap::new();
         // Apart, since several are under way at once.
-        let sending = Box::pin(self.deliver(message, relay));
+        let sending = Box::pin(async {
+            let mut smtp = self.connect(relay).await?;
+            let reply = self.transmit(&mut smtp, message, recipients, &mut rejected).await?;
+            Ok((smtp, reply))
+        });
         let sent = timeout(PATIENCE, sending).await;
-        sent.unwrap_or_else(|_| Err(MailError::Silent { host: self.host.clone() }))
+        let result =
+            match sent.unwrap_or_else(|_| Err(MailError::Silent { host: self.host.clone() })) {
+                Ok((mut smtp, reply)) => {
+                    // The transaction is over, so a failed or slow QUIT must not cause a retry.
+                    drop(timeout(CONNECT, smtp.quit()).await);
+                    Ok(reply)
+                }
+                Err(error) => Err(Failure::from(error)),
+            };
+        recipients
+            .iter()
+            .map(|to| rejected.remove(to).map_or_else(|| result.clone(), Err))
+            .collect()
     }
 
-    async fn deliver(&self, message: &Message, relay: &Relay) -> Result<String, MailError> {
+    /// Runs one mail transaction and returns the server's final reply, which is empty if every recipient was rejected.
+    ///
+    /// lettre's own `send` aborts at the first rejected recipient, so the commands are issued here.
+    async fn transmit(
+        &self,
+        smtp: &mut AsyncSmtpConnection,
+        message: &Message,
+        recipients: &[String],
+        rejected: &mut HashMap<String, Failure>,
+    ) -> Result<String, MailError> {
+        smtp.command(commands::Mail::new(Some(self.from.clone()), Vec::new())).await?;
+        for recipient in recipients {
+            let address = self.to.iter().find(|to| to.to_string() == *recipient);
+            let address = address.expect("recipients come from this channel").clone();
+            match smtp.command(Rcpt::new(address, Vec::new())).await {
+                Ok(_) => {}
+                Err(error) if error.status().is_some() => {
+                    rejected.insert(recipient.clone(), MailError::from(error).into());
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        if rejected.len() == recipients.len() {
+            return Ok(String::new());
+        }
+        expect_reply(&smtp.command(Data).await?, Severity::PositiveIntermediate)?;
+        let reply = smtp.message(&text::compose(message, &self.from, &self.to)).await?;
+        expect_reply(&reply, Severity::PositiveCompletion)?;
+        Ok(format!("{} {}", reply.code(), reply.message().collect::<Vec<_>>().join(" ")))
+    }
+
+    async fn connect(&self, relay: &Relay) -> Result<AsyncSmtpConnection, MailError> {
         let hello = ClientId::Domain(self.from.domain().to_owned());
         let addresses = relay.addresses(&self.host, self.port).await?;
         let mut connected = None;
@@ -162,12 +222,17 @@ impl Mail {
         if let Some(credentials) = &self.credentials {
             smtp.auth(&MECHANISMS, credentials).await?;
         }
-        let text = text::compose(message, &self.from, self.envelope.to());
-        let answer = smtp.send(&self.envelope, text.as_bytes()).await?;
-        let said = answer.message().collect::<Vec<_>>().join(" ");
-        // It has the message: how it says goodbye changes nothing.
-        drop(smtp.quit().await);
-        Ok(format!("{} {said}", answer.code()))
+        Ok(smtp)
+    }
+}
+
+/// Checks the class of a positive reply. Another class means that client and server are out of step, and the server could read
+/// the message as commands.
+fn expect_reply(reply: &Response, severity: Severity) -> Result<(), MailError> {
+    if reply.code().severity == severity {
+        Ok(())
+    } else {
+        Err(MailError::UnexpectedReply { code: reply.code().to_string() })
     }
 }
 

@@ -1,9 +1,11 @@
 //! PagerDuty: an event for each alert, and another one when it is over (developer.pagerduty.com: Events API v2).
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use wcdn_proto::pb::admin::v1::Severity;
 
-use super::{Letter, Message, settings::Read};
+use super::{Letter, settings::Read};
 use crate::{alerting::message::Item, model::webhook::Url};
 
 /// A service there.
@@ -14,6 +16,9 @@ pub(crate) struct Service {
 
 /// Where events go, unless the service is in another region.
 const URL: &str = "https://events.pagerduty.com/v2/enqueue";
+
+/// Delay between events: 100 per minute, below the limit of about 120 per routing key.
+pub(super) const EVENT_INTERVAL: Duration = Duration::from_millis(600);
 
 /// Digits of a routing key.
 const KEY: usize = 32;
@@ -34,8 +39,8 @@ impl Service {
         Some(Self { routing_key: key.to_owned(), url })
     }
 
-    pub(super) fn letters(&self, message: &Message) -> Vec<Letter> {
-        message.items.iter().map(|item| Letter::json(&self.url, &self.event(item))).collect()
+    pub(super) fn letter(&self, item: &Item) -> Letter {
+        Letter::json(&self.url, &self.event(item))
     }
 
     /// An event that comes twice changes nothing: the alert's id is its key.

@@ -56,16 +56,19 @@ impl Gateway {
         Some(Self { url: url?, headers, body: body.to_owned(), is_json, to })
     }
 
-    /// One for each number.
-    pub(super) fn letters(&self, message: &Message) -> Vec<Letter> {
+    pub(super) fn recipients(&self) -> Vec<String> {
+        self.to.clone()
+    }
+
+    /// Builds the request for one number.
+    pub(super) fn letter(&self, message: &Message, to: &str) -> Letter {
         let visible = |c: char| (if c.is_control() { ' ' } else { c }).to_string();
         let text = cut(&format!("WCDN: {}", message.title()), MAX_TEXT, visible);
-        let letter = |to: &String| Letter {
+        Letter {
             url: self.url.clone(),
             headers: self.headers.clone(),
             body: filled(&self.body, self.is_json, to, &text).into(),
-        };
-        self.to.iter().map(letter).collect()
+        }
     }
 }
 

@@ -13,6 +13,7 @@ use super::*;
 use crate::{
     alerting::message::samples::{HOSTILE, many, message},
     config::Outgoing,
+    sending::SendError,
 };
 
 /// A provider: where it is, and what it is sent.
@@ -53,7 +54,7 @@ fn way(kind: ChannelKind, settings: &[(&str, &str)]) -> Result<Way, Vec<Violatio
     Way::parse(kind, &settings)
 }
 
-async fn send(way: &Way, message: &Message) -> Result<String, NotDelivered> {
+async fn send(way: &Way, message: &Message) -> Result<String, String> {
     let courier = Courier::new(&Outgoing { allow_private: true });
     way.send(message, &courier, &Relay::new(true)).await
 }
@@ -198,8 +199,37 @@ fn form_fields(body: &[u8]) -> HashMap<String, String> {
 async fn a_provider_that_says_no_is_quoted() {
     let slack = Provider::start(404, "no_service").await;
     let way = way(ChannelKind::Slack, &[("url", &slack.url)]).unwrap();
-    let told = send(&way, &message("a")).await.unwrap_err().to_string();
+    let told = send(&way, &message("a")).await.unwrap_err();
     assert_eq!(told, "it answered 404: no_service");
+}
+
+#[test]
+fn only_429_5xx_and_network_errors_are_retried() {
+    let retry = |status, retry_after| {
+        let status = StatusCode::from_u16(status).unwrap();
+        let (body, took) = (String::new(), Duration::ZERO);
+        accepted(&Answer { status, body, took, retry_after, location: None }).unwrap_err().retry
+    };
+    let minute = Some(Duration::from_secs(60));
+    for status in [301, 400, 401, 403, 404, 410] {
+        assert_eq!(retry(status, minute), Retry::Never, "{status}");
+    }
+    assert_eq!(retry(500, None), Retry::Backoff);
+    assert_eq!(retry(429, None), Retry::Throttled(None));
+    assert_eq!([retry(429, minute), retry(503, minute)], [Retry::Throttled(minute); 2]);
+    let timeout = SendError::Silent { host: "a".to_owned(), waited: PATIENCE };
+    assert_eq!(Failure::from(timeout).retry, Retry::Backoff);
+    assert_eq!(Failure::from(SendError::Plain).retry, Retry::Never);
+}
+
+#[test]
+fn mail_recipients_share_a_transaction_only_if_they_need_the_same_message() {
+    let to = "a@example.com, b@example.com, a@example.com, c@example.com";
+    let settings = [("smtp", "mail.example.com"), ("from", "w@example.com"), ("to", to)];
+    let way = way(ChannelKind::Email, &settings).unwrap();
+    let messages = way.recipients().into_iter().zip([many(1), many(2), many(1)]).collect();
+    let groups: Vec<_> = way.batches(messages).iter().map(|it| it.recipients.join(" ")).collect();
+    assert_eq!(groups, ["a@example.com c@example.com", "b@example.com"]);
 }
 
 #[test]

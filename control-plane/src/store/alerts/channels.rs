@@ -3,7 +3,7 @@
 use serde_json::json;
 use wcdn_proto::pb::admin::v1::{ChannelKind, Severity};
 
-use super::{Full, note};
+use super::{Full, deliveries::DELIVERED, note};
 use crate::{
     model::author::Author,
     store::{Store, StoreError, number, row::from_row, sql},
@@ -100,6 +100,12 @@ impl Store {
         if count > MAX_CHANNELS {
             return Ok(Err(Full));
         }
+        // Rejections and throttling applied to the old settings.
+        sqlx::query("DELETE FROM alert_deliveries WHERE channel = $1 AND outcome <> $2")
+            .bind(&channel.name)
+            .bind(DELIVERED)
+            .execute(&mut *tx)
+            .await?;
         let detail = json!({
             "kind": channel.kind.as_str_name(), "least": channel.least.as_str_name(),
             "enabled": channel.enabled,

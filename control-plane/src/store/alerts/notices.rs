@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use prost::Message as _;
 use serde_json::json;
-use wcdn_proto::pb::admin::v1 as admin;
 
 use super::AlertRow;
 use crate::{
@@ -26,7 +25,6 @@ from_row! {
         channel: String,
         ended: i64,
         queued_at_ms: i64,
-        tries: i64,
         alert: Vec<u8>,
         ended_at_ms: i64,
         told: String,
@@ -98,7 +96,7 @@ impl Store {
         now_ms: u64,
     ) -> Result<BTreeMap<String, Vec<Notice>>, StoreError> {
         let rows: Vec<NoticeRow> = sqlx::query_as(
-            "SELECT n.channel, n.ended, n.queued_at_ms, n.tries, a.alert, a.ended_at_ms, a.told \
+            "SELECT n.channel, n.ended, n.queued_at_ms, a.alert, a.ended_at_ms, a.told \
              FROM alert_notices n JOIN alerts a ON a.id = n.alert WHERE n.channel IN \
              (SELECT channel FROM alert_notices WHERE next_at_ms <= $1) \
              ORDER BY n.channel, n.alert, n.ended LIMIT $2",
@@ -108,12 +106,11 @@ impl Store {
         .fetch_all(&self.readers)
         .await?;
         let mut due: BTreeMap<String, Vec<Notice>> = BTreeMap::new();
-        for NoticeRow { channel, ended, queued_at_ms, tries, alert, ended_at_ms, told } in rows {
+        for NoticeRow { channel, ended, queued_at_ms, alert, ended_at_ms, told } in rows {
             let notice = Notice {
                 alert: AlertRow { alert, ended_at_ms, told }.alert()?,
                 is_end: ended != 0,
                 queued_at_ms: number(queued_at_ms),
-                tries: u32::try_from(tries).unwrap_or(u32::MAX),
             };
             due.entry(channel).or_default().push(notice);
         }
@@ -125,7 +122,6 @@ impl Store {
         &self,
         channel: &str,
         notices: &[(Notice, Fate)],
-        at: Moment,
         fence: Fence,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
@@ -143,10 +139,8 @@ impl Store {
             .bind(i64::from(notice.is_end))
             .execute(&mut *tx)
             .await?;
-            if *fate == Fate::Told && !notice.is_end {
-                remember(&mut tx, channel, &notice.alert, at).await?;
-            }
         }
+        prune_deliveries(&mut tx).await?;
         Ok(tx.commit().await?)
     }
 
@@ -165,6 +159,7 @@ impl Store {
         sqlx::query("DELETE FROM alert_notices WHERE alert NOT IN (SELECT id FROM alerts)")
             .execute(&mut *tx)
             .await?;
+        prune_deliveries(&mut tx).await?;
         Ok(tx.commit().await?)
     }
 }
@@ -185,7 +180,7 @@ async fn stand(tx: &mut Tx, watched: &Watched, standing: Option<&str>) -> Result
     Ok(())
 }
 
-async fn queue(
+pub(super) async fn queue(
     tx: &mut Tx,
     channel: &str,
     alert: &str,
@@ -213,7 +208,7 @@ async fn put_off(
     next_at_ms: u64,
 ) -> Result<(), StoreError> {
     sqlx::query(
-        "UPDATE alert_notices SET next_at_ms = $1, tries = tries + 1 \
+        "UPDATE alert_notices SET next_at_ms = $1 \
          WHERE channel = $2 AND alert = $3 AND ended = $4",
     )
     .bind(sql(next_at_ms))
@@ -225,22 +220,13 @@ async fn put_off(
     Ok(())
 }
 
-/// A channel knows of an alert. If that ended while it was told, it is yet to hear of the end.
-async fn remember(
-    tx: &mut Tx,
-    channel: &str,
-    alert: &admin::Alert,
-    at: Moment,
-) -> Result<(), StoreError> {
-    let ended_at_ms: Option<i64> = sqlx::query_scalar(
-        "UPDATE alerts SET told = told || $1 WHERE id = $2 RETURNING ended_at_ms",
+/// Deletes the delivery state of alerts that are no longer queued.
+async fn prune_deliveries(tx: &mut Tx) -> Result<(), StoreError> {
+    sqlx::query(
+        "DELETE FROM alert_deliveries WHERE NOT EXISTS (SELECT 1 FROM alert_notices n \
+         WHERE n.channel = alert_deliveries.channel AND n.alert = alert_deliveries.alert)",
     )
-    .bind(format!("{channel}\n"))
-    .bind(&alert.id)
-    .fetch_optional(&mut **tx)
+    .execute(&mut **tx)
     .await?;
-    if alert.ended_at_ms == 0 && ended_at_ms.is_some_and(|ended| ended > 0) {
-        queue(tx, channel, &alert.id, true, at).await?;
-    }
     Ok(())
 }

@@ -7,7 +7,7 @@ use wcdn_proto::pb::admin::v1::{Alert, AlertRule, ChannelKind, Severity, Silence
 use super::*;
 use crate::{
     model::{
-        alert::{AlertChanges, EndedAlert, Fate, Moment, Notice, Watched},
+        alert::{AlertChanges, Delivery, EndedAlert, Fate, Moment, Notice, Outcome, Watched},
         cordon::{Cause, Cordon},
     },
     store::{
@@ -19,6 +19,7 @@ use crate::{
 on_both!(
     each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended,
     an_end_is_told_even_if_it_came_while_the_beginning_was_sent,
+    a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolution,
     whoever_lost_the_job_writes_nothing_and_whoever_has_it_goes_on,
     a_node_that_somebody_cordoned_is_not_returned_by_itself,
     what_was_set_is_listed_until_it_is_removed,
@@ -60,20 +61,57 @@ async fn end(store: &Store, fence: Fence, now_ms: u64) {
     store.note_alerts(&changes, at(now_ms), fence).await.unwrap();
 }
 
-/// What is due: the channel, whether it is an end, and how often it was tried.
-async fn due(store: &Store, now_ms: u64) -> Vec<(String, bool, u32)> {
+/// What is due: the channel, and whether it is an end.
+async fn due(store: &Store, now_ms: u64) -> Vec<(String, bool)> {
     let due = store.due_notices(now_ms).await.unwrap();
     let notices = due.into_iter().flat_map(|(name, notices)| {
-        notices.into_iter().map(move |notice| (name.clone(), notice.is_end, notice.tries))
+        notices.into_iter().map(move |notice| (name.clone(), notice.is_end))
     });
     notices.collect()
 }
 
-/// All that is due of a channel comes to this.
+fn delivery(recipient: &str, is_resolved: bool, outcome: Outcome) -> Delivery {
+    let (alert, recipient) = ("alr_1".to_owned(), recipient.to_owned());
+    Delivery { alert, recipient, is_resolved, attempts: 1, outcome }
+}
+
+/// All that is due of a channel comes to this. Notices that are done were delivered.
 async fn settle(store: &Store, fence: Fence, channel: &str, now_ms: u64, fate: Fate) {
     let due = store.due_notices(now_ms).await.unwrap().remove(channel).unwrap();
+    if fate == Fate::Done {
+        let sent = [delivery("", due[0].alert.ended_at_ms > 0, Outcome::Delivered)];
+        store.record_alert_deliveries(channel, &sent, at(now_ms), fence).await.unwrap();
+    }
     let fates: Vec<(Notice, Fate)> = due.into_iter().map(|notice| (notice, fate)).collect();
-    store.settle_notices(channel, &fates, at(now_ms), fence).await.unwrap();
+    store.settle_notices(channel, &fates, fence).await.unwrap();
+}
+
+async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolution(
+    backend: Backend,
+) {
+    let (_folder, store) = backend.store().await;
+    let first = turn(&store).await;
+    begin(&store, first, 0, &["sms"]).await;
+    let attempts = [
+        delivery("1", false, Outcome::Delivered),
+        delivery("2", false, Outcome::Failed),
+        delivery("3", false, Outcome::RetryAt(900_000)),
+        delivery("4", false, Outcome::ThrottledUntil(950_000)),
+    ];
+    store.record_alert_deliveries("sms", &attempts, at(30_000), first).await.unwrap();
+    settle(&store, first, "sms", 30_000, Fate::Later(900_000)).await;
+
+    let second = turn(&store).await;
+    let stale = store.record_alert_deliveries("sms", &attempts, at(31_000), first).await;
+    assert!(matches!(stale, Err(StoreError::Superseded { .. })), "{stale:?}");
+    assert_eq!(store.alert_deliveries("sms").await.unwrap(), attempts);
+    assert!(store.alert_deliveries("mail").await.unwrap().is_empty());
+
+    end(&store, second, 40_000).await;
+    assert_eq!(due(&store, 70_000).await, [("sms".to_owned(), false), ("sms".to_owned(), true)]);
+    settle(&store, second, "sms", 70_000, Fate::Done).await;
+    assert!(store.alert_deliveries("sms").await.unwrap().is_empty());
+    assert_eq!(store.alerts(true, "", 9).await.unwrap()[0].told, ["sms"]);
 }
 
 async fn each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended(backend: Backend) {
@@ -81,15 +119,15 @@ async fn each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended(ba
     let fence = turn(&store).await;
     begin(&store, fence, 1_000, &["mail", "pager"]).await;
     assert!(due(&store, 30_000).await.is_empty(), "others may join");
-    let begun = |name: &str, tries| (name.to_owned(), false, tries);
-    assert_eq!(due(&store, 31_000).await, [begun("mail", 0), begun("pager", 0)]);
-    settle(&store, fence, "mail", 31_000, Fate::Told).await;
+    let begun = |name: &str| (name.to_owned(), false);
+    assert_eq!(due(&store, 31_000).await, [begun("mail"), begun("pager")]);
+    settle(&store, fence, "mail", 31_000, Fate::Done).await;
     settle(&store, fence, "pager", 31_000, Fate::Later(60_000)).await;
     end(&store, fence, 40_000).await;
-    assert_eq!(due(&store, 60_000).await, [begun("pager", 1)]);
-    settle(&store, fence, "pager", 60_000, Fate::Told).await;
-    assert_eq!(due(&store, 70_000).await, [("mail".to_owned(), true, 0)], "pager heard of both");
-    settle(&store, fence, "mail", 70_000, Fate::Told).await;
+    assert_eq!(due(&store, 60_000).await, [begun("pager")]);
+    settle(&store, fence, "pager", 60_000, Fate::Done).await;
+    assert_eq!(due(&store, 70_000).await, [("mail".to_owned(), true)], "pager heard of both");
+    settle(&store, fence, "mail", 70_000, Fate::Done).await;
     assert!(due(&store, 9_000_000).await.is_empty());
     assert!(store.alerts(false, "", 9).await.unwrap().is_empty());
     let alerts = store.alerts(true, "", 9).await.unwrap();
@@ -105,9 +143,11 @@ async fn an_end_is_told_even_if_it_came_while_the_beginning_was_sent(backend: Ba
     begin(&store, fence, 0, &["mail"]).await;
     let sent = store.due_notices(30_000).await.unwrap().remove("mail").unwrap();
     end(&store, fence, 31_000).await;
-    let told: Vec<(Notice, Fate)> = sent.into_iter().map(|notice| (notice, Fate::Told)).collect();
-    store.settle_notices("mail", &told, at(32_000), fence).await.unwrap();
-    assert_eq!(due(&store, 62_000).await, [("mail".to_owned(), true, 0)]);
+    let firing = [delivery("", false, Outcome::Delivered)];
+    store.record_alert_deliveries("mail", &firing, at(32_000), fence).await.unwrap();
+    let told: Vec<(Notice, Fate)> = sent.into_iter().map(|notice| (notice, Fate::Done)).collect();
+    store.settle_notices("mail", &told, fence).await.unwrap();
+    assert_eq!(due(&store, 62_000).await, [("mail".to_owned(), true)]);
 }
 
 async fn whoever_lost_the_job_writes_nothing_and_whoever_has_it_goes_on(backend: Backend) {
@@ -120,7 +160,7 @@ async fn whoever_lost_the_job_writes_nothing_and_whoever_has_it_goes_on(backend:
     let refused = store.note_alerts(&changes, at(1), one).await;
     assert!(matches!(refused, Err(StoreError::Superseded { .. })), "{refused:?}");
     assert_eq!(store.alert_standings().await.unwrap(), [(watched(), "{}".to_owned())]);
-    assert_eq!(due(&store, 30_000).await, [("mail".to_owned(), false, 0)]);
+    assert_eq!(due(&store, 30_000).await, [("mail".to_owned(), false)]);
     end(&store, other, 31_000).await;
     assert!(store.alert_standings().await.unwrap().is_empty());
 }

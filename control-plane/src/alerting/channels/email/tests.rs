@@ -15,7 +15,7 @@ use wcdn_proto::pb::admin::v1::ChannelKind;
 
 use super::*;
 use crate::alerting::{
-    channels::{Settings, Way},
+    channels::{Retry, Settings, Way},
     message::samples::message,
 };
 
@@ -41,6 +41,8 @@ where
             "EHLO" => "250-here\r\n250 STARTTLS",
             "STARTTLS" => "220 go on",
             "AUTH" => "235 welcome",
+            "RCPT" if line.contains("<unknown@") => "550 5.1.1 no such user",
+            "RCPT" if line.contains("<full@") => "452 4.2.2 mailbox full",
             "MAIL" | "RCPT" => "250 ok",
             "DATA" => "354 go on",
             "QUIT" => "221 bye",
@@ -94,14 +96,47 @@ async fn mail_leaves_over_tls_with_the_password_and_not_before() {
         (open, hidden)
     };
     let (message, relay) = (message("a"), Relay::new(true));
-    let (sent, (open, hidden)) = tokio::join!(mail.send(&message, &relay), serving);
-    assert_eq!(sent.unwrap(), "250 2.0.0 queued as 7");
+    let to = mail.recipients();
+    let (sent, (open, hidden)) = tokio::join!(mail.send(&message, &to, &relay), serving);
+    assert_eq!(sent, vec![Ok("250 2.0.0 queued as 7".to_owned()); 2]);
     assert_eq!(open, ["EHLO example.com", "STARTTLS"]);
     assert_eq!(hidden[..2], ["EHLO example.com", "AUTH PLAIN AGFubgBzZWNyZXQ="]);
     let recipients = hidden.iter().filter(|line| line.starts_with("RCPT TO:<")).count();
     assert_eq!(recipients, 2);
     assert!(hidden.iter().any(|line| line.starts_with("Subject: ")));
 
-    let refused = mail.send(&message, &Relay::new(false)).await.unwrap_err().to_string();
+    let refused = mail.send(&message, &to, &Relay::new(false)).await.remove(0).unwrap_err().problem;
     assert!(refused.contains("alerts.private_relay"), "{refused}");
+}
+
+#[tokio::test]
+async fn each_recipient_has_its_own_result_and_a_retry_addresses_only_the_rest() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let settings = [
+        ("smtp", listener.local_addr().unwrap().to_string()),
+        ("tls", "none".to_owned()),
+        ("from", "wcdn@example.com".to_owned()),
+        ("to", "unknown@example.com, full@example.com, ann@example.com".to_owned()),
+    ];
+    let settings = settings.map(|(name, value)| (name.to_owned(), value)).into();
+    let settings = Settings::read(ChannelKind::Email, settings, None).unwrap();
+    let Ok(Way::Email(mail)) = Way::parse(ChannelKind::Email, &settings) else { panic!("mail") };
+    let (message, relay, to) = (message("a"), Relay::new(true), mail.recipients());
+    let serve = async || {
+        let (mut stream, mut commands) =
+            (BufStream::new(listener.accept().await.unwrap().0), vec![]);
+        stream.write_all(b"220 here\r\n").await.unwrap();
+        stream.flush().await.unwrap();
+        converse(&mut stream, &mut commands, false).await;
+        commands
+    };
+
+    let (results, _) = tokio::join!(mail.send(&message, &to, &relay), serve());
+    assert!(results[0].as_ref().unwrap_err().problem.contains("no such user"));
+    let retries: Vec<_> = results.into_iter().map(|it| it.err().map(|it| it.retry)).collect();
+    assert_eq!(retries, [Some(Retry::Never), Some(Retry::Backoff), None]);
+
+    let (results, commands) = tokio::join!(mail.send(&message, &to[1..2], &relay), serve());
+    assert!(results[0].is_err());
+    assert_eq!(commands[2..], ["RCPT TO:<full@example.com>", "QUIT"]);
 }
