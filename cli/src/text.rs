@@ -177,6 +177,11 @@ mod tests {
     }
 
     #[test]
+    fn a_cost_is_told_in_the_coin_that_people_buy() {
+        assert_eq!([0, 1_234_567_890, 99_999].map(wal), ["0.0000 WAL", "1.2345 WAL", "0.0000 WAL"]);
+    }
+
+    #[test]
     fn an_estimated_cost_is_marked() {
         assert_eq!(cost(180_100_000, 0), "0.1801 WAL");
         assert_eq!(cost(180_100_000, 180_100_000), "0.1801 WAL (estimated)");

@@ -69,7 +69,8 @@ second time, so the same command follows an import that goes on, and goes on wit
   wcdn import tusky old --vault-prefix 'tusky '";
 
 const LIST: &str = "\
-JSON: {files: [{name, id, size}], failures: [{name, problem}], dryRun}.
+JSON: {files: [{name, id, size}], failures: [{name, problem}], dryRun, renewalCostFrost}. renewalCostFrost is the estimated
+cost of the storage that a vault with --renew buys after the import; it is omitted if no purchase is due.
 
 A table as spreadsheets save it, with commas, semicolons, tabs or |; # begins a remark. Columns are found by their names in the
 first line (name, path or file; quiltPatchId, blobId, id or url; type), else by what is in them. The id may be a URL with

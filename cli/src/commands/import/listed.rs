@@ -3,11 +3,12 @@
 //! The list is read to its end before anything is sent. Then it goes in pieces, one after the other; what is there already
 //! gets no second version, so a run that broke off is simply made again.
 
-use std::io;
+use std::{collections::BTreeMap, io};
 
 use serde::Serialize;
-use wcdn_proto::pb::admin::v1::{
-    ImportFilesRequest, ImportFilesResponse, ListedFile, ListedResult,
+use wcdn_proto::{
+    ContentId,
+    pb::admin::v1::{ImportFilesRequest, ImportFilesResponse, ListedFile, ListedResult},
 };
 
 use super::table::{self, Damaged, Row};
@@ -21,7 +22,7 @@ use crate::{
     output::{Output, complain},
     progress::Progress,
     table::Table,
-    text::{NOTHING, count},
+    text::{NOTHING, count, wal},
 };
 
 const WHAT: &str = "the import";
@@ -47,6 +48,8 @@ struct Document<'a> {
     files: Vec<FileDocument<'a>>,
     failures: Vec<FailureDocument<'a>>,
     dry_run: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    renewal_cost_frost: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
@@ -136,11 +139,13 @@ impl Listed {
     fn print(&self, output: &Output, results: &[ListedResult]) -> io::Result<()> {
         let (failed, done): (Vec<_>, Vec<_>) =
             results.iter().partition(|result| !result.reason.is_empty());
+        let cost = renewal_cost(&self.rows, results);
         if output.is_json() {
             return output.document(&Document {
                 files: done.into_iter().map(FileDocument::from).collect(),
                 failures: failed.into_iter().map(FailureDocument::from).collect(),
                 dry_run: self.args.dry_run,
+                renewal_cost_frost: cost,
             });
         }
         let mut table = Table::new(["FILE", "ID"]);
@@ -151,6 +156,14 @@ impl Listed {
         output.table(&table)?;
         for result in &failed {
             complain(&format!("{}: {}", result.name, result.message));
+        }
+        if let Some(cost) = cost {
+            complain(&format!(
+                "{} renews its files: blobs that are deletable, expire soon or have no known end are stored again after the \
+                 import, for about {}",
+                self.args.vault,
+                wal(cost)
+            ));
         }
         let would = match done.len() {
             _ if self.args.dry_run => "would be",
@@ -163,6 +176,17 @@ impl Listed {
             self.args.vault
         ))
     }
+}
+
+/// Adds up the purchases that follow the import, in FROST. Files in one blob share a purchase.
+fn renewal_cost(rows: &[Row], results: &[ListedResult]) -> Option<u64> {
+    let blob = |row: &Row| match row.content {
+        ContentId::Blob(blob) => blob,
+        ContentId::Patch(patch) => patch.quilt(),
+    };
+    let costs = rows.iter().map(blob).zip(results.iter().map(|it| it.renewal_cost_frost));
+    let by_blob: BTreeMap<_, _> = costs.filter(|(_, frost)| *frost > 0).collect();
+    by_blob.into_values().reduce(u64::saturating_add)
 }
 
 fn told(damaged: &[Damaged]) -> String {
@@ -187,5 +211,27 @@ impl<'a> From<&'a ListedResult> for FileDocument<'a> {
 impl<'a> From<&'a ListedResult> for FailureDocument<'a> {
     fn from(result: &'a ListedResult) -> Self {
         Self { name: &result.name, problem: &result.message }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_proto::{BlobId, QuiltPatchId};
+
+    use super::*;
+
+    #[test]
+    fn a_quilt_counts_once_in_the_renewal_cost() {
+        let [blob, quilt] = [1, 2].map(|n| BlobId::from_bytes([n; 32]));
+        let [first, second] = [1, 2].map(|n| QuiltPatchId::new(quilt, n, n + 1).unwrap());
+        let (rows, _) = table::read(&format!("name,id\na,{blob}\nb,{first}\nc,{second}\n"));
+        let costs = |costs: [u64; 3]| {
+            costs.map(|renewal_cost_frost| ListedResult {
+                renewal_cost_frost,
+                ..ListedResult::default()
+            })
+        };
+        assert_eq!(renewal_cost(&rows, &costs([5, 70, 70])), Some(75));
+        assert_eq!(renewal_cost(&rows, &costs([0; 3])), None);
     }
 }

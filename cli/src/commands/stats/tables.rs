@@ -232,13 +232,3 @@ fn sheet(names: &[&str], lines: impl Iterator<Item = Vec<String>>) -> io::Result
     }
     table.flush()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_cost_is_told_in_the_coin_that_people_buy() {
-        assert_eq!([0, 1_234_567_890, 99_999].map(wal), ["0.0000 WAL", "1.2345 WAL", "0.0000 WAL"]);
-    }
-}
