@@ -19,19 +19,22 @@ pub struct Ipfs {
     pub head_timeout: Span,
     /// Requests to one gateway at once.
     pub max_per_gateway: usize,
-    /// Requests per second to one gateway; four seconds' worth may come at once.
+    /// Requests per second to one gateway; four seconds' worth may come at once. While this has its default value, the
+    /// built-in public gateways get a lower rate.
     pub gateway_rate: u32,
     /// Bytes, beside those of the cache, for blocks on their way and for what is known of folders.
     pub memory: ByteSize,
 }
 
-/// Gateways that send blocks to anybody, by the public list of 2026-08-21 and by those who run the first one. They promise nothing.
-const PUBLIC: [&str; 4] = [
-    "https://trustless-gateway.link",
-    "https://ipfs.filebase.io",
-    "https://ipfs.orbitor.dev",
-    "https://dget.top",
-];
+/// Trustless gateways on the public gateway checker's list of 2026-08-21. They offer no service guarantee.
+const PUBLIC: [&str; 3] =
+    ["https://ipfs.filebase.io", "https://ipfs.orbitor.dev", "https://dget.top"];
+
+/// Default requests per second to a gateway that the operator lists.
+const DEFAULT_RATE: u32 = 200;
+
+/// Default requests per second to a built-in gateway. These are free services that every edge shares.
+const PUBLIC_RATE: u32 = 20;
 
 /// The most: each of them may be asked for one block.
 const MAX_GATEWAYS: usize = 16;
@@ -45,7 +48,7 @@ impl Default for Ipfs {
             gateways: None,
             head_timeout: Span::secs(10),
             max_per_gateway: 256,
-            gateway_rate: 200,
+            gateway_rate: DEFAULT_RATE,
             memory: ByteSize::mib(64),
         }
     }
@@ -77,10 +80,11 @@ impl Ipfs {
 
     /// How gateways are asked, where that differs from how aggregators are.
     pub(crate) fn fetch(&self, fetch: &Fetch) -> Fetch {
+        let uses_defaults = self.gateways.is_none() && self.gateway_rate == DEFAULT_RATE;
         Fetch {
             head_timeout: self.head_timeout,
             max_per_origin: self.max_per_gateway,
-            origin_rate: self.gateway_rate,
+            origin_rate: if uses_defaults { PUBLIC_RATE } else { self.gateway_rate },
             ..fetch.clone()
         }
     }
@@ -130,6 +134,15 @@ mod tests {
         let names: Vec<_> = given.gateways().iter().map(|spec| spec.name.to_string()).collect();
         assert_eq!(names, ["127.0.0.1-8080", "1-"]);
         assert_eq!(given.check(), Ok(()));
+    }
+
+    #[test]
+    fn only_the_built_in_gateways_default_to_the_lower_rate() {
+        let rate = |text| config(text).ipfs.fetch(&Fetch::default()).origin_rate;
+        assert_eq!(rate(""), 20);
+        assert_eq!(rate("[ipfs]\ngateways = [\"http://127.0.0.1:8080\"]\n"), 200);
+        assert_eq!(rate("[ipfs]\ngateway_rate = 5\n"), 5);
+        assert_eq!(rate("[ipfs]\ngateway_rate = 50\n"), 50);
     }
 
     #[test]
