@@ -23,6 +23,7 @@
 //! - [`storage_nodes`]: what blobs are proved by
 //! - [`verify`]: whether bytes are the blob they claim to be
 //! - [`origin`]: which aggregator to ask, and what its failures mean
+//! - `self_test`: probes of Walrus for `wcdn doctor`
 //! - `ipfs`: content of IPFS from gateways, proved block by block
 //! - [`peer`]: reading through the node of the region that owns a blob
 //! - [`cache`]: memory under a byte budget, the region's Redis, and fills that many readers share
@@ -66,6 +67,7 @@ pub mod preload;
 pub mod quilt;
 pub mod rendezvous;
 mod secrets;
+mod self_test;
 mod single_flight;
 pub mod site;
 pub mod storage_nodes;

@@ -39,6 +39,8 @@ mod dashboard;
 mod dashboard_images;
 #[path = "fleet/denylists.rs"]
 mod denylists;
+#[path = "fleet/doctor.rs"]
+mod doctor;
 #[path = "fleet/fills.rs"]
 mod fills;
 #[path = "fleet/healing.rs"]

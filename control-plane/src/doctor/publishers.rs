@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::join_all;
+use http::{Method, Request, StatusCode};
+use http_body_util::Full;
 use tokio::time::timeout;
 use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
 
@@ -50,7 +53,7 @@ pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
             Some(error) => subject.result(
                 status,
                 format!("{} is unavailable: {error}", target.url),
-                "Check that the publisher is running, and the control plane's DNS and egress rules.",
+                "Check its URL, that it is running, and the control plane's DNS and egress rules.",
             ),
             None if is_failing => subject.warn(
                 "reachable, but it failed repeatedly to store uploads within the last hour",
@@ -63,10 +66,22 @@ pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
 }
 
 /// Returns why a publisher is unavailable, if it is.
+///
+/// A publisher rejects HEAD on its store route with 405, or with 400 or 401 if it requires a token. A 404
+/// means that the route does not exist, as on an aggregator.
 async fn probe(health: &Monitor, target: &Target) -> Option<String> {
-    let probes = timeout(TIMEOUT, health.prober.probe(target)).await.ok()?;
-    probes
-        .into_iter()
-        .find_map(|probe| probe.outcome.err())
-        .map(|fault| with_causes(&std::io::Error::other(fault.reason)))
+    let is_walrus = target.origin.dialect.is_empty();
+    let mut request = Request::new(Full::<Bytes>::default());
+    *request.method_mut() = Method::HEAD;
+    *request.uri_mut() = target.url.join(if is_walrus { "/v1/blobs" } else { "/" });
+    match timeout(TIMEOUT, health.prober.publisher_http(target).send(request)).await {
+        Ok(Ok(response)) => match response.status() {
+            StatusCode::NOT_FOUND if is_walrus => {
+                Some("it has no /v1/blobs route, so it is not a publisher".to_owned())
+            }
+            status => status.is_server_error().then(|| format!("it returns {status}")),
+        },
+        Ok(Err(error)) => Some(with_causes(&error)),
+        Err(_) => Some(format!("no response within {TIMEOUT:?}")),
+    }
 }

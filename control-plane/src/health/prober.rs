@@ -77,6 +77,11 @@ impl Prober {
         Aggregator::new(self.http.clone(), target.url.clone())
     }
 
+    /// Returns the HTTP client for a publisher. Only configured publishers may have private addresses.
+    pub(crate) fn publisher_http(&self, target: &Target) -> &HttpClient {
+        if self.named.contains(&target.url) { &self.own } else { &self.http }
+    }
+
     /// A blob that nobody has.
     async fn absent(&self, aggregator: &Aggregator) -> Probe {
         let nobodys = BlobId::from_bytes(rand::random());
@@ -96,8 +101,7 @@ impl Prober {
     }
 
     async fn alive(&self, target: &Target) -> Probe {
-        let http = if self.named.contains(&target.url) { &self.own } else { &self.http };
-        let publisher = Publisher::new(http.clone(), target.url.clone());
+        let publisher = Publisher::new(self.publisher_http(target).clone(), target.url.clone());
         let is_tusky = !target.origin.dialect.is_empty();
         let asking = async {
             let status = publisher.presence().await;

@@ -11,6 +11,7 @@ use crate::{
     cache::{Cache, Lookup, fill::Fills},
     entry::{Key, Part, Record},
     quilt,
+    self_test::SelfTest,
 };
 
 /// Looks in every tier.
@@ -18,16 +19,29 @@ use crate::{
 pub struct Inspector {
     cache: Arc<Cache>,
     fills: Fills,
+    self_test: Option<Arc<SelfTest>>,
 }
 
 impl Inspector {
     /// What there is to look into.
     pub fn new(cache: Arc<Cache>, fills: Fills) -> Self {
-        Self { cache, fills }
+        Self { cache, fills, self_test: None }
+    }
+
+    /// Enables responses to self-test requests.
+    pub(crate) fn with_self_test(self, self_test: SelfTest) -> Self {
+        Self { self_test: Some(Arc::new(self_test)), ..self }
     }
 
     /// The answer to a question.
-    pub async fn answer(&self, Ask { id, content, .. }: Ask) -> Answer {
+    pub async fn answer(&self, Ask { id, content, self_test }: Ask) -> Answer {
+        if let Some((runner, request)) = self.self_test.as_ref().zip(self_test) {
+            return Answer {
+                id,
+                holding: None,
+                self_test: Some(Box::pin(runner.run(request)).await),
+            };
+        }
         let holding = match ContentId::try_from(&content[..]) {
             Ok(content) => self.holding(&content).await,
             Err(_) => Holding::default(),

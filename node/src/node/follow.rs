@@ -44,6 +44,7 @@ use crate::{
     peer::view::View,
     pins::{Reconciler, reconciler, reports::Reports},
     secrets::Secrets,
+    self_test::SelfTest,
     traffic::{Counters, Spool},
 };
 
@@ -149,6 +150,8 @@ pub(super) fn start(
     let (meters, machine) =
         tell_traffic(config, (edge, metrics), open_sessions.clone(), tasks, shutdown);
     let join_status = JoinStatus::new(open_sessions.clone());
+    let (pool, membership) = (edge.fills.pool().clone(), Arc::clone(&edge.membership));
+    let self_test = SelfTest::new(config, secrets, pool, membership).map_err(io::Error::other)?;
     let context = Context {
         register,
         open_sessions,
@@ -163,7 +166,7 @@ pub(super) fn start(
             cache: Arc::clone(&cache),
             machine,
         },
-        inspector: Inspector::new(cache, edge.fills.clone()),
+        inspector: Inspector::new(cache, edge.fills.clone()).with_self_test(self_test),
         origins,
         committees,
         names: Arc::clone(&edge.names),

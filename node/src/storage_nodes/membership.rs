@@ -75,6 +75,11 @@ impl Membership {
         }
     }
 
+    /// Returns the clients of up to `count` storage nodes.
+    pub(crate) fn sample(&self, count: usize) -> Vec<StorageNode> {
+        self.nodes.some(count).iter().map(|node| node.client.clone()).collect()
+    }
+
     fn replace(&self, nodes: impl Iterator<Item = (StorageNode, Vec<u16>)>) {
         let nodes: Vec<_> = nodes.collect();
         self.metrics.nodes(nodes.len());

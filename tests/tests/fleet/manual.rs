@@ -158,6 +158,11 @@ fn parts_that_are_slow_lie_or_die() {
 }
 
 #[test]
+fn doctor() {
+    follow("docs/doctor.md");
+}
+
+#[test]
 fn uploads() {
     follow("docs/uploads.md");
 }

@@ -1,0 +1,125 @@
+//! The edge's part of `wcdn doctor`: reports its clock and settings, and probes Walrus from this host.
+//!
+//! Probes bypass every cache tier, and do not count towards the health of an origin or a storage node.
+
+mod aggregators;
+
+use std::{
+    error::Error,
+    sync::Arc,
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
+
+use futures_util::future::join_all;
+use tokio::time::timeout;
+use wcdn_daemon::{
+    tls::{Certificates, Validity},
+    with_causes,
+};
+use wcdn_proto::{
+    BlobId,
+    pb::edge::v1::{CertificateExpiry, SelfTestRequest, SelfTestResult, StorageNodeProbe},
+};
+use wcdn_walrus::{Encoding, InvalidShards, StorageNode};
+
+use crate::{config::Config, origin::Pool, secrets::Secrets, storage_nodes::Membership};
+
+/// Aggregators, and storage nodes, that one self-test contacts at most. Mainnet has about 50 and 100.
+const MAX_PROBES: usize = 256;
+
+/// Timeout of one request. Walrus's own client allows 10 s for a read; two in a row must fit into 20 s.
+const TIMEOUT: Duration = Duration::from_secs(9);
+
+/// Runs self-tests.
+#[derive(Debug)]
+pub(crate) struct SelfTest {
+    pool: Pool,
+    membership: Arc<Membership>,
+    encoding: Encoding,
+    serves_all: bool,
+    has_public_url: bool,
+    /// The certificate for viewers, and the setting that provides it.
+    certificates: Option<(&'static str, Certificates)>,
+    /// The certificate for the control plane, which is read only at startup.
+    client_certificate: Option<Validity>,
+}
+
+impl SelfTest {
+    pub(crate) fn new(
+        config: &Config,
+        secrets: &Secrets,
+        pool: Pool,
+        membership: Arc<Membership>,
+    ) -> Result<Self, InvalidShards> {
+        let setting = if config.tls.acme.is_some() { "tls.acme" } else { "tls.certificate" };
+        let client_pem = secrets.control_identity.as_ref().map(|(certificate, _)| certificate);
+        Ok(Self {
+            pool,
+            membership,
+            encoding: Encoding::new(config.walrus.n_shards)?,
+            serves_all: config.content.only.is_none(),
+            has_public_url: config.node.url.is_some(),
+            certificates: secrets.certificates.clone().map(|certificates| (setting, certificates)),
+            client_certificate: client_pem.and_then(|pem| Validity::of_pem(pem)),
+        })
+    }
+
+    pub(crate) async fn run(&self, request: SelfTestRequest) -> SelfTestResult {
+        let mut result = SelfTestResult {
+            now_ms: unix_ms(SystemTime::now()),
+            serves_all: self.serves_all,
+            has_public_url: self.has_public_url,
+            certificates: self.expiries(),
+            ..SelfTestResult::default()
+        };
+        if request.probe {
+            let blob = <[u8; 32]>::try_from(&request.blob[..]).ok().map(BlobId::from_bytes);
+            let nodes = self.membership.sample(MAX_PROBES);
+            (result.aggregators, result.storage_nodes) = tokio::join!(
+                aggregators::probe_all(&self.pool, self.encoding, blob),
+                join_all(nodes.iter().map(|node| self.probe_storage_node(node, blob))),
+            );
+        }
+        result
+    }
+
+    fn expiries(&self) -> Vec<CertificateExpiry> {
+        let server = self.certificates.as_ref().map(|(setting, it)| (*setting, it.validity()));
+        let client = self.client_certificate.map(|it| ("control.certificate", Some(it)));
+        let expiry = |(setting, validity): (&str, Option<Validity>)| CertificateExpiry {
+            setting: setting.to_owned(),
+            expires_at_ms: validity.map_or(0, |validity| unix_ms(validity.not_after)),
+        };
+        server.into_iter().chain(client).map(expiry).collect()
+    }
+
+    /// Requests the blob's metadata. Without a blob, a 404 for a random ID shows that the node is reachable.
+    async fn probe_storage_node(
+        &self,
+        node: &StorageNode,
+        blob: Option<BlobId>,
+    ) -> StorageNodeProbe {
+        let id = blob.unwrap_or_else(|| BlobId::from_bytes(rand::random()));
+        let (has_metadata, error) = match timeout(TIMEOUT, node.hashes(self.encoding, &id)).await {
+            Ok(Ok(_)) => (true, String::new()),
+            Ok(Err(error)) if error.is_about_blob() => (false, String::new()),
+            Ok(Err(error)) => (false, describe(&error)),
+            Err(_) => (false, timed_out()),
+        };
+        StorageNodeProbe { url: node.url().to_string(), has_metadata, error }
+    }
+}
+
+fn unix_ms(time: SystemTime) -> u64 {
+    let since_epoch = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
+}
+
+fn timed_out() -> String {
+    format!("no complete response within {TIMEOUT:?}")
+}
+
+/// Formats an error with its causes. The length is limited because remote servers choose part of the text.
+fn describe(error: &dyn Error) -> String {
+    with_causes(error).chars().take(300).collect()
+}
