@@ -51,7 +51,7 @@ impl Quilts {
         let charge = fills.charge(account)?;
         let coming = if fills.checks() { self.context.storage_nodes.ask(id) } else { None };
         let hashes = match coming {
-            Some(coming) => coming.within(HASHES_WITHIN).await,
+            Some(coming) => coming.until_overdue(HASHES_WITHIN).await,
             None => None,
         };
         drop(charge);

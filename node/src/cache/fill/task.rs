@@ -308,9 +308,10 @@ impl Task {
     /// Whether the blob is proved to be so long.
     pub(super) async fn is_long(&self, total: u64) -> bool {
         match self.coming() {
-            Some(coming) => {
-                coming.within(PROOF_PATIENCE).await.is_some_and(|hashes| hashes.length() == total)
-            }
+            Some(coming) => coming
+                .until_overdue(PROOF_PATIENCE)
+                .await
+                .is_some_and(|hashes| hashes.length() == total),
             None => false,
         }
     }
