@@ -63,11 +63,11 @@ impl Background {
             if let Some(gossip) = &self.nodes.gossip {
                 gossip.confirm(&self.nodes.tracker);
             }
-            let (lost, nodes) = {
+            let (lost, vacated, nodes) = {
                 let (mut tracker, now) = (self.nodes.tracker.lock(), Instant::now());
-                (tracker.sweep(now), tracker.nodes(now))
+                (tracker.sweep(now), tracker.take_vacated(), tracker.nodes(now))
             };
-            self.follow_pins(&lost, &nodes);
+            self.follow_pins(&[&lost[..], &vacated[..]].concat(), &nodes);
             for (node, _) in &lost {
                 let draft = Draft::system("node.lost", node.to_string(), json!({}));
                 self.records.audit.note_often(draft, Instant::now());
@@ -146,13 +146,12 @@ impl Background {
     }
 
     async fn save_nodes(&self, unsaved: &Unsaved) {
-        if unsaved.lost.is_empty() && unsaved.registered.is_empty() {
+        if unsaved.lost.is_empty() && unsaved.registered.is_empty() && unsaved.departed.is_empty() {
             return;
         }
-        let kept = self
-            .records
-            .store
-            .in_time(self.records.store.remember(&unsaved.registered, &unsaved.lost))
+        let store = &self.records.store;
+        let kept = store
+            .in_time(store.remember(&unsaved.registered, &unsaved.lost, &unsaved.departed))
             .await;
         if kept.is_err() {
             self.nodes.tracker.lock().put_back(unsaved);

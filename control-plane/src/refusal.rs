@@ -135,6 +135,8 @@ refusals! {
     NoSilence => NotFound, "SILENCE_UNKNOWN",
     /// There is no such node.
     NoNode { node: String } => NotFound, "NODE_UNKNOWN",
+    /// The node may still be running, so it cannot be forgotten.
+    NodeNotLost { node: String, state: &'static str } => FailedPrecondition, "NODE_NOT_LOST",
     /// There is no such preload, or it is forgotten.
     NoPreload { id: String } => NotFound, "PRELOAD_UNKNOWN",
     /// No node of this region could do it; of any, if none is named.

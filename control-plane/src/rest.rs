@@ -100,6 +100,7 @@ fn api() -> OpenApiRouter<Arc<Services>> {
         .routes(routes!(alerts::silence))
         .routes(routes!(alerts::end_silence))
         .routes(routes!(system::nodes))
+        .routes(routes!(system::forget_node))
         .routes(routes!(alerts::cordon))
         .routes(routes!(alerts::uncordon))
         .routes(routes!(system::status))

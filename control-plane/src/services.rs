@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use wcdn_gossip::frame::IssuerKey;
+
 use crate::{
     alerting::Alerting,
     analytics::Live,
@@ -27,6 +29,8 @@ use crate::{
 pub(crate) struct Services {
     /// Of this start of the control plane, at random.
     pub(crate) instance: u64,
+    /// The public key that verifies its events.
+    pub(crate) issuer: IssuerKey,
     pub(crate) limits: Limits,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) lifecycle: Lifecycle,

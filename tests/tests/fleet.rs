@@ -39,6 +39,8 @@ mod dashboard;
 mod dashboard_images;
 #[path = "fleet/denylists.rs"]
 mod denylists;
+#[path = "fleet/departures.rs"]
+mod departures;
 #[path = "fleet/doctor.rs"]
 mod doctor;
 #[path = "fleet/fills.rs"]

@@ -177,6 +177,11 @@ pub(crate) enum NodesCommand {
     Cordon(CordonArgs),
     /// Have it take viewers again
     Uncordon(CordonArgs),
+    /// Remove a lost node from the node list, receipts and alerts, until it connects again
+    Forget {
+        /// The node's name
+        node: String,
+    },
 }
 
 #[derive(Debug, ClapArgs)]

@@ -179,7 +179,8 @@ pub(crate) const NODES: &str = "\
 JSON: {head, nodes: [{node, region, state, applied, confirmedAgoMs, version, hasSession, strict,
 edgeUrl, cordoned, cordonReason, load: {cpu, memoryBytes, memoryLimitBytes, diskBytes,
 diskFreeBytes}}]}; of cordon and uncordon, such a node. state is live, unconfirmed, fenced or lost. cpu
-is thousandths of all cores; load is null if the node has told nothing of it for three seconds.";
+is thousandths of all cores; load is null if the node has told nothing of it for three seconds.
+forget prints {node, forgotten}.";
 
 pub(crate) const ALERTS: &str = "\
 JSON: {alerts: [{id, rule, subject, severity, summary, value, beganAt, endedAt, told, silenced}]}; of

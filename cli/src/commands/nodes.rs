@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use wcdn_proto::pb::{
-    admin::v1::{CordonNodeRequest, ListNodesRequest, Node, NodeLoad},
+    admin::v1::{CordonNodeRequest, ForgetNodeRequest, ListNodesRequest, Node, NodeLoad},
     event::v1::Position,
 };
 
@@ -58,6 +58,7 @@ pub(super) async fn run(
 ) -> Result<Outcome, Failure> {
     let (args, cordoned) = match args.command {
         None => return list(client, output).await,
+        Some(NodesCommand::Forget { node }) => return forget(client, output, node).await,
         Some(NodesCommand::Cordon(args)) => (args, true),
         Some(NodesCommand::Uncordon(args)) => (args, false),
     };
@@ -71,6 +72,17 @@ pub(super) async fn run(
     }
     let takes = if node.cordoned { "takes no further viewers" } else { "takes viewers" };
     output.remark(&format!("{} {takes}", node.node))?;
+    Ok(Outcome::Done)
+}
+
+async fn forget(client: &mut Client, output: &Output, node: String) -> Result<Outcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.forget_node(request).await;
+    client.call("the node", ForgetNodeRequest { node: node.clone() }, rpc).await?;
+    if output.is_json() {
+        output.document(&serde_json::json!({"node": node, "forgotten": true}))?;
+    } else {
+        output.remark(&format!("forgot {node}; receipts omit it until it connects again"))?;
+    }
     Ok(Outcome::Done)
 }
 

@@ -23,17 +23,17 @@ use wcdn_proto::pb::{
     DESCRIPTORS,
     admin::v1::{
         BarrierRequest, BarrierResponse, BlockRequest, BlockResponse, Committee, CordonNodeRequest,
-        CordonNodeResponse, ExplainRequest, ExplainResponse, GetOriginHealthRequest,
-        GetOriginHealthResponse, GetOriginsRequest, GetOriginsResponse, GetReceiptRequest,
-        GetReceiptResponse, GetStatusRequest, GetStatusResponse, ImportBlocksRequest,
-        ImportBlocksResponse, ListBlocksRequest, ListBlocksResponse, ListNodesRequest,
-        ListNodesResponse, ListPinsRequest, ListPinsResponse, NodeReceipt, NodeState, PinRequest,
-        PinResponse, PreloadRequest, PreloadResponse, ProbeOriginsRequest, ProbeOriginsResponse,
-        PurgeRequest, PurgeResponse, Receipt, RefreshOriginsRequest, RefreshOriginsResponse,
-        SetOriginsRequest, SetOriginsResponse, TailEventsRequest, TailEventsResponse,
-        UnblockRequest, UnblockResponse, UnpinRequest, UnpinResponse, WatchPinsRequest,
-        WatchPinsResponse, WatchPreloadRequest, WatchPreloadResponse, WatchReceiptRequest,
-        WatchReceiptResponse,
+        CordonNodeResponse, ExplainRequest, ExplainResponse, ForgetNodeRequest, ForgetNodeResponse,
+        GetOriginHealthRequest, GetOriginHealthResponse, GetOriginsRequest, GetOriginsResponse,
+        GetReceiptRequest, GetReceiptResponse, GetStatusRequest, GetStatusResponse,
+        ImportBlocksRequest, ImportBlocksResponse, ListBlocksRequest, ListBlocksResponse,
+        ListNodesRequest, ListNodesResponse, ListPinsRequest, ListPinsResponse, NodeReceipt,
+        NodeState, PinRequest, PinResponse, PreloadRequest, PreloadResponse, ProbeOriginsRequest,
+        ProbeOriginsResponse, PurgeRequest, PurgeResponse, Receipt, RefreshOriginsRequest,
+        RefreshOriginsResponse, SetOriginsRequest, SetOriginsResponse, TailEventsRequest,
+        TailEventsResponse, UnblockRequest, UnblockResponse, UnpinRequest, UnpinResponse,
+        WatchPinsRequest, WatchPinsResponse, WatchPreloadRequest, WatchPreloadResponse,
+        WatchReceiptRequest, WatchReceiptResponse,
         admin_service_server::{AdminService, AdminServiceServer},
         file_service_server::FileServiceServer,
         key_service_server::KeyServiceServer,
@@ -298,6 +298,15 @@ impl AdminService for Service {
         asked: Request<CordonNodeRequest>,
     ) -> Result<Response<CordonNodeResponse>, Status> {
         self.cordon(&asked)
+    }
+
+    async fn forget_node(
+        &self,
+        asked: Request<ForgetNodeRequest>,
+    ) -> Result<Response<ForgetNodeResponse>, Status> {
+        self.note(&asked)?;
+        self.state().nodes.retain(|node| node.node != asked.get_ref().node);
+        Ok(Response::new(ForgetNodeResponse {}))
     }
 
     async fn get_origins(

@@ -89,6 +89,18 @@ async fn a_node_that_is_cordoned_says_why_until_it_takes_viewers_again() {
 }
 
 #[tokio::test]
+async fn forget_removes_the_named_node() {
+    let control_plane = ControlPlane::start().await;
+    control_plane.state().nodes = nodes();
+    let (shell, name) = (Shell::of(&control_plane), nodes().remove(1).node);
+    let printed = shell.run(&format!("nodes forget {name} --json")).await.json();
+    assert_eq!(printed, json!({"node": name, "forgotten": true}));
+    assert!(!shell.run("nodes").await.done().contains(&name));
+    let printed = shell.run("nodes forget eu-west-1").await.done();
+    assert_eq!(printed, "forgot eu-west-1; receipts omit it until it connects again\n");
+}
+
+#[tokio::test]
 async fn blocks_are_listed_over_all_pages() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);

@@ -25,7 +25,7 @@ pub(crate) fn rules() -> Vec<Rule> {
             "node-lost",
             Warning,
             above(Figure::NodesLost, By::Region, 0.0, 2 * MINUTE),
-            "`wcdn nodes` names it. If it was taken away on purpose, this ends within an hour.",
+            "`wcdn nodes` names it. If it was removed on purpose, run `wcdn nodes forget NODE`.",
         ),
         rule(
             "node-behind",

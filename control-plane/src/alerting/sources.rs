@@ -19,6 +19,7 @@ use crate::{
     healing::Cordons,
     health::Monitor,
     metrics::Metrics,
+    model::node::Known,
     nodes::{
         Nodes,
         tracker::{NodeStatus, State},
@@ -75,8 +76,11 @@ impl Sources {
 
     async fn read_nodes(&self, readings: &mut Readings) -> Result<(), StoreError> {
         let (nodes, receipts) = {
-            let tracker = self.nodes.tracker.lock();
-            (tracker.nodes(Instant::now()), tracker.open_receipts())
+            let (tracker, now) = (self.nodes.tracker.lock(), Instant::now());
+            // A region whose nodes all stopped cleanly still has a count of live nodes: zero.
+            let mut nodes = tracker.nodes(now);
+            nodes.extend(tracker.stopped_nodes(now));
+            (nodes, tracker.open_receipts())
         };
         let lost = self.lost(&nodes).await?;
         // What is lost for longer than that is no node any more.
@@ -93,7 +97,11 @@ impl Sources {
         count(Figure::NodesLive, &|node| {
             node.state == State::Live && !self.cordons.has(&node.who.node)
         });
-        count(Figure::NodesLost, &|node| lost.get(&node.who.node).is_some_and(|ago| *ago < LOST));
+        count(Figure::NodesLost, &|node| {
+            lost.get(&node.who.node).is_some_and(|it| {
+                it.departure.is_none() && it.lost_ago.is_some_and(|ago| ago < LOST)
+            })
+        });
         count(Figure::NodesUnconfirmed, &|node| {
             matches!(node.state, State::Unconfirmed | State::Fenced)
         });
@@ -104,14 +112,14 @@ impl Sources {
         Ok(())
     }
 
-    /// For how long nodes have been lost, by the store: this control plane may have started since.
-    async fn lost(&self, nodes: &[NodeStatus]) -> Result<HashMap<NodeId, Duration>, StoreError> {
+    /// Nodes that are lost or stopped, by the store: this control plane may have started since.
+    async fn lost(&self, nodes: &[NodeStatus]) -> Result<HashMap<NodeId, Known>, StoreError> {
         if nodes.iter().all(|node| node.state != State::Lost) {
             return Ok(HashMap::new());
         }
         let known = self.store.in_time(self.store.nodes()).await?;
-        let lost = known.into_iter().filter_map(|known| Some((known.who.node, known.lost_ago?)));
-        Ok(lost.collect())
+        let lost = known.into_iter().filter(|known| known.lost_ago.is_some());
+        Ok(lost.map(|known| (known.who.node.clone(), known)).collect())
     }
 
     async fn read_origins(&self, readings: &mut Readings, now_ms: u64) -> Result<(), StoreError> {

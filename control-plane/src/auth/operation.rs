@@ -50,6 +50,7 @@ operations! {
     WatchReceipt: CacheRead | CachePurge | BlocksWrite | PinsWrite | OriginsWrite | FilesWrite | KeysAdmin | NodesAdmin,
     ListNodes: NodesRead,
     CordonNode: NodesAdmin,
+    ForgetNode: NodesAdmin,
     ListAlerts: AnalyticsRead,
     ListRules: AnalyticsRead,
     SetRule: NodesAdmin,

@@ -55,13 +55,8 @@ pub(crate) async fn cordon(
 ) -> Result<admin::CordonNodeResponse, Refusal> {
     let admin::CordonNodeRequest { node: name, cordoned, reason } = request;
     let reason = parse::text("reason", reason)?;
-    let find = |id: &NodeId| {
-        let known = nodes.tracker.lock().nodes(Instant::now());
-        known.into_iter().find(|node| node.who.node == *id)
-    };
-    let id: Option<NodeId> = name.parse().ok();
-    let known = id.as_ref().and_then(find);
-    let (Some(id), Some(known)) = (id, known) else { return Err(Refusal::NoNode { node: name }) };
+    let known = find(nodes, name)?;
+    let id = known.who.node.clone();
     let (store, by) = (&records.store, caller.author());
     if cordoned {
         if known.has_session && !cordons.are_heeded_by(&id) {
@@ -78,6 +73,30 @@ pub(crate) async fn cordon(
     }
     cordons.refresh().await?;
     Ok(admin::CordonNodeResponse { node: Some(to_wire(known, cordons, &loads(live))) })
+}
+
+/// Removes a lost or stopped node from the node list, receipts and alerts, until it connects again.
+pub(crate) async fn forget(
+    records: &Records,
+    nodes: &Nodes,
+    caller: &Caller,
+    request: admin::ForgetNodeRequest,
+) -> Result<admin::ForgetNodeResponse, Refusal> {
+    let NodeStatus { who, state, .. } = find(nodes, request.node)?;
+    if state != State::Lost {
+        return Err(Refusal::NodeNotLost { node: who.node.to_string(), state: state.as_str() });
+    }
+    let (store, by) = (&records.store, caller.author());
+    store.in_time(store.forget_node(&who, &by)).await?;
+    nodes.tracker.lock().forget(&who.node, Instant::now());
+    Ok(admin::ForgetNodeResponse {})
+}
+
+/// Finds a node by name, including one that stopped cleanly.
+fn find(nodes: &Nodes, name: String) -> Result<NodeStatus, Refusal> {
+    let id: Option<NodeId> = name.parse().ok();
+    let known = id.and_then(|id| nodes.tracker.lock().find(&id, Instant::now()));
+    known.ok_or(Refusal::NoNode { node: name })
 }
 
 /// How the machines of nodes are, by their names.

@@ -222,6 +222,7 @@ pub async fn start(
     let view = Arc::new(View::new(Arc::clone(&nodes), committees.clone()));
     let services = Services {
         instance,
+        issuer,
         limits: config.limits.clone(),
         metrics,
         lifecycle,

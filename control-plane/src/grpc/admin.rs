@@ -123,6 +123,13 @@ impl AdminService for Admin {
         answer!(self, request, nodes::cordon, records, nodes, cordons, live)
     }
 
+    async fn forget_node(
+        &self,
+        request: Request<admin::ForgetNodeRequest>,
+    ) -> Answer<admin::ForgetNodeResponse> {
+        answer!(self, request, nodes::forget, records, nodes)
+    }
+
     async fn get_origins(
         &self,
         request: Request<admin::GetOriginsRequest>,

@@ -162,6 +162,7 @@ impl Session {
             instance: self.services.instance,
             now_ms: now_ms(),
             wants_live: true,
+            issuer_key: self.services.issuer.to_string(),
         };
         self.send(Down::Welcome(welcome)).await?;
         if let Some(told) = &mut self.cordon {
@@ -269,6 +270,11 @@ impl Session {
         // A connection that breaks is an end like any other.
         let Ok(Some(message)) = message else { return Ok(false) };
         match message.kind {
+            Some(Up::Report(report)) if report.stopped => {
+                self.report(report).await?;
+                self.stopped();
+                return Ok(false);
+            }
             Some(Up::Report(report)) => self.report(report).await?,
             Some(Up::Answer(answer)) => {
                 if let Some(waiting) = self.pending.remove(&answer.id) {
@@ -314,6 +320,15 @@ impl Session {
         let mut tracker = self.services.nodes.tracker.lock();
         tracker.reported(node, session, &report, Instant::now());
         Ok(())
+    }
+
+    fn stopped(&self) {
+        let (node, now) = (&self.who.node, Instant::now());
+        if self.services.nodes.tracker.lock().stopped(node, self.entered.number, now) {
+            tracing::info!(%node, "edge stopped cleanly");
+            let draft = Draft::system("node.stopped", node.to_string(), json!({}));
+            self.services.records.audit.note_often(draft, now);
+        }
     }
 
     /// Knows what a report tells of, also if another control plane wrote it, if that is soon.

@@ -44,7 +44,7 @@ pub(crate) enum Outcome {
 }
 
 /// What is written down, for whoever looks for it. A later version may have written something else.
-pub(crate) const ACTIONS: [&str; 80] = [
+pub(crate) const ACTIONS: [&str; 82] = [
     "alert.begin",
     "alert.end",
     "alert_channel.delete",
@@ -97,8 +97,10 @@ pub(crate) const ACTIONS: [&str; 80] = [
     "member.remove",
     "member.set",
     "node.cordon",
+    "node.forget",
     "node.lost",
     "node.registered",
+    "node.stopped",
     "node.uncordon",
     "node.warm",
     "origins",

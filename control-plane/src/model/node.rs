@@ -28,6 +28,17 @@ pub(crate) struct Known {
     pub(crate) applied: Position,
     /// Since when it is lost, if it is.
     pub(crate) lost_ago: Option<Duration>,
+    /// Set if it left on purpose; `lost_ago` then says when.
+    pub(crate) departure: Option<Departure>,
+}
+
+/// How a node left on purpose. Receipts do not wait for it until it returns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Departure {
+    /// It finished draining. Its region still counts for alerts, so that stopping a whole region is noticed.
+    Stopped,
+    /// An operator removed it.
+    Forgotten,
 }
 
 impl Registered {

@@ -4,8 +4,9 @@
 //! of a change to the arrival of a report that covers it: upper bounds, without any trust in clocks of
 //! others. A receipt waits for every node that was not lost when the change was committed, and for
 //! those that register afterwards and have not applied it. It names those that were lost, too: nobody
-//! knows what they serve.
+//! knows what they serve. It omits nodes that stopped cleanly or were forgotten.
 
+mod departures;
 mod heads;
 mod node;
 mod receipt;
@@ -25,7 +26,7 @@ use wcdn_proto::{
 
 pub(crate) use self::node::{NodeStatus, State, Windows};
 use self::{heads::Heads, node::Node, receipt::Open};
-use crate::model::node::{Known, Registered};
+use crate::model::node::{Departure, Known, Registered};
 
 /// Lines of receipts in memory, some 200 bytes each: the oldest receipts go when there are more.
 const MAX_LINES: usize = 400_000;
@@ -53,6 +54,10 @@ pub(crate) struct Tracker {
     registered: BTreeSet<NodeId>,
     /// Lost, and to be kept elsewhere.
     lost: BTreeSet<NodeId>,
+    /// Nodes whose departure is not stored yet.
+    departed: BTreeSet<NodeId>,
+    /// Departed nodes, each with its last session, whose pins are still counted.
+    vacated: Vec<(NodeId, u64)>,
     /// By the last event of the change.
     open: BTreeMap<Position, Open>,
     by_id: HashMap<String, Position>,
@@ -65,6 +70,8 @@ pub(crate) struct Tracker {
 pub(crate) struct Unsaved {
     /// Nodes that are lost since.
     pub(crate) lost: Vec<NodeId>,
+    /// Nodes that left on purpose since.
+    pub(crate) departed: Vec<(Registered, Departure)>,
     /// Nodes that registered, and how far they have applied the log.
     pub(crate) registered: Vec<(Registered, Position)>,
     /// Receipts that are done: once they are kept, [`Tracker::kept`].
@@ -83,6 +90,8 @@ impl Tracker {
             nodes: nodes.collect(),
             registered: BTreeSet::new(),
             lost: BTreeSet::new(),
+            departed: BTreeSet::new(),
+            vacated: Vec::new(),
             open: BTreeMap::new(),
             by_id: HashMap::new(),
             lines: 0,
@@ -135,7 +144,7 @@ impl Tracker {
     }
 
     fn heard(&mut self, name: &NodeId, applied: Position, now: Instant) {
-        if self.nodes.get_mut(name).is_some_and(|node| node.lost.take().is_some()) {
+        if self.nodes.get_mut(name).is_some_and(Node::revive) {
             self.wait_for(name, applied);
         }
         self.note(name, applied, now, now);
@@ -149,6 +158,7 @@ impl Tracker {
         }
         let Some(node) = self.nodes.get_mut(name) else { return };
         let before = node.applied;
+        node.last_message = node.last_message.max(Some(heard));
         node.confirm(applied, heard, &self.heads);
         self.apply(name, before, applied, now);
     }
@@ -159,6 +169,9 @@ impl Tracker {
     pub(crate) fn learn(&mut self, known: Vec<Known>, now: Instant) {
         for known in known {
             let name = known.who.node.clone();
+            if self.learn_departure(&known, now) {
+                continue;
+            }
             if let Some(node) = self.nodes.get(&name) {
                 if known.lost_ago.is_some() && node.lost.is_none() {
                     self.registered.insert(name);
@@ -188,15 +201,17 @@ impl Tracker {
         }
         let name = who.node.clone();
         match self.nodes.get_mut(&name) {
+            Some(node) if departures::predates_departure(node, heard) => return,
             // It says less of itself than when it registered.
             Some(node) => {
                 node.who.lease = node.who.lease.max(who.lease);
-                if node.lost.take().is_some() {
+                if node.revive() {
                     self.wait_for(&name, applied);
                 }
             }
             None => {
-                let known = Known { who, applied: Position::ORIGIN, lost_ago: None };
+                let known =
+                    Known { who, applied: Position::ORIGIN, lost_ago: None, departure: None };
                 self.insert(Node::known(known, heard));
                 self.wait_for(&name, applied);
             }
@@ -281,6 +296,10 @@ impl Tracker {
         let mut unsaved = Unsaved::default();
         let is_lost = |name: &NodeId| self.nodes.get(name).is_some_and(|node| node.lost.is_some());
         unsaved.lost = std::mem::take(&mut self.lost).into_iter().filter(is_lost).collect();
+        let departed = std::mem::take(&mut self.departed);
+        let departed = departed.iter().filter_map(|name| self.nodes.get(name));
+        unsaved.departed =
+            departed.filter_map(|node| Some((node.who.clone(), node.departure?))).collect();
         let registered = std::mem::take(&mut self.registered);
         let registered = registered.iter().filter_map(|name| self.nodes.get(name));
         unsaved.registered = registered.map(|node| (node.who.clone(), node.applied)).collect();
@@ -298,6 +317,7 @@ impl Tracker {
     pub(crate) fn put_back(&mut self, unsaved: &Unsaved) {
         self.registered.extend(unsaved.registered.iter().map(|(who, _)| who.node.clone()));
         self.lost.extend(unsaved.lost.iter().cloned());
+        self.departed.extend(unsaved.departed.iter().map(|(who, _)| who.node.clone()));
     }
 
     /// The epoch of the log.
@@ -305,10 +325,10 @@ impl Tracker {
         self.heads.last().epoch
     }
 
-    /// Every node, by name.
+    /// Every node, by name, except those that left on purpose.
     pub(crate) fn nodes(&self, now: Instant) -> Vec<NodeStatus> {
         let standing = |node: &Node| node.standing(&self.heads, self.windows, now);
-        self.nodes.values().map(standing).collect()
+        self.nodes.values().filter(|node| node.departure.is_none()).map(standing).collect()
     }
 }
 

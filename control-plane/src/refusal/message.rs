@@ -202,6 +202,10 @@ impl Refusal {
             }
             Self::NoSilence => "there is no such silence, or it has ended".into(),
             Self::NoNode { node } => format!("there is no node {node:?}; `wcdn nodes` lists them"),
+            Self::NodeNotLost { node, state } => format!(
+                "node {node:?} is {state} and may still be serving; stop it, or wait until `wcdn nodes` shows it \
+                 as lost"
+            ),
             Self::NoVersion { number } => format!("the file has no version {number}"),
             Self::NoFiles => "no stored file is like that; nothing was removed".into(),
             Self::NoImport { id } => {

@@ -59,7 +59,7 @@ const ALL: [&str; 3] = ["400", "503", "504"];
 const KEYED: [&str; 3] = ["401", "403", "429"];
 
 /// What else, by the name of the call. Whatever has a body has 413 and 415, too.
-const MORE: [(&str, &[&str]); 75] = [
+const MORE: [(&str, &[&str]); 76] = [
     ("purge", &["404", "409"]),
     ("purgeOne", &["409"]),
     ("getPurge", &["404"]),
@@ -135,6 +135,7 @@ const MORE: [(&str, &[&str]); 75] = [
     ("deleteSilence", &["404"]),
     ("cordonNode", &["404"]),
     ("uncordonNode", &["404"]),
+    ("forgetNode", &["404", "409"]),
 ];
 
 /// What is said of the whole.

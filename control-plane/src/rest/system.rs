@@ -9,6 +9,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{
     error::Problem,
+    id::Id,
     model::{
         change::{Changed, changed},
         node::{Health, Nodes, Status},
@@ -21,7 +22,9 @@ use crate::{
     calls::{changes, nodes},
 };
 
-/// Every node that is known, alive or not
+/// List nodes
+///
+/// Includes lost nodes. Omits nodes that stopped cleanly or were forgotten.
 #[utoipa::path(get, path = "/nodes", tag = "system", operation_id = "listNodes",
     responses((status = 200, body = Nodes)))]
 pub(super) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
@@ -37,6 +40,19 @@ pub(super) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
         )?
         .into(),
     ))
+}
+
+/// Forget a node
+///
+/// Removes a lost or stopped node from the node list, receipts and alerts, until it connects again.
+#[utoipa::path(delete, path = "/nodes/{id}", tag = "system", operation_id = "forgetNode",
+    params(("id" = String, Path, description = "The node's name")),
+    responses((status = 204)))]
+pub(super) async fn forget_node(call: ApiCall, node: Id) -> Result<StatusCode, Problem> {
+    let caller = call.admit(Operation::ForgetNode).await?;
+    let request = admin::ForgetNodeRequest { node: node.read()? };
+    nodes::forget(&call.services.records, &call.services.nodes, &caller, request).await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// The control plane itself

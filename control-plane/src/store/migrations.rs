@@ -14,7 +14,7 @@ macro_rules! files {
     };
 }
 
-const FILES: [(&str, &str); 26] = files! {
+const FILES: [(&str, &str); 27] = files! {
     "0001_start"
     "0002_leases"
     "0003_replicas"
@@ -41,6 +41,7 @@ const FILES: [(&str, &str); 26] = files! {
     "0024_needs_operator"
     "0025_unconfirmed_purchases"
     "0026_alert_deliveries"
+    "0027_node_departures"
 };
 
 /// Each file as a migration: its number, and its name in words.

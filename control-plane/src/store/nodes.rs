@@ -2,10 +2,15 @@
 
 use std::time::Duration;
 
+use serde_json::json;
 use wcdn_proto::{NodeId, Position};
 
-use super::{ROWS, Store, StoreError, number, row::from_row, sql, statement::Statement};
-use crate::model::node::{Known, Registered};
+use super::{ROWS, Store, StoreError, Tx, audit, number, row::from_row, sql, statement::Statement};
+use crate::model::{
+    audit::{Class, Draft},
+    author::Author,
+    node::{Departure, Known, Registered},
+};
 
 /// Nodes that are read when the control plane starts; more than a cluster may have.
 const MOST: i64 = 10_000;
@@ -26,6 +31,8 @@ from_row! {
         /// By the database's clock.
         lost_for_ms: Option<i64>,
         lease_ms: i64,
+        /// None unless it left on purpose.
+        forgotten: Option<i64>,
     }
 }
 
@@ -44,6 +51,9 @@ impl Row {
             },
             applied: Position { epoch: number(self.epoch), seq: number(self.seq) },
             lost_ago: self.lost_for_ms.map(|ms| Duration::from_millis(number(ms.max(0)))),
+            departure: self.forgotten.map(|forgotten| {
+                if forgotten == 0 { Departure::Stopped } else { Departure::Forgotten }
+            }),
         })
     }
 }
@@ -55,6 +65,7 @@ impl Store {
         &self,
         registered: &[(Registered, Position)],
         lost: &[NodeId],
+        departed: &[(Registered, Departure)],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         for registered in registered.chunks(ROWS) {
@@ -92,6 +103,9 @@ impl Store {
             update.list(lost.iter().map(NodeId::as_str));
             update.build().execute(&mut *tx).await?;
         }
+        for (who, departure) in departed {
+            depart(&mut tx, who, *departure).await?;
+        }
         sqlx::query(
             "DELETE FROM nodes \
              WHERE lost_at_ms < CAST(unixepoch('subsec') * 1000 AS BIGINT) - $1",
@@ -102,16 +116,78 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
+    /// Marks a node as forgotten, and records that in the audit log.
+    pub(crate) async fn forget_node(
+        &self,
+        who: &Registered,
+        by: &Author,
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        depart(&mut tx, who, Departure::Forgotten).await?;
+        let done = Draft::done(Class::Operation, "node.forget", by.clone());
+        let detail = json!({"region": who.region.as_str()});
+        audit::append(&mut tx, &[Draft { target: who.node.to_string(), detail, ..done }]).await?;
+        Ok(tx.commit().await?)
+    }
+
     /// Nodes that are remembered.
     pub(crate) async fn nodes(&self) -> Result<Vec<Known>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT node, region, incarnation, version, edge_url, strict, epoch, seq, \
              CAST(unixepoch('subsec') * 1000 AS BIGINT) - lost_at_ms AS lost_for_ms, \
-             lease_ms FROM nodes ORDER BY lost_at_ms IS NOT NULL, node LIMIT $1",
+             lease_ms, CASE WHEN departed_at_ms = lost_at_ms THEN forgotten END AS forgotten \
+             FROM nodes ORDER BY lost_at_ms IS NOT NULL, node LIMIT $1",
         )
         .bind(MOST)
         .fetch_all(&self.readers)
         .await?;
         rows.into_iter().map(Row::known).collect()
+    }
+}
+
+/// Marks a node as departed. A stop does not apply to a later process that has registered under the same name.
+async fn depart(tx: &mut Tx, who: &Registered, departure: Departure) -> Result<(), StoreError> {
+    sqlx::query(
+        "UPDATE nodes SET forgotten = $1, (lost_at_ms, departed_at_ms) = (SELECT now_ms, now_ms \
+         FROM (SELECT CAST(unixepoch('subsec') * 1000 AS BIGINT) AS now_ms) AS clock) \
+         WHERE node = $2 AND (incarnation <= $3 OR $1 = 1)",
+    )
+    .bind(i64::from(departure == Departure::Forgotten))
+    .bind(who.node.as_str())
+    .bind(who.incarnation.cast_signed())
+    .execute(&mut **tx)
+    .await?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::testing::{Backend, on_both};
+
+    on_both!(a_departure_lasts_until_the_node_registers_again);
+
+    async fn a_departure_lasts_until_the_node_registers_again(on: Backend) {
+        let (_fresh, store) = on.store().await;
+        let who = |incarnation| {
+            let (node, region) = ("a".parse().unwrap(), "r".parse().unwrap());
+            Registered { incarnation, ..Registered::unnamed(node, region, false, Duration::ZERO) }
+        };
+        let state = async || {
+            let known = store.nodes().await.unwrap().remove(0);
+            (known.lost_ago.is_some(), known.departure)
+        };
+        let stop = [(who(1), Departure::Stopped)];
+        store.remember(&[(who(1), Position::ORIGIN)], &[], &stop).await.unwrap();
+        store.remember(&[], &[who(1).node], &[]).await.unwrap();
+        assert_eq!(state().await, (true, Some(Departure::Stopped)));
+        store.remember(&[(who(2), Position::ORIGIN)], &[], &stop).await.unwrap();
+        assert_eq!(state().await, (false, None), "the stop is of an earlier process");
+        store.forget_node(&who(0), &Author::program("test")).await.unwrap();
+        assert_eq!(state().await, (true, Some(Departure::Forgotten)));
+        // An earlier version registers the node, and loses it later.
+        let lost_later = sqlx::query("UPDATE nodes SET lost_at_ms = lost_at_ms + 1");
+        lost_later.execute(&store.writer).await.unwrap();
+        assert_eq!(state().await, (true, None));
     }
 }

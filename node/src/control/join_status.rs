@@ -9,13 +9,17 @@ use std::{
 use parking_lot::Mutex;
 use wcdn_daemon::with_causes;
 
-use super::{OpenSessions, endpoint::Route};
+use super::endpoint::Route;
 
-/// The open sessions, and the latest failure of each control-plane address. Clones share the state.
-#[derive(Debug, Clone)]
-pub(crate) struct JoinStatus {
-    open_sessions: OpenSessions,
-    failures: Arc<Mutex<BTreeMap<Target, String>>>,
+/// The state of each control-plane address. Clones share it.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct JoinStatus(Arc<Mutex<BTreeMap<Target, State>>>);
+
+#[derive(Debug)]
+enum State {
+    Connected,
+    /// The latest failure and its next step.
+    Failed(String),
 }
 
 /// An endpoint's URL and one of its addresses. The DNS lookup has no address.
@@ -32,7 +36,11 @@ pub(super) struct FailureReporter {
 
 /// Next steps by lowercase fragments of the error; the first match wins. The gRPC stack turns TLS errors into
 /// text, so they cannot be matched by type.
-const NEXT_STEPS: [(&[&str], &str); 8] = [
+const NEXT_STEPS: [(&[&str], &str); 9] = [
+    (
+        &["signs events with"],
+        "add this key to gossip.issuer_keys; until then, this edge cannot apply purges or blocks",
+    ),
     (
         &["the addresses of"],
         "check the host name in control.endpoints, and that this edge can reach its DNS servers",
@@ -73,16 +81,16 @@ const DEFAULT_NEXT_STEP: &str = "if this persists, read the control plane's log,
     control.endpoints has its gRPC port and scheme (http or https), and that it trusts control.certificate";
 
 impl JoinStatus {
-    pub(crate) fn new(open_sessions: OpenSessions) -> Self {
-        Self { open_sessions, failures: Arc::default() }
-    }
-
-    /// Returns the body of `/readyz/control-plane`: `Ok` if a control plane has accepted a session.
+    /// Returns the body of `/readyz/control-plane`: `Ok` if a control plane has accepted a session, and this edge
+    /// trusts its signing key.
     pub(crate) fn check(&self) -> Result<String, String> {
-        if !self.open_sessions.is_empty() {
-            return Ok("connected".to_owned());
+        let mut causes = Vec::new();
+        for state in self.0.lock().values() {
+            match state {
+                State::Connected => return Ok("connected".to_owned()),
+                State::Failed(cause) => causes.push(cause.clone()),
+            }
         }
-        let mut causes: Vec<_> = self.failures.lock().values().cloned().collect();
         if causes.is_empty() {
             causes.push("a connection attempt is in progress".to_owned());
         }
@@ -106,7 +114,7 @@ impl FailureReporter {
             Some(Route::Listed) | None => String::new(),
         };
         let line = format!("{endpoint}{address}: {error}; {next_step}");
-        self.status.failures.lock().insert(self.target.clone(), line);
+        self.status.0.lock().insert(self.target.clone(), State::Failed(line));
         if !self.logged.insert(next_step) {
             return;
         }
@@ -124,16 +132,21 @@ impl FailureReporter {
         }
     }
 
-    /// Clears the recorded failure.
-    pub(super) fn succeeded(&mut self) {
+    /// Records that a session is open.
+    pub(super) fn connected(&mut self) {
+        self.status.0.lock().insert(self.target.clone(), State::Connected);
+    }
+
+    /// Clears the recorded state. The next failure is logged again.
+    pub(super) fn clear(&mut self) {
         self.logged.clear();
-        self.status.failures.lock().remove(&self.target);
+        self.status.0.lock().remove(&self.target);
     }
 }
 
 impl Drop for FailureReporter {
     fn drop(&mut self) {
-        self.status.failures.lock().remove(&self.target);
+        self.clear();
     }
 }
 

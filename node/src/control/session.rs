@@ -69,6 +69,8 @@ pub struct Context {
     pub(crate) cordon: Cordon,
     /// Where failures to connect are reported.
     pub(crate) join_status: JoinStatus,
+    /// The public keys whose events this node accepts, in hexadecimal.
+    pub(crate) issuer_keys: Vec<String>,
 }
 
 /// A session with one control plane.
@@ -82,6 +84,8 @@ pub(super) struct Session {
     /// How far it was told.
     marks: Marks,
     failures: FailureReporter,
+    /// Cancelled once the node has finished draining.
+    stopped: CancellationToken,
 }
 
 /// Why a session ended.
@@ -97,7 +101,14 @@ enum Ended {
     Silent,
     #[error("the control plane ended the session")]
     Closed,
+    #[error("this node has stopped")]
+    Stopped,
 }
+
+/// A control plane whose events this node rejects.
+#[derive(Debug, thiserror::Error)]
+#[error("the control plane signs events with the untrusted key {0}")]
+struct UntrustedKey(String);
 
 impl From<Status> for Ended {
     fn from(status: Status) -> Self {
@@ -147,9 +158,14 @@ const STEADY: Duration = Duration::from_secs(5);
 
 impl Session {
     /// None yet.
-    pub(super) fn new(endpoint: Arc<Endpoint>, route: Route, context: Arc<Context>) -> Self {
+    pub(super) fn new(
+        endpoint: Arc<Endpoint>,
+        route: Route,
+        context: Arc<Context>,
+        stopped: CancellationToken,
+    ) -> Self {
         let failures = context.join_status.reporter(endpoint.url(), Some(route));
-        Self { endpoint, route, context, instance: 0, marks: Marks::default(), failures }
+        Self { endpoint, route, context, instance: 0, marks: Marks::default(), failures, stopped }
     }
 
     /// Keeps it until it ends after `unlisted`; rings the bell whenever it ends.
@@ -175,7 +191,9 @@ impl Session {
                 self.failures.failed(&ended);
             }
         }
-        tracing::info!(endpoint = self.endpoint.url(), way = %self.route, "this control plane is no longer listed");
+        if !self.stopped.is_cancelled() {
+            tracing::info!(endpoint = self.endpoint.url(), way = %self.route, "this control plane is no longer listed");
+        }
     }
 
     fn tell_of_another(&self) {
@@ -187,24 +205,36 @@ impl Session {
 
     /// One session to its end, and how long it lasted, if it began.
     async fn converse(&mut self) -> (Ended, Option<Duration>) {
-        let opened = timeout(WELCOME_TIMEOUT, self.open()).await;
+        let opening = timeout(WELCOME_TIMEOUT, Box::pin(self.open()));
+        let opened =
+            self.stopped.run_until_cancelled(opening).await.unwrap_or(Ok(Err(Ended::Stopped)));
         let mut opened = match opened.unwrap_or(Err(Ended::Silent)) {
             Ok(opened) => opened,
             Err(ended) => return (ended, None),
         };
-        let Context { open_sessions, sources, names, .. } = &*self.context;
+        let Context { open_sessions, sources, names, issuer_keys, .. } = &*self.context;
         let (began, welcome) = (Instant::now(), &opened.welcome);
         names.greet(welcome.now_ms);
         let count = sources.log.metrics.sessions(self.endpoint.url());
         let _place = open_sessions.open(opened.client.clone(), welcome.instance, count);
         self.instance = welcome.instance;
-        self.failures.succeeded();
+        // The session is kept even so: receipts then name this node as one that is behind.
+        let key = &welcome.issuer_key;
+        if key.is_empty() || issuer_keys.iter().any(|it| it.eq_ignore_ascii_case(key)) {
+            self.failures.connected();
+        } else {
+            self.failures.failed(&UntrustedKey(key.clone()));
+        }
         let mut reporter = Reporter::new(sources.clone(), welcome, self.marks);
         tracing::info!(
             endpoint = self.endpoint.url(), way = %self.route, version = welcome.version,
             "session with a control plane"
         );
         let ended = self.talk(&mut opened, &mut reporter).await;
+        self.failures.clear();
+        if matches!(ended, Ended::Stopped) {
+            report_stop(opened, &mut reporter).await;
+        }
         self.marks = reporter.marks();
         (ended, Some(began.elapsed()))
     }
@@ -262,6 +292,7 @@ impl Session {
                     // A control plane that does not read asks in vain.
                     let _was_sent = answers.try_send(upward(Up::Answer(answer))).is_ok();
                 }
+                () = self.stopped.cancelled() => return Ended::Stopped,
                 () = reporter.news() => report_at = report_at.min(Instant::now() + COALESCE),
                 () = preloads.work() => report_at = report_at.min(Instant::now() + COALESCE),
                 () = sleep_until(report_at) => {
@@ -284,6 +315,21 @@ fn tell(
     let report = Report { preloads: preloaded, ..report };
     place.send(upward(Up::Report(report)));
     if is_all && are_all { HEARTBEAT } else { COALESCE }
+}
+
+/// Sends the remaining reports, marks the last one as `stopped`, and waits for the control plane to end the session.
+async fn report_stop(opened: Opened, reporter: &mut Reporter) {
+    let Opened { mut down, answers, reports, .. } = opened;
+    while let Ok(place) = reports.reserve().await {
+        let (report, is_last) = reporter.report();
+        place.send(upward(Up::Report(Report { stopped: is_last, ..report })));
+        if is_last {
+            break;
+        }
+    }
+    // Closing the request stream also ends the session with a control plane that does not know `stopped`.
+    drop((answers, reports));
+    while let Ok(Some(_)) = down.message().await {}
 }
 
 fn upward(kind: Up) -> SessionRequest {

@@ -53,8 +53,12 @@ const LOOK_UP_SOON: Duration = Duration::from_secs(1);
 /// normally confirmed every second.
 const UNCONFIRMED: Duration = Duration::from_secs(2);
 
+/// How long a session may take to report that the node has stopped. The node waits 1 s for its services.
+const STOP_TIMEOUT: Duration = Duration::from_millis(900);
+
 impl Sessions {
-    /// Keeps them, on `tasks`, until `shutdown`.
+    /// Keeps them, on `tasks`, until `shutdown`. Cancel that only once the node serves nothing any more: each
+    /// session then reports the node as stopped.
     pub fn start(self, tasks: &TaskTracker, shutdown: &CancellationToken) {
         let context = Arc::new(self.context);
         for endpoint in self.endpoints {
@@ -80,7 +84,7 @@ impl Listed {
         loop {
             match self.endpoint.routes(&resolver).await {
                 Ok(routes) => {
-                    failures.succeeded();
+                    failures.clear();
                     self.lead_to(routes);
                     self.until_lookup_is_due().await;
                 }
@@ -118,10 +122,18 @@ impl Listed {
     }
 
     fn begin(&self, route: Route) -> CancellationToken {
-        let session = Session::new(Arc::clone(&self.endpoint), route, Arc::clone(&self.context));
-        let unlisted = CancellationToken::new();
+        let (endpoint, context) = (Arc::clone(&self.endpoint), Arc::clone(&self.context));
+        let shutdown = self.shutdown.clone();
+        let session = Session::new(endpoint, route, context, shutdown.clone());
+        let unlisted = shutdown.child_token();
         let keeping = session.keep(unlisted.clone(), Arc::clone(&self.ended));
-        self.tasks.spawn(self.shutdown.clone().run_until_cancelled_owned(keeping));
+        self.tasks.spawn(async move {
+            let deadline = shutdown.cancelled().then(|()| sleep(STOP_TIMEOUT));
+            tokio::select! {
+                () = keeping => {}
+                () = deadline => {}
+            }
+        });
         unlisted
     }
 }

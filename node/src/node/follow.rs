@@ -149,7 +149,7 @@ pub(super) fn start(
     metrics.edge.begin_to_tell(Counters::new(config.traffic.country_header(), key.expose()));
     let (meters, machine) =
         tell_traffic(config, (edge, metrics), open_sessions.clone(), tasks, shutdown);
-    let join_status = JoinStatus::new(open_sessions.clone());
+    let join_status = JoinStatus::default();
     let (pool, membership) = (edge.fills.pool().clone(), Arc::clone(&edge.membership));
     let self_test = SelfTest::new(config, secrets, pool, membership).map_err(io::Error::other)?;
     let context = Context {
@@ -174,6 +174,7 @@ pub(super) fn start(
         preloads: Arc::clone(&metrics.preloads),
         cordon: edge.viewers.cordon.clone(),
         join_status: join_status.clone(),
+        issuer_keys: config.gossip.issuer_keys.clone(),
     };
     let resolver = Resolver::new(config.dns.options());
     Sessions { endpoints, resolver, context }.start(tasks, shutdown);

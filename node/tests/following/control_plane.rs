@@ -65,6 +65,8 @@ pub struct Said {
     pub traffic: BTreeMap<u64, BTreeMap<u64, Traffic>>,
     /// So many reports of traffic are stored, and their answers do not arrive.
     pub lost_answers: u32,
+    /// The public key that it claims to sign with.
+    pub issuer_key: String,
     /// Whether replay requests get no response.
     pub replay_hangs: bool,
     down: Option<mpsc::Sender<Result<SessionResponse, Status>>>,
@@ -222,8 +224,15 @@ impl EdgeService for ControlPlane {
         let (welcome, pool) = self.said(|said| {
             let (head, version) = (Some(said.position()), "test".to_owned());
             let (last_outcome, instance) = (said.last_outcome, said.instance);
-            let welcome =
-                Welcome { head, version, last_outcome, instance, now_ms: 0, wants_live: true };
+            let welcome = Welcome {
+                head,
+                version,
+                last_outcome,
+                instance,
+                now_ms: 0,
+                wants_live: true,
+                issuer_key: said.issuer_key.clone(),
+            };
             (welcome, said.origins.clone())
         });
         for kind in [Down::Welcome(welcome), Down::Origins(pool)] {

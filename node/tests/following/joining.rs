@@ -117,3 +117,12 @@ async fn each_tls_failure_is_named() {
         .await;
     }
 }
+
+#[tokio::test]
+async fn an_untrusted_signing_key_is_named() {
+    let (scene, key) = (Scene::new().await, "ab".repeat(32));
+    scene.control_plane.said(|said| said.issuer_key.clone_from(&key));
+    assert_cause(&scene, &[&key, "gossip.issuer_keys"], |_| {}).await;
+    let node = scene.start(|config| config.gossip.issuer_keys.push(key.to_uppercase()));
+    assert_check(&node, 200, &["connected"]).await;
+}

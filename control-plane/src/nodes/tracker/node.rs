@@ -8,7 +8,7 @@ use wcdn_proto::{Position, pb::edge::v1 as edge};
 use super::heads::Heads;
 use crate::{
     config,
-    model::node::{Known, Registered},
+    model::node::{Departure, Known, Registered},
 };
 
 /// When a node that is not heard counts as what.
@@ -61,6 +61,10 @@ pub(super) struct Node {
     pub(super) heard: Instant,
     /// Since when it is gone, if it is.
     pub(super) lost: Option<Instant>,
+    /// Set if it left on purpose, at `lost`.
+    pub(super) departure: Option<Departure>,
+    /// When its latest message arrived. Unlike `heard`, a restart or the end of a session does not move this.
+    pub(super) last_message: Option<Instant>,
 }
 
 impl Windows {
@@ -83,10 +87,21 @@ impl State {
 
 impl Node {
     pub(super) fn known(known: Known, now: Instant) -> Self {
-        let Known { who, applied, lost_ago } = known;
+        let Known { who, applied, lost_ago, departure } = known;
         let lost = lost_ago.map(|ago| now.checked_sub(ago).unwrap_or(now));
         let (session, latest_session, told) = (None, 0, 0);
-        Self { who, applied, session, latest_session, told, confirmed: now, heard: now, lost }
+        Self {
+            who,
+            applied,
+            session,
+            latest_session,
+            told,
+            confirmed: now,
+            heard: now,
+            lost,
+            departure,
+            last_message: None,
+        }
     }
 
     pub(super) fn registered(
@@ -98,7 +113,24 @@ impl Node {
     ) -> Self {
         let confirmed = heads.lacked_since(applied).map_or(now, |lacked| lacked.min(now));
         let (latest_session, session, told) = (session, Some(session), 0);
-        Self { who, applied, session, latest_session, told, confirmed, heard: now, lost: None }
+        Self {
+            who,
+            applied,
+            session,
+            latest_session,
+            told,
+            confirmed,
+            heard: now,
+            lost: None,
+            departure: None,
+            last_message: Some(now),
+        }
+    }
+
+    /// Marks it as present. Returns whether it was lost or had left.
+    pub(super) fn revive(&mut self) -> bool {
+        self.departure = None;
+        self.lost.take().is_some()
     }
 
     /// The number of the last outcome that it told in this start.
@@ -185,7 +217,7 @@ mod tests {
             incarnation: 7,
             ..Registered::unnamed(name, region, false, Duration::ZERO)
         };
-        let known = Known { who, applied: Position::ORIGIN, lost_ago: None };
+        let known = Known { who, applied: Position::ORIGIN, lost_ago: None, departure: None };
         let mut node = Node::known(known, Instant::now());
         assert_eq!(numbers(node.untold(&report(1..=3))), [1, 2, 3]);
         assert_eq!(numbers(node.untold(&report(2..=5))), [4, 5]);

@@ -80,6 +80,18 @@ impl Open {
         self.lines.insert(name.clone(), Line::new(region, Some(NodeState::Lost)));
     }
 
+    /// Removes a node that left without applying the change, unless the receipt is settled. Returns whether a
+    /// line was removed.
+    pub(super) fn release(&mut self, name: &NodeId, now: Instant) -> bool {
+        let line = self.lines.get(name).filter(|line| line.applied_after.is_none());
+        let Some(line) = line.filter(|_| self.settled.is_none()) else { return false };
+        self.waiting -= usize::from(line.given_up.is_none());
+        self.lines.remove(name);
+        self.settle(now, |_| None);
+        self.notify();
+        true
+    }
+
     /// Whether another log goes on, which may lack it.
     pub(super) fn is_doubtful(&self, heads: &Heads) -> bool {
         self.log < heads.last().epoch

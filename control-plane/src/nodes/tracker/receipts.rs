@@ -65,7 +65,9 @@ impl Tracker {
     fn begin(&self, change: CommittedChange, since: Instant) -> Open {
         let mut open = Open::new(change, since);
         open.log = open.log.max(self.heads.last().epoch);
-        for Node { who, applied, lost, .. } in self.nodes.values() {
+        for Node { who, applied, lost, .. } in
+            self.nodes.values().filter(|node| node.departure.is_none())
+        {
             match lost {
                 None => {
                     open.wait_for(&who.node, &who.region);

@@ -1,5 +1,6 @@
 //! Receipts keep their promises.
 
+mod departures;
 mod replicas;
 
 use wcdn_proto::pb::{
@@ -255,7 +256,12 @@ async fn a_node_that_joins_behind_is_waited_for_too() {
 #[tokio::test]
 async fn nodes_of_an_earlier_run_are_waited_for_before_they_are_heard() {
     let now = Instant::now();
-    let known = |name: &str, lost_ago| Known { who: who(name, false), applied: at(0), lost_ago };
+    let known = |name: &str, lost_ago| Known {
+        who: who(name, false),
+        applied: at(0),
+        lost_ago,
+        departure: None,
+    };
     let known = vec![known("a", None), known("gone", Some(NAMED))];
     let mut tracker = Tracker::new(WINDOWS, at(0), known, now);
     tracker.committed([change("x", 1, 1)], at(1), now, now);

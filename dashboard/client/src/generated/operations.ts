@@ -351,6 +351,17 @@ export interface Operations {
     id: string;
   }; gives: Api.Delivery };
   /**
+   * Check the deployment
+   *
+   * Tests nodes, aggregators, storage nodes, publishers, public URLs, clocks and certificates, within 25 seconds.
+   * It changes nothing and spends no money. The status is 200 even when checks fail.
+   *
+   * Needs the scope `nodes:admin`.
+   */
+  diagnose: { takes: {
+    body?: Api.DiagnoseRequest | null;
+  }; gives: Api.Diagnosis };
+  /**
    * Events of the log
    *
    * Needs the scope `events:read`.
@@ -739,11 +750,24 @@ export interface Operations {
   /** The key that this request carries */
   getCaller: { takes: Nothing; gives: Api.Me };
   /**
-   * Every node that is known, alive or not
+   * List nodes
+   *
+   * Includes lost nodes. Omits nodes that stopped cleanly or were forgotten.
    *
    * Needs the scope `nodes:read`.
    */
   listNodes: { takes: Nothing; gives: Api.Nodes };
+  /**
+   * Forget a node
+   *
+   * Removes a lost or stopped node from the node list, receipts and alerts, until it connects again.
+   *
+   * Needs the scope `nodes:admin`.
+   */
+  forgetNode: { takes: {
+    /** The node's name */
+    id: string;
+  }; gives: undefined };
   /**
    * Have a node take no more viewers
    *
@@ -1276,6 +1300,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   getReceipt: ["GET", "/changes/{id}", ["cache:read","cache:purge","blocks:write","pins:write","origins:write","files:write","keys:admin","nodes:admin"]],
   sendEvent: ["POST", "/custom-events", ["hooks:admin"]],
   resendDelivery: ["POST", "/deliveries/{id}/resend", ["hooks:admin"]],
+  diagnose: ["POST", "/doctor", ["nodes:admin"]],
   listEvents: ["GET", "/events", ["events:read"]],
   listFiles: ["GET", "/files", ["files:read"]],
   uploadFiles: ["POST", "/files", ["files:upload"]],
@@ -1311,6 +1336,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   liveEvents: ["GET", "/live", ["events:read"]],
   getCaller: ["GET", "/me", []],
   listNodes: ["GET", "/nodes", ["nodes:read"]],
+  forgetNode: ["DELETE", "/nodes/{id}", ["nodes:admin"]],
   cordonNode: ["POST", "/nodes/{id}/cordon", ["nodes:admin"]],
   uncordonNode: ["POST", "/nodes/{id}/uncordon", ["nodes:admin"]],
   getOrigins: ["GET", "/origins", ["origins:read"]],

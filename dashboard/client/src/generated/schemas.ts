@@ -168,6 +168,22 @@ export type ChangedVault = Vault & {
   change?: Change | null;
 };
 
+/** The result of one check. */
+export type Check = {
+  /** What the check found. */
+  message: string;
+  /** The kind of check, such as `read` or `certificate`. */
+  name: string;
+  /** What the operator should do; null when the check passed. */
+  nextStep?: string | null;
+  status: CheckStatus;
+  /** The node, region or origin that was checked; null for the whole deployment. */
+  subject?: string | null;
+};
+
+/** The outcome of a check. */
+export type CheckStatus = "pass" | "warn" | "fail";
+
 /** The storage nodes of the Walrus network, by whose hashes edges check blobs. */
 export type Committee = {
   /** Since they were read, or since the file was written. */
@@ -245,6 +261,19 @@ export type Delivery = {
 
 /** Lines of ids, each with a reason or without. */
 export type Denylist = string;
+
+/** Options for a run of the checks. */
+export type DiagnoseRequest = {
+  /** ID of the blob to read, at most 16 MiB. Defaults to `health.known_blob`, or to the public network's test blob. */
+  blobId?: string;
+};
+
+/** The results of all checks. */
+export type Diagnosis = {
+  checks: Check[];
+  /** Whether no check failed. Warnings do not count as failures. */
+  ok: boolean;
+};
 
 /** Files that were deleted with all their versions, and what has edges forget them. */
 export type Emptied = {

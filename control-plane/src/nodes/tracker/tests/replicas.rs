@@ -29,7 +29,12 @@ async fn in_another_log_a_change_is_applied_only_if_that_has_it() {
 #[tokio::test]
 async fn a_node_that_registered_elsewhere_is_waited_for() {
     let (mut tracker, mut clock) = two();
-    let known = |name: &str, lost_ago| Known { who: who(name, false), applied: at(0), lost_ago };
+    let known = |name: &str, lost_ago| Known {
+        who: who(name, false),
+        applied: at(0),
+        lost_ago,
+        departure: None,
+    };
     tracker.committed([change("x", 1, 1)], at(1), clock.0, clock.0);
     let hour = Duration::from_secs(3_600);
     tracker.learn(vec![known("a", None), known("c", None), known("d", Some(hour))], clock.0);

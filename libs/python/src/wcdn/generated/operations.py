@@ -548,6 +548,17 @@ class Operations(Calls):
         answer: api.Delivery = self._call("POST", f"/deliveries/{quoted(id)}/resend")
         return answer
 
+    def diagnose(self, body: api.DiagnoseRequest | None = None) -> api.Diagnosis:
+        """Check the deployment
+
+        Tests nodes, aggregators, storage nodes, publishers, public URLs, clocks and certificates, within 25 seconds.
+        It changes nothing and spends no money. The status is 200 even when checks fail.
+
+        Needs the scope `nodes:admin`.
+        """
+        answer: api.Diagnosis = self._call("POST", "/doctor", body=body)
+        return answer
+
     def list_events(
         self,
         *,
@@ -1030,12 +1041,25 @@ class Operations(Calls):
         return answer
 
     def list_nodes(self) -> api.Nodes:
-        """Every node that is known, alive or not
+        """List nodes
+
+        Includes lost nodes. Omits nodes that stopped cleanly or were forgotten.
 
         Needs the scope `nodes:read`.
         """
         answer: api.Nodes = self._call("GET", "/nodes")
         return answer
+
+    def forget_node(self, id: str) -> None:
+        """Forget a node
+
+        Removes a lost or stopped node from the node list, receipts and alerts, until it connects again.
+
+        Needs the scope `nodes:admin`.
+
+        - `id`: The node's name
+        """
+        self._call("DELETE", f"/nodes/{quoted(id)}")
 
     def cordon_node(self, id: str, body: api.CordonReason | None = None) -> api.Node:
         """Have a node take no more viewers

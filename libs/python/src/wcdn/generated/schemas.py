@@ -303,6 +303,24 @@ class ChangedVault(Vault):
     change: NotRequired[Change | None]
 
 
+class Check(TypedDict):
+    """The result of one check."""
+
+    message: str
+    """What the check found."""
+    name: str
+    """The kind of check, such as `read` or `certificate`."""
+    nextStep: NotRequired[str | None]
+    """What the operator should do; null when the check passed."""
+    status: CheckStatus
+    subject: NotRequired[str | None]
+    """The node, region or origin that was checked; null for the whole deployment."""
+
+
+CheckStatus: TypeAlias = "Literal["pass", "warn", "fail"]"
+"""The outcome of a check."""
+
+
 class Committee(TypedDict):
     """The storage nodes of the Walrus network, by whose hashes edges check blobs."""
 
@@ -387,6 +405,21 @@ class Delivery(TypedDict):
 
 Denylist: TypeAlias = "str"
 """Lines of ids, each with a reason or without."""
+
+
+class DiagnoseRequest(TypedDict):
+    """Options for a run of the checks."""
+
+    blobId: NotRequired[str]
+    """ID of the blob to read, at most 16 MiB. Defaults to `health.known_blob`, or to the public network's test blob."""
+
+
+class Diagnosis(TypedDict):
+    """The results of all checks."""
+
+    checks: list[Check]
+    ok: bool
+    """Whether no check failed. Warnings do not count as failures."""
 
 
 class Emptied(TypedDict):
