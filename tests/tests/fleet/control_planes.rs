@@ -184,14 +184,11 @@ async fn a_block_reaches_every_edge_soon_after_the_control_plane_moves() {
     dns.name("control.test", &["127.0.0.3"]);
     let moved = Instant::now();
     let change = operator.begin_block(&ids).await;
-    for edge in 0..EDGES {
-        let url = fleet.edge(edge, &format!("/cdn/{}", ids[0]));
-        eventually("the edge blocks it", async || {
-            fleet.client.get(&url).await.status == StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS
-        })
-        .await;
-    }
+    eventually("every edge applies it", async || operator.receipt(&change).await.complete).await;
     // It takes about 2 s. The limit leaves room for a busy host, and is well below the TTL.
     assert!(moved.elapsed() < Duration::from_secs(10), "{:?}", moved.elapsed());
-    operator.complete(&change).await;
+    for edge in 0..EDGES {
+        let reply = fleet.client.get(&fleet.edge(edge, &format!("/cdn/{}", ids[0]))).await;
+        assert_eq!(reply.status, StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS);
+    }
 }
