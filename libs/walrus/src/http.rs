@@ -1,5 +1,6 @@
 //! The HTTP client that aggregators and publishers are asked with.
 
+mod broken;
 mod connector;
 pub(crate) mod dial;
 pub(crate) mod dns;

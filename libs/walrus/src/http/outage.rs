@@ -17,9 +17,6 @@ pub enum Unanswered {
     /// The connection ended, or carried something else than HTTP, before a head came.
     #[error("the connection broke before an answer came")]
     Broken(#[source] hyper::Error),
-    /// The same failure as [`Self::Broken`], as reported by the connection pool.
-    #[error("the connection broke before an answer came")]
-    Disconnected(#[source] BoxError),
 }
 
 /// Why a request was not answered at all.

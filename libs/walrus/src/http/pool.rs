@@ -11,7 +11,7 @@ use hyper_util::{
 };
 
 use super::{
-    causes,
+    broken, causes,
     connector::{Connector, HasResponded},
     dial::Dial,
     outage::Unanswered,
@@ -71,10 +71,16 @@ impl Pool {
             }
             (result, _) => result,
         };
-        let response = result.map_err(|error| match error.is_connect() {
-            true => Unanswered::Unconnected(Box::new(ClientError(error))),
-            false => Unanswered::Disconnected(Box::new(ClientError(error))),
-        })?;
+        let response = match result {
+            Ok(response) => response,
+            Err(error) if error.is_connect() => {
+                return Err(Unanswered::Unconnected(Box::new(ClientError(error))));
+            }
+            Err(error) => {
+                let error = Box::pin(broken::into_hyper_error(ClientError(error))).await;
+                return Err(Unanswered::Broken(error));
+            }
+        };
         if let Some(HasResponded(flag)) = response.extensions().get() {
             flag.store(true, Relaxed);
         }
