@@ -234,7 +234,7 @@ impl Objects {
                     continue;
                 }
                 // Without `Range` the origin reads the whole blob, which may be large, before it responds.
-                Err(error) if error.is_timeout() && origin.aggregator().ignores_range() => {
+                Err(error) if error.is_timeout() && !origin.aggregator().honours_range() => {
                     tried.push(origin.name().clone(), &error);
                     continue;
                 }

@@ -7,29 +7,44 @@
 use std::{
     ops::RangeInclusive,
     sync::{
-        Mutex, PoisonError,
+        Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
     time::Duration,
 };
 
-use http::{Response, StatusCode, header};
+use http::{HeaderMap, Response, StatusCode, header};
 use tokio::time::{Instant, sleep};
 use wcdn_proto::BlobId;
 
-use super::{Aggregator, AggregatorError, BlobResponse, InvalidAnswer, error::reason, etag};
+use super::{
+    Aggregator, AggregatorError, BlobResponse, InvalidAnswer, error::reason, etag,
+    response::content_length,
+};
 use crate::http::{Body, error_text};
 
 /// What responses have revealed about an aggregator's support for partial reads.
 #[derive(Debug, Default)]
 pub(super) struct RangeSupport {
     ignores_range: AtomicBool,
-    /// When `/byte-range` was last found to be unusable.
-    route_missing_at: Mutex<Option<Instant>>,
+    honours_range: AtomicBool,
+    route: Mutex<Route>,
+}
+
+/// What is known about the `/byte-range` route.
+#[derive(Debug, Default)]
+struct Route {
+    has_worked: bool,
+    unusable_until: Option<Instant>,
+    /// Until when responses without an `ETag` are trusted to be the requested part.
+    confirmed_until: Option<Instant>,
 }
 
 /// Time until a missing `/byte-range` route is tried again. The operator may have upgraded.
 const ROUTE_RETRY: Duration = Duration::from_secs(600);
+
+/// The same after a rejection by a route that has worked, which is probably a firewall's rate limit.
+const REJECTION_RETRY: Duration = Duration::from_secs(2);
 
 /// Time after which a `Range` request is assumed to have become a read of a whole large blob. A cold
 /// read of a small blob takes about 2.3 s on mainnet.
@@ -63,7 +78,7 @@ impl Aggregator {
                     sleep(SLOW_RANGE).await;
                     self.reported_length(id).await
                 } => {
-                    self.ranges.ignores_range.store(true, Relaxed);
+                    self.ranges.observe_range_response(StatusCode::OK);
                     Some(total)
                 }
             },
@@ -97,18 +112,59 @@ impl Aggregator {
         let response = self.get_byte_range(id, start, length).await?;
         let status = response.status();
         let result = match status {
-            StatusCode::OK if is_other_part(&response, id, start, length) => {
-                Err(InvalidAnswer::IgnoredRange.into())
+            StatusCode::OK => {
+                match self.is_requested_part(response.headers(), id, start, length, total).await? {
+                    true => BlobResponse::byte_range(response, start, length, total),
+                    false => Err(InvalidAnswer::IgnoredRange.into()),
+                }
             }
-            StatusCode::OK => BlobResponse::byte_range(response, start, length, total),
             _ => Err(AggregatorError::read(response).await),
         };
-        // A proxy's size limit applies to this request only.
-        if status != StatusCode::PAYLOAD_TOO_LARGE {
-            let is_missing = result.as_ref().is_err_and(AggregatorError::is_byte_range_unusable);
-            self.ranges.set_route_missing(is_missing);
+        match &result {
+            Ok(_) => self.ranges.route_worked(),
+            // A proxy's size limit applies to this request only.
+            Err(_) if status == StatusCode::PAYLOAD_TOO_LARGE => {}
+            Err(error) => self.ranges.route_failed(error),
         }
         result
+    }
+
+    /// Checks that a 200 from `/byte-range` is not a proxy's error page, or another part from a cache whose
+    /// key omits the query string.
+    async fn is_requested_part(
+        &self,
+        headers: &HeaderMap,
+        id: &BlobId,
+        start: u64,
+        length: u64,
+        total: u64,
+    ) -> Result<bool, AggregatorError> {
+        if let Some(tagged) = tagged_part(headers, id) {
+            return Ok(tagged == (start, length));
+        }
+        if content_length(headers) != Some(length) {
+            return Ok(false);
+        }
+        let is_confirmed =
+            self.ranges.route().confirmed_until.is_some_and(|end| Instant::now() < end);
+        if length == total || is_confirmed {
+            return Ok(true);
+        }
+        // Once one byte has been read completely, such a cache returns it for an invalid range too.
+        let first = self.get_byte_range(id, 0, 1).await?;
+        if first.status() != StatusCode::OK {
+            return Err(AggregatorError::read(first).await);
+        }
+        error_text(first.into_body()).await;
+        let invalid = self.get_byte_range(id, BEYOND_ANY_BLOB, 1).await?;
+        match invalid.status() {
+            StatusCode::OK => Ok(false),
+            StatusCode::BAD_REQUEST | StatusCode::RANGE_NOT_SATISFIABLE => {
+                self.ranges.route().confirmed_until = Some(Instant::now() + ROUTE_RETRY);
+                Ok(true)
+            }
+            _ => Err(AggregatorError::read(invalid).await),
+        }
     }
 
     /// Reads `range` of a blob with a `Range` header, with no fallback. The range must end within
@@ -170,12 +226,14 @@ impl Aggregator {
         Ok(())
     }
 
-    /// Returns false if `/byte-range` was found to be unusable in the last ten minutes.
+    /// Returns false if `/byte-range` was recently found to be unusable.
     pub fn has_byte_range(&self) -> bool {
-        let missing_at = self.ranges.route_missing_at.lock();
-        missing_at
-            .unwrap_or_else(PoisonError::into_inner)
-            .is_none_or(|at| at.elapsed() >= ROUTE_RETRY)
+        self.ranges.route().unusable_until.is_none_or(|end| Instant::now() >= end)
+    }
+
+    /// Returns true if the last `Range` request got a partial response.
+    pub fn honours_range(&self) -> bool {
+        self.ranges.honours_range.load(Relaxed)
     }
 
     /// Returns true if the last `Range` request appeared to cause a read of the whole blob.
@@ -198,10 +256,9 @@ impl Aggregator {
                 .rsplit_once("blob size is ")
                 .and_then(|(_, size)| size.parse().ok()));
         }
-        match AggregatorError::read(response).await {
-            error if error.is_byte_range_unusable() => Ok(None),
-            error => Err(error),
-        }
+        let error = AggregatorError::read(response).await;
+        self.ranges.route_failed(&error);
+        if error.is_byte_range_unusable() { Ok(None) } else { Err(error) }
     }
 
     async fn range_or_whole(
@@ -245,20 +302,37 @@ impl RangeSupport {
     pub(super) fn observe_range_response(&self, status: StatusCode) {
         if status.is_success() {
             self.ignores_range.store(status == StatusCode::OK, Relaxed);
+            self.honours_range.store(status == StatusCode::PARTIAL_CONTENT, Relaxed);
         }
     }
 
-    fn set_route_missing(&self, is_missing: bool) {
-        let mut missing_at = self.route_missing_at.lock().unwrap_or_else(PoisonError::into_inner);
-        *missing_at = is_missing.then(Instant::now);
+    fn route(&self) -> MutexGuard<'_, Route> {
+        self.route.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn route_worked(&self) {
+        let mut route = self.route();
+        (route.has_worked, route.unusable_until) = (true, None);
+    }
+
+    fn route_failed(&self, error: &AggregatorError) {
+        if error.is_byte_range_unusable() {
+            let mut route = self.route();
+            let is_rejection = match error {
+                AggregatorError::Unexpected { status } => status.is_client_error(),
+                error => matches!(error, AggregatorError::BadRequest { .. }),
+            };
+            let delay =
+                if is_rejection && route.has_worked { REJECTION_RETRY } else { ROUTE_RETRY };
+            route.unusable_until = Some(Instant::now() + delay);
+        }
     }
 }
 
-/// Detects a cache whose key omits the query string. Walrus tags a part `{id}-{start}-{length}`.
-fn is_other_part(response: &Response<Body>, id: &BlobId, start: u64, length: u64) -> bool {
-    let tagged = etag(response.headers()).and_then(|tag| tag.strip_prefix(&format!("{id}-")));
-    let mut numbers = tagged.into_iter().flat_map(|tag| tag.split('-')).map(str::parse::<u64>);
-    matches!((numbers.next(), numbers.next()), (Some(Ok(a)), Some(Ok(b))) if (a, b) != (start, length))
+/// Returns the start and length in the `ETag` of a part, which Walrus sets to `{id}-{start}-{length}`.
+fn tagged_part(headers: &HeaderMap, id: &BlobId) -> Option<(u64, u64)> {
+    let mut numbers = etag(headers)?.strip_prefix(&format!("{id}-"))?.split('-');
+    Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
 }
 
 #[cfg(test)]

@@ -57,6 +57,14 @@ impl Task {
                 .is_some_and(|(_, level)| level.is_verified());
         let patience = if promised { LONG_PROOF_PATIENCE } else { PROOF_PATIENCE };
         match coming.until_overdue(patience).await {
+            // `/byte-range` does not state the length, so a slice's wrong length came from another origin.
+            Some(hashes)
+                if hashes.length() != total
+                    && self.slice().is_some()
+                    && self.total == Some(total) =>
+            {
+                Err(Trouble::Stop(Stop::Failed(FillError::Unverifiable { total })))
+            }
             Some(hashes) if hashes.length() != total => Err(Trouble::Lied),
             hashes => Ok(hashes.map(Rows::new)),
         }

@@ -117,6 +117,59 @@ async fn a_cache_that_ignores_the_query_string_is_detected() {
 }
 
 #[tokio::test]
+async fn a_part_without_an_etag_is_accepted_only_if_the_query_string_counts() {
+    let (ignoring, _) = server(|_| Some((200, String::new(), "234"))).await;
+    let error = ignoring.byte_range(&ID, 5..=7, 10).await.unwrap_err();
+    assert!(error.is_byte_range_unusable() && !ignoring.has_byte_range(), "{error:?}");
+
+    let (honouring, requests) = server(|request| {
+        let (status, _, body) = cached(request);
+        Some((status, String::new(), body))
+    })
+    .await;
+    for _ in 0..2 {
+        let mut part = honouring.byte_range(&ID, 2..=4, 10).await.unwrap();
+        assert_eq!(part.chunk().await.unwrap().unwrap(), "234");
+    }
+    assert_eq!(requests.lock().unwrap().len(), 4, "the check runs once");
+}
+
+#[tokio::test]
+async fn a_chunked_error_page_is_not_a_part() {
+    let page = || async {
+        let chunks = [Ok::<_, std::io::Error>("<html>Down for maintenance</html>")];
+        axum::body::Body::from_stream(tonic::codegen::tokio_stream::iter(chunks))
+    };
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
+    TaskTracker::new().spawn(axum::serve(listener, Router::new().fallback(page)).into_future());
+    let aggregator = Aggregator::new(HttpClient::new(HttpOptions::default()), url);
+    aggregator.blob_part(&ID, 0..=99, Some(100)).await.unwrap_err();
+}
+
+#[tokio::test]
+async fn the_length_probe_also_learns_that_the_route_is_missing() {
+    let (aggregator, _) = server(|request| {
+        Some(if request == "range" { cached(request) } else { (404, String::new(), "") })
+    })
+    .await;
+    assert_eq!(aggregator.blob_length(&ID).await.unwrap(), 10);
+    assert!(!aggregator.has_byte_range());
+}
+
+#[tokio::test]
+async fn one_rejection_disables_a_working_route_only_briefly() {
+    let (aggregator, _) = server(|request| {
+        Some(if request.ends_with("length=9") { (403, String::new(), "") } else { cached(request) })
+    })
+    .await;
+    aggregator.byte_range(&ID, 2..=4, 10).await.unwrap();
+    aggregator.byte_range(&ID, 1..=9, 10).await.unwrap_err();
+    let retry_at = aggregator.ranges.route().unusable_until.unwrap();
+    assert!(retry_at <= Instant::now() + REJECTION_RETRY);
+}
+
+#[tokio::test]
 async fn a_cached_404_is_bypassed_only_on_request_and_only_once() {
     let (aggregator, requests) = server(|request| {
         let is_fresh = request == "whole no-cache";
