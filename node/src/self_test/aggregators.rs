@@ -4,24 +4,21 @@ use bytes::{Bytes, BytesMut};
 use futures_util::future::join_all;
 use http::StatusCode;
 use tokio::{
-    sync::{Mutex, Semaphore, SemaphorePermit},
+    sync::Mutex,
     task::spawn_blocking,
-    time::{Instant, timeout},
+    time::{Instant, timeout, timeout_at},
 };
 use wcdn_proto::{
     BlobId,
     pb::edge::v1::{AggregatorProbe, ReadResult},
 };
-use wcdn_walrus::{Aggregator, AggregatorError, BlobResponse, Encoding, blob_id};
+use wcdn_walrus::{Aggregator, AggregatorError, BlobResponse, BodyError, Encoding, blob_id};
 
 use super::{MAX_PROBES, TIMEOUT, describe, timed_out};
 use crate::origin::Pool;
 
 /// The largest blob that is read.
-const MAX_BLOB: u32 = 16 << 20;
-
-/// Bytes that all downloads of one self-test hold together. They do not count against `cache.memory`.
-const MAX_MEMORY: usize = 32 << 20;
+const MAX_BLOB: u64 = 16 << 20;
 
 /// Bytes requested by a range probe.
 const RANGE_LENGTH: usize = 16;
@@ -29,10 +26,17 @@ const RANGE_LENGTH: usize = 16;
 /// State that the probes of one self-test share.
 struct Run {
     encoding: Encoding,
-    memory: Semaphore,
-    /// Digest of the first download that matched the blob ID. Comparing digests is far cheaper than
-    /// computing the ID for every aggregator.
+    /// Digest of the first download that matched the blob ID. Comparing digests is far cheaper than computing the
+    /// ID for every aggregator. Only the holder of the lock keeps a copy of the blob in memory.
     verified: Mutex<Option<blake3::Hash>>,
+}
+
+/// What is kept of a download.
+struct Summary {
+    total: u64,
+    digest: blake3::Hash,
+    /// The bytes from the middle of the blob that the range probes must return.
+    sample: Vec<u8>,
 }
 
 /// Why a probe did not succeed.
@@ -47,13 +51,19 @@ impl From<AggregatorError> for Failure {
     }
 }
 
+impl From<BodyError> for Failure {
+    fn from(error: BodyError) -> Self {
+        Self(ReadResult::Failed, describe(&error))
+    }
+}
+
 /// Probes the aggregators of the pool concurrently, including the ejected ones.
 pub(super) async fn probe_all(
     pool: &Pool,
     encoding: Encoding,
     blob: Option<BlobId>,
 ) -> Vec<AggregatorProbe> {
-    let run = &Run { encoding, memory: Semaphore::new(MAX_MEMORY), verified: Mutex::default() };
+    let run = &Run { encoding, verified: Mutex::default() };
     let reports = pool.reports();
     let mut origins = pool.ranked(&BlobId::from_bytes([0; 32]), None);
     origins.truncate(MAX_PROBES);
@@ -97,55 +107,79 @@ impl Run {
 
     async fn read(&self, aggregator: &Aggregator, id: BlobId) -> Result<AggregatorProbe, Failure> {
         let started = Instant::now();
-        let (body, memory) = with_timeout(self.download(aggregator, &id)).await?;
+        let Summary { total, digest, sample } = with_timeout(summarize(aggregator, &id)).await?;
         let duration_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-        if !self.matches(id, &body).await {
+        let range = total / 2..=(total / 2 + sample.len() as u64).saturating_sub(1);
+        let ranges = async {
+            // In a blob of one byte, a range cannot be told from the whole.
+            if total < 2 {
+                return (None, None);
+            }
+            tokio::join!(
+                returns(aggregator.byte_range(&id, range.clone(), total), &sample),
+                returns(aggregator.blob_range(&id, range), &sample),
+            )
+        };
+        let matches = timeout_at(started + 2 * TIMEOUT, self.matches(aggregator, id, digest));
+        let (matches, (byte_range, range_header)) = tokio::join!(matches, ranges);
+        let too_slow =
+            || Failure(ReadResult::Failed, "too slow to verify within the test".to_owned());
+        if !matches.map_err(|_| too_slow())?? {
             return Err(Failure(ReadResult::Mismatch, String::new()));
         }
-        let (total, start) = (body.len() as u64, body.len() / 2);
-        let expected: Vec<u8> = body.iter().skip(start).take(RANGE_LENGTH).copied().collect();
-        drop((body, memory));
         let result = ReadResult::Verified.into();
-        let mut probe = AggregatorProbe { result, duration_ms, ..AggregatorProbe::default() };
-        // In a blob of one byte, a range cannot be told from the whole.
-        if start > 0 {
-            let range = start as u64..=(start + expected.len() - 1) as u64;
-            (probe.byte_range, probe.range_header) = tokio::join!(
-                returns(aggregator.byte_range(&id, range.clone(), total), &expected),
-                returns(aggregator.blob_range(&id, range), &expected),
-            );
-        }
-        Ok(probe)
+        Ok(AggregatorProbe {
+            result,
+            duration_ms,
+            byte_range,
+            range_header,
+            ..AggregatorProbe::default()
+        })
     }
 
-    async fn download(
+    /// Returns whether `digest` is the blob's. Until one copy is verified, this downloads the blob again.
+    async fn matches(
         &self,
         aggregator: &Aggregator,
-        id: &BlobId,
-    ) -> Result<(Bytes, SemaphorePermit<'_>), Failure> {
-        let response = aggregator.bypassing_cached_404().blob(id).await?;
-        let total = response.total();
-        let Some(length) = u32::try_from(total).ok().filter(|length| *length <= MAX_BLOB) else {
-            let error = format!("it has {total} bytes, and this check reads at most {MAX_BLOB}");
-            return Err(Failure(ReadResult::TooLarge, error));
-        };
-        let memory = self.memory.acquire_many(length).await.expect("the semaphore is never closed");
-        Ok((collect(response).await?, memory))
-    }
-
-    async fn matches(&self, id: BlobId, body: &Bytes) -> bool {
-        // The lock also keeps the self-test to one CPU.
+        id: BlobId,
+        digest: blake3::Hash,
+    ) -> Result<bool, Failure> {
         let mut verified = self.verified.lock().await;
-        let (encoding, body, known) = (self.encoding, body.clone(), *verified);
-        let digest = spawn_blocking(move || {
-            let digest = blake3::hash(&body);
-            let is_blob = || blob_id(encoding, &[body]).is_ok_and(|computed| computed == id);
-            known.map_or_else(is_blob, |known| known == digest).then_some(digest)
-        });
-        let digest = digest.await.ok().flatten();
-        *verified = digest.or(known);
-        digest.is_some()
+        if verified.is_none() {
+            let body = with_timeout(async { collect(open(aggregator, &id).await?).await }).await?;
+            let encoding = self.encoding;
+            let check = spawn_blocking(move || {
+                let digest = blake3::hash(&body);
+                blob_id(encoding, &[body]).is_ok_and(|computed| computed == id).then_some(digest)
+            });
+            *verified = check.await.ok().flatten();
+        }
+        Ok(*verified == Some(digest))
     }
+}
+
+async fn open(aggregator: &Aggregator, id: &BlobId) -> Result<BlobResponse, Failure> {
+    let response = aggregator.bypassing_cached_404().blob(id).await?;
+    match response.total() {
+        total if total > MAX_BLOB => {
+            let error = format!("it has {total} bytes, and this check reads at most {MAX_BLOB}");
+            Err(Failure(ReadResult::TooLarge, error))
+        }
+        _ => Ok(response),
+    }
+}
+
+/// Downloads the blob without keeping it.
+async fn summarize(aggregator: &Aggregator, id: &BlobId) -> Result<Summary, Failure> {
+    let mut response = open(aggregator, id).await?;
+    let (total, mut hasher, mut sample) = (response.total(), blake3::Hasher::new(), Vec::new());
+    let mut before_sample = usize::try_from(total / 2).unwrap_or(usize::MAX);
+    while let Some(chunk) = response.chunk().await? {
+        hasher.update(&chunk);
+        sample.extend(chunk.iter().skip(before_sample).take(RANGE_LENGTH - sample.len()));
+        before_sample = before_sample.saturating_sub(chunk.len());
+    }
+    Ok(Summary { total, digest: hasher.finalize(), sample })
 }
 
 /// Requests a random ID. A caching proxy can serve the known blob while the aggregator behind it is down.
@@ -176,8 +210,7 @@ async fn returns(
 
 async fn collect(mut response: BlobResponse) -> Result<Bytes, Failure> {
     let mut body = BytesMut::new();
-    let broken = |error| Failure(ReadResult::Failed, describe(&error));
-    while let Some(chunk) = response.chunk().await.map_err(broken)? {
+    while let Some(chunk) = response.chunk().await? {
         body.extend_from_slice(&chunk);
     }
     Ok(body.freeze())
