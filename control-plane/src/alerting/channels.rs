@@ -188,7 +188,10 @@ fn accepted(answer: &Answer) -> Result<String, Failure> {
     if answer.status.is_success() {
         Ok(format!("{status} {body}").trim_end().to_owned())
     } else {
-        Err(Failure { problem: format!("it answered {status}: {body}"), retry: Retry::of(answer) })
+        Err(Failure {
+            problem: format!("the provider returned {status}: {body}"),
+            retry: Retry::of(answer),
+        })
     }
 }
 

@@ -130,7 +130,7 @@ async fn each_number_gets_one_sms_despite_a_rejection_throttling_and_a_restart()
         .await;
     let channels = stage.ask("GET", "/alert-channels").send().await.json();
     let problem = channels["items"][0]["problem"].as_str().unwrap();
-    assert!(problem.starts_with("222: it answered 400"), "{problem}");
+    assert!(problem.starts_with("222: the provider returned 400"), "{problem}");
 
     // The test message also reaches the numbers after the rejected one.
     let test = ask(&stage, "POST", "/alert-channels/ops/test", json!({})).await.json();

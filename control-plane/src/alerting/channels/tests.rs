@@ -200,7 +200,7 @@ async fn a_provider_that_says_no_is_quoted() {
     let slack = Provider::start(404, "no_service").await;
     let way = way(ChannelKind::Slack, &[("url", &slack.url)]).unwrap();
     let told = send(&way, &message("a")).await.unwrap_err();
-    assert_eq!(told, "it answered 404: no_service");
+    assert_eq!(told, "the provider returned 404: no_service");
 }
 
 #[test]
