@@ -21,24 +21,24 @@ const TIMEOUT: Duration = Duration::from_secs(4);
 #[derive(Debug)]
 pub(super) struct StatusClient {
     http: HttpClient,
-    members: Mutex<Vec<Member>>,
+    /// Each client has its own connection pool, so they are kept between lookups.
+    nodes: Mutex<Vec<StorageNode>>,
 }
 
 impl StatusClient {
     pub(super) fn new(allow_private: bool) -> Self {
         // Operators of storage nodes choose their addresses.
         let options = HttpOptions { public_only: !allow_private, ..HttpOptions::default() };
-        Self { http: HttpClient::new(options), members: Mutex::default() }
+        Self { http: HttpClient::new(options), nodes: Mutex::default() }
     }
 
     pub(super) fn set_members(&self, members: &[Member]) {
-        *self.members.lock() = members.to_vec();
+        *self.nodes.lock() =
+            members.iter().map(|member| StorageNode::of(&self.http, member)).collect();
     }
 
     fn sample(&self) -> Vec<StorageNode> {
-        let members = self.members.lock();
-        let sample = members.sample(&mut rand::rng(), SAMPLE);
-        sample.map(|member| StorageNode::of(&self.http, member)).collect()
+        self.nodes.lock().sample(&mut rand::rng(), SAMPLE).cloned().collect()
     }
 }
 

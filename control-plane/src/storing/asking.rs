@@ -12,7 +12,7 @@ use wcdn_walrus::{Pieces, PublisherError, QuiltPart, StoreOptions, Stored};
 
 use super::{
     Turn,
-    payments::STICKY_RETRIES,
+    payments::{STICKY_RETRIES, is_reuse},
     publishers::Candidate,
     verdict::{Paid, TOO_LARGE, UNREAD, Verdict},
 };
@@ -103,6 +103,8 @@ impl Turn {
         // Attempts made by an older control plane have recorded only their publisher.
         let is_recent = (1..=STICKY_RETRIES).contains(&upload.attempts) && !upload.asked.is_empty();
         let last = earlier.sticky_publisher().or(is_recent.then_some(upload.asked.as_str()));
+        // An upload of the same bytes that was given up may have left a purchase to reuse.
+        let last = last.or(earlier.latest_publisher().filter(|_| upload.attempts == 0));
         let candidates = shared.publishers.candidates(&shared.records, last).await;
         let mut has_fallback = false;
         for (place, publisher) in candidates.iter().enumerate() {
@@ -157,7 +159,10 @@ impl Turn {
                 let certificate = Certificate::of(name.clone(), stored);
                 let cost = certificate.cost_frost;
                 let encoded = shared.encoding.encoded_len(upload.length).unwrap_or_default();
-                shared.price.lock().paid(cost, encoded, upload.epochs);
+                let estimate = shared.price.lock().estimate(encoded, upload.epochs);
+                if !(is_again && is_reuse(cost, estimate)) {
+                    shared.price.lock().paid(cost, encoded, upload.epochs);
+                }
                 shared.publishers.stored(name, &shared.metrics);
                 shared.metrics.stored(name, began.elapsed(), cost);
                 return Ok(certificate);

@@ -35,6 +35,11 @@ impl Purchases {
         sticky.map(|purchase| purchase.publisher.as_str())
     }
 
+    /// Returns the publisher of the latest purchase, even if its cost has been written off.
+    pub(super) fn latest_publisher(&self) -> Option<&str> {
+        self.0.first().map(|purchase| purchase.publisher.as_str())
+    }
+
     /// Checks whether an earlier request for the blob may have been paid by this publisher.
     pub(super) fn includes(&self, publisher: &OriginName) -> bool {
         self.at(publisher.as_str()).is_some()
@@ -105,8 +110,7 @@ impl Turn {
         certificate: &mut Certificate,
     ) {
         let publisher = certificate.publisher.as_str();
-        // A publisher that reports a cost had no earlier purchase to reuse.
-        let reused = earlier.at(publisher).filter(|_| certificate.cost_frost == 0);
+        let reused = earlier.at(publisher).filter(|it| is_reuse(certificate.cost_frost, it.frost));
         let all = self.purchases(blob).await;
         let others = all.0.iter().filter(|purchase| purchase.publisher != publisher);
         for purchase in others.chain(reused) {
@@ -121,5 +125,24 @@ impl Turn {
     async fn is_unregistered(&self, blob: &BlobId) -> bool {
         let status = self.shared.committees.blob_status(blob).await;
         matches!(status, Some(BlobStatus::Nonexistent | BlobStatus::Deletable { .. }))
+    }
+}
+
+/// Checks whether the cost reported for a retry is too low for a new purchase.
+///
+/// A publisher that reuses a purchase reports 0, or only the cost of the epochs that it had to add.
+pub(super) fn is_reuse(reported: u64, estimate: u64) -> bool {
+    reported <= estimate / 2
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_reuse;
+
+    #[test]
+    fn a_top_up_is_a_reuse_and_a_purchase_below_the_list_price_is_not() {
+        let estimate = 26 * 100_000 + 20_000;
+        assert!(is_reuse(0, estimate) && is_reuse(100_000, estimate));
+        assert!(!is_reuse(26 * 71_464, estimate) && !is_reuse(estimate, estimate));
     }
 }

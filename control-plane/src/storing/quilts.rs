@@ -46,6 +46,8 @@ impl Turn {
             return self.store_made(&files, parts, quilt).await;
         }
         // One of them was deleted: the others make another quilt.
+        let ids: Vec<BlobId> = files.iter().map(|file| file.id).collect();
+        self.surely("write off", || self.store().write_off_quilt(self.fence, &id, &ids)).await;
         let places: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
         self.surely("place", || self.store().place_blobs(self.fence, &places)).await;
     }

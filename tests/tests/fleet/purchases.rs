@@ -102,6 +102,21 @@ async fn a_500_after_payment_counts_against_the_budget_and_the_purchase_is_reuse
 }
 
 #[tokio::test]
+async fn uploading_a_failed_file_again_reuses_its_purchase() {
+    let (fleet, uploader) =
+        fleet(|topology| topology.control.storing.give_up_after = Span::secs(1)).await;
+    let (publisher, content) = (fleet.publisher(), bytes(1, 5_000));
+    uploader.has_vault(json!({"name": "photos", "epochs": 1})).await;
+    fault(&publisher, json!({"fail_after_payment": true})).await;
+    let file = uploader.upload("a", &content).await;
+    uploader.sees(&file, "failed", 0).await;
+    fault(&publisher, json!({})).await;
+    uploader.upload("b", &content).await;
+    let file = uploader.sees(&file, "certified", 0).await;
+    assert_eq!((paid_frost(&publisher).await, &file["costFrost"]), (PRICE, &json!(PRICE)));
+}
+
+#[tokio::test]
 async fn an_unreported_cost_is_estimated_for_a_quilt_and_a_blob_that_walrus_has_is_free() {
     let delay = |topology: &mut Topology| topology.control.storing.quilt_delay = Span::millis(50);
     let (fleet, uploader) = fleet(delay).await;

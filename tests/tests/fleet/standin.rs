@@ -116,7 +116,9 @@ async fn the_publisher_answers_as_the_real_one_does() {
     let again = put("", 100).await.json();
     assert_eq!(again["newlyCreated"]["blobObject"]["blobId"], created["blobObject"]["blobId"]);
     put("?permanent=true", 100).await;
-    let again = put("", 100).await.json();
+    let deletable = put("", 100).await.json();
+    assert!(deletable["newlyCreated"].is_object(), "a deletable copy is always bought");
+    let again = put("?permanent=true", 100).await.json();
     assert_eq!(again["alreadyCertified"]["blobId"], created["blobObject"]["blobId"]);
     let refused = put("?deletable=true&permanent=true", 10).await;
     assert_eq!(refused.json()["error"]["details"][0]["reason"], "INVALID_BLOB_PERSISTENCE");

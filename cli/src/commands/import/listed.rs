@@ -93,6 +93,8 @@ impl Listed {
         client: &mut Client,
         output: &Output,
     ) -> Result<Outcome, Failure> {
+        // The control plane may wait for storage nodes before it adds each batch.
+        client.raise_call_timeout(std::time::Duration::from_secs(30));
         let (mut results, of) = (Vec::with_capacity(self.rows.len()), self.rows.len());
         let progress = Progress::new(output.is_quiet());
         for rows in self.rows.chunks(PIECE) {

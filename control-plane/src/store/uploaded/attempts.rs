@@ -19,7 +19,7 @@ pub(crate) struct UnconfirmedPurchase {
     pub(crate) publisher: String,
     /// Requests to the publisher, starting with the first one that may have been paid.
     pub(crate) attempts: u32,
-    /// The estimated cost; 0 after [`Outcome::NotRegistered`].
+    /// The estimated cost; 0 after [`Outcome::NotRegistered`], and once it has been added to the cost of a file.
     pub(crate) frost: u64,
 }
 
@@ -96,6 +96,19 @@ impl Store {
         }
         Ok(tx.commit().await?)
     }
+
+    /// Adds the unconfirmed purchases of a quilt that will not be stored to the cost of its remaining files.
+    pub(crate) async fn write_off_quilt(
+        &self,
+        fence: Fence,
+        quilt: &BlobId,
+        files: &[BlobId],
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        write_off(&mut tx, quilt, files).await?;
+        Ok(tx.commit().await?)
+    }
 }
 
 /// Reserves budget for an attempt and records it as possibly paid. Returns false if the budget is too small.
@@ -124,23 +137,33 @@ pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, 
     Ok(true)
 }
 
-/// Deletes the unconfirmed purchases of a blob, and returns their estimated total in FROST.
-pub(super) async fn take(tx: &mut Tx, blob: &BlobId) -> Result<u64, StoreError> {
-    let costs: Vec<i64> =
-        sqlx::query_scalar("DELETE FROM unconfirmed_purchases WHERE blob = $1 RETURNING frost")
-            .bind(&blob.as_bytes()[..])
-            .fetch_all(&mut **tx)
-            .await?;
-    Ok(costs.into_iter().map(number).fold(0, u64::saturating_add))
+/// Deletes the unconfirmed purchases of a blob.
+pub(super) async fn clear(tx: &mut Tx, blob: &BlobId) -> Result<(), StoreError> {
+    sqlx::query("DELETE FROM unconfirmed_purchases WHERE blob = $1")
+        .bind(&blob.as_bytes()[..])
+        .execute(&mut **tx)
+        .await?;
+    Ok(())
 }
 
 /// Adds the unconfirmed purchases of a blob that is given up to the cost of its files.
+///
+/// The rows stay, without a cost, so that another upload of the same bytes reuses the purchase.
 pub(super) async fn write_off(
     tx: &mut Tx,
     blob: &BlobId,
     files: &[BlobId],
 ) -> Result<(), StoreError> {
-    let frost = take(tx, blob).await?;
+    let costs: Vec<i64> =
+        sqlx::query_scalar("SELECT frost FROM unconfirmed_purchases WHERE blob = $1")
+            .bind(&blob.as_bytes()[..])
+            .fetch_all(&mut **tx)
+            .await?;
+    sqlx::query("UPDATE unconfirmed_purchases SET frost = 0 WHERE blob = $1")
+        .bind(&blob.as_bytes()[..])
+        .execute(&mut **tx)
+        .await?;
+    let frost = costs.into_iter().map(number).fold(0, u64::saturating_add);
     if frost == 0 || files.is_empty() {
         return Ok(());
     }

@@ -23,11 +23,11 @@ pub(in crate::store) async fn blobs(
     let reported = certification.cost_frost.saturating_sub(certification.estimated_cost_frost);
     let id = &certification.told.id;
     spent::settle(tx, id, reported, number(now)).await?;
-    if reported > 0 {
+    if reported > 0 && certification.estimated_cost_frost == 0 {
         // The publisher had no earlier purchase to reuse.
         spent::release(tx, id, &certification.publisher).await?;
     }
-    attempts::take(tx, id).await?;
+    attempts::clear(tx, id).await?;
     let count = certification.blobs.len().max(1) as u64;
     for blob in &certification.blobs {
         sqlx::query(

@@ -4,7 +4,7 @@
 //! try of which nobody heard the end, has lines of its own, which nobody changes.
 //!
 //! A 500 from a publisher creates a hold: one line for each blob and publisher, however many requests fail. A retry at that
-//! publisher draws on the hold, so an empty wallet cannot use up the budget.
+//! publisher draws on the hold, so repeated failures of one blob count once.
 
 use wcdn_proto::BlobId;
 

@@ -102,4 +102,6 @@ async fn a_blob_that_is_given_up_keeps_its_estimated_cost(on: Backend) {
         (stored.state, stored.cost_frost, stored.estimated_cost_frost),
         (VersionState::Failed, 30, 30)
     );
+    scene.store.write_off_quilt(scene.fence, &blob(1), &[blob(1)]).await.unwrap();
+    assert_eq!(scene.version("a").await.stored.cost_frost, 30, "an estimate is charged once");
 }
