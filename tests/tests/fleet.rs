@@ -113,6 +113,8 @@ mod smuggling;
 mod smuggling_elsewhere;
 #[path = "fleet/standin.rs"]
 mod standin;
+#[path = "fleet/storage_nodes.rs"]
+mod storage_nodes;
 #[path = "fleet/tusky.rs"]
 mod tusky;
 #[path = "fleet/uploads.rs"]

@@ -44,7 +44,7 @@ const MEANINGS: [(&str, &str); 18] = [
     ("412", "it is another revision by now"),
     ("413", "the body is too large"),
     ("415", "the body is of another kind, or packed"),
-    ("422", "the virus scanner found something"),
+    ("422", "the virus scanner found malware, or could not scan the file"),
     ("423", "another request writes to the upload"),
     ("426", "no WebSocket is asked for"),
     ("428", "If-Match is missing"),

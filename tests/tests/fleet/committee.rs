@@ -156,6 +156,3 @@ async fn a_full_node_that_fails_is_asked_again_and_gets_the_headers_that_it_want
         assert_eq!(known().await.problem, "");
     }
 }
-
-#[path = "storage_nodes.rs"]
-mod storage_nodes;
