@@ -54,6 +54,9 @@ serviceAccount:
 configCheck:
   # -- Validate the configuration in a Job before each install, upgrade and rollback.
   enabled: true
+  # -- Resources of the check Jobs, the test pod and its cleanup Job. If empty, they request 50m of CPU and 64Mi, with a limit of
+  # 128Mi and the workload's CPU limit, if it has one. Set this to meet a LimitRange.
+  resources: {}
 
 keys:
   # -- Secret with `cluster.key` and `issuer.key`, plus `signing.key` and `api.key` for a control plane. If empty, the first install
@@ -182,7 +185,8 @@ controlPlane:
   tls:
     # -- Serve gRPC and REST over TLS. Required if edges of other regions connect over the internet.
     enabled: false
-    # -- Secret with `tls.crt`, `tls.key` and `ca.crt`; the certificate must include `localhost`. If empty, the chart uses
+    # -- Secret with `tls.crt`, `tls.key` and `ca.crt`; the certificate must include `localhost`,
+    # `FULLNAME-control-plane.NAMESPACE.svc` and `FULLNAME-control-plane-nodes.NAMESPACE.svc`. If empty, the chart uses
     # `keys.existingSecret` or generates one.
     existingSecret: ""
     # -- Additional DNS names for a generated certificate.

@@ -43,18 +43,20 @@ END
 all_edges_have_joined() {
   addresses=$(getent ahosts "$EDGE_NODES" | cut -d ' ' -f 1 | sort -u)
   [ -n "$addresses" ] || { echo "$EDGE_NODES has no addresses; check that the edge pods are running"; return 1; }
-  count=0
+  count=0 skipped=0
   for address in $addresses; do
     case $address in *:*) address="[$address]" ;; esac
     if ! reply=$(request --max-time 5 "http://$address:$ADMIN_PORT/readyz/control-plane" 2>&1); then
-      case $reply in *"error: 404"*) echo "not checked, because the edge image is older than the chart"; return ;; esac
+      case $reply in *"error: 404"*) skipped=$((skipped + 1)); continue ;; esac
       echo "The edge at $address has no session: $reply"
       echo "Check controlPlane.endpoints, and that this region's keys and CA are those of the control plane."
       return 1
     fi
     count=$((count + 1))
   done
-  echo "$count of $count"
+  summary="$count of $((count + skipped))"
+  [ "$skipped" -eq 0 ] || summary="$summary; $skipped skipped, because their image is older than the chart"
+  echo "$summary"
 }
 
 # read_blob STATUS CURL_OPTION...

@@ -67,11 +67,16 @@ topologySpreadConstraints:
 {{- end }}
 {{- end }}
 
-{{/* Resources of the short-lived containers of hooks. */}}
+{{/* Resources of hook containers. A ResourceQuota may require a CPU limit, so the default has that of the workload, or of the edges. */}}
 {{- define "wcdn.hook.resources" -}}
-resources:
-  requests: {cpu: 50m, memory: 64Mi}
-  limits: {memory: 128Mi}
+{{- $default := dict "requests" (dict "cpu" "50m" "memory" "64Mi") "limits" (dict "memory" "128Mi") -}}
+{{- with (.values.resources | default .root.Values.edge.resources).limits.cpu -}}
+{{- $_ := set $default.limits "cpu" . -}}
+{{- /* A request must not exceed its limit. */ -}}
+{{- $millicores := mulf (toString . | trimSuffix "m") (toString . | hasSuffix "m" | ternary 1 1000) -}}
+{{- if lt $millicores 50.0 }}{{ $_ := set $default.requests "cpu" . }}{{ end -}}
+{{- end -}}
+resources: {{ (.root.Values.configCheck | default dict).resources | default $default | toJson }}
 {{- end }}
 
 {{/*

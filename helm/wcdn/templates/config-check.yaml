@@ -13,7 +13,9 @@ Each Job is derived from the rendered workload, so that it has the same variable
 {{- /* Helm applies extraObjects after the hooks, so the check cannot rely on anything that they name. */}}
 {{- $later := include (print .Template.BasePath "/extra.yaml") . }}
 {{- range .Values.image.pullSecrets }}
-{{- if and (include "wcdn.isNamedIn" (list .name $later)) (not (lookup "v1" "Secret" $.Release.Namespace .name)) }}{{ $parts = dict }}{{ end }}
+{{- /* On a first install, a parent chart may also create the Secret after the hooks. */}}
+{{- $mayComeLater := or $.Release.IsInstall (include "wcdn.isNamedIn" (list .name $later)) }}
+{{- if and $mayComeLater (not (lookup "v1" "Secret" $.Release.Namespace .name)) }}{{ $parts = dict }}{{ end }}
 {{- end }}
 
 {{- /* Secrets that earlier hooks create. */}}
@@ -70,12 +72,16 @@ Each Job is derived from the rendered workload, so that it has the same variable
 {{- $env = append $env (hasKey $fixed .name | ternary (dict "name" .name "value" (get $fixed .name)) .) }}
 {{- end }}
 {{- range $container.envFrom }}{{ $_ := set (.secretRef | default .configMapRef) "optional" true }}{{ end }}
+{{- $template := include "wcdn.configCheck.pod" (dict "at" $at "pod" $pod "container" $container "config" $config "env" $env "mounts" $mounts "volumes" $volumes) }}
+
+{{- /* A Job's pod template is immutable, and `helm template` always renders revision 1, so the name includes a hash. */}}
+{{- $suffix := printf "-%s-check-%d-%s" $part $.Release.Revision (sha256sum $template | trunc 8) }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   # Each revision has its own Job, so that an automatic rollback does not delete the log of the failed check.
-  name: {{ $name }}-check-{{ $.Release.Revision }}
+  name: {{ include "wcdn.fullname" $ | trunc (sub 63 (len $suffix) | int) | trimAll "-." }}{{ $suffix }}
   labels:
     {{- include "wcdn.labels" $at | nindent 4 }}
   annotations:
@@ -87,33 +93,38 @@ spec:
   activeDeadlineSeconds: 900
   ttlSecondsAfterFinished: 3600
   template:
-    metadata:
-      labels:
-        {{- include "wcdn.pod.labels" $at | nindent 8 }}
-      annotations:
-        # A service mesh's sidecar would keep the Job from completing.
-        sidecar.istio.io/inject: "false"
-        linkerd.io/inject: disabled
-        wcdn/config: {{ toJson $config }}
-    spec:
-      restartPolicy: Never
-      {{- pick $pod "automountServiceAccountToken" "enableServiceLinks" "securityContext" "imagePullSecrets" "nodeSelector" "tolerations" | toYaml | nindent 6 }}
-      {{- with dig "affinity" "nodeAffinity" "" $pod }}
-      affinity: {nodeAffinity: {{ toJson . }}}
-      {{- end }}
-      {{- /* An account that the chart creates may not exist yet. */}}
-      {{- if and $pod.serviceAccountName (lookup "v1" "ServiceAccount" $.Release.Namespace ($pod.serviceAccountName | default "default")) }}
-      serviceAccountName: {{ $pod.serviceAccountName }}
-      {{- end }}
-      containers:
-        - name: check
-          {{- pick $container "image" "imagePullPolicy" "securityContext" "envFrom" | toYaml | nindent 10 }}
-          args: [--check-config]
-          terminationMessagePolicy: FallbackToLogsOnError
-          env: {{ toJson $env }}
-          volumeMounts: {{ toJson $mounts }}
-          {{- include "wcdn.hook.resources" $ | nindent 10 }}
-      volumes: {{ toJson $volumes }}
+    {{- $template | nindent 4 }}
+{{- end }}
+
+{{- /* The pod template of a check Job. */}}
+{{- define "wcdn.configCheck.pod" -}}
+metadata:
+  labels:
+    {{- include "wcdn.pod.labels" .at | nindent 4 }}
+  annotations:
+    # A service mesh's sidecar would keep the Job from completing.
+    sidecar.istio.io/inject: "false"
+    linkerd.io/inject: disabled
+    wcdn/config: {{ toJson .config }}
+spec:
+  restartPolicy: Never
+  {{- pick .pod "automountServiceAccountToken" "enableServiceLinks" "securityContext" "imagePullSecrets" "nodeSelector" "tolerations" | toYaml | nindent 2 }}
+  {{- with dig "affinity" "nodeAffinity" "" .pod }}
+  affinity: {nodeAffinity: {{ toJson . }}}
+  {{- end }}
+  {{- /* An account that the chart creates may not exist yet. */}}
+  {{- if and .pod.serviceAccountName (lookup "v1" "ServiceAccount" .at.root.Release.Namespace (.pod.serviceAccountName | default "default")) }}
+  serviceAccountName: {{ .pod.serviceAccountName }}
+  {{- end }}
+  containers:
+    - name: check
+      {{- pick .container "image" "imagePullPolicy" "securityContext" "envFrom" | toYaml | nindent 6 }}
+      args: [--check-config]
+      terminationMessagePolicy: FallbackToLogsOnError
+      env: {{ toJson .env }}
+      volumeMounts: {{ toJson .mounts }}
+      {{- include "wcdn.hook.resources" .at | nindent 6 }}
+  volumes: {{ toJson .volumes }}
 {{- end }}
 
 {{- /* Whether a name appears as a YAML value in a text. Takes the list (name, text). */}}

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use serde_json::Value;
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},
     process::Command,
@@ -23,12 +24,23 @@ fn with(values: &str) -> Release {
     Release::with(&["--set=region=us-west", "--set", values])
 }
 
+fn edge_check(release: &Release) -> &Value {
+    release.all("Job").find(|job| name(job).contains("-edge-check-1-")).unwrap()
+}
+
+fn name(object: &Value) -> &str {
+    object["metadata"]["name"].as_str().unwrap()
+}
+
 /// Several of the releases name Secrets that do not exist yet.
 #[test]
 fn valid_configurations_pass_on_a_first_install() {
     for release in helm::releases() {
         let has_control_plane = release.find("StatefulSet", "wcdn-control-plane").is_some();
-        assert_eq!(config_checks(release).len(), 1 + usize::from(has_control_plane));
+        let lacks_pull_secret =
+            release.workloads().any(|one| one.to_string().contains("imagePullSecrets"));
+        let expected = if lacks_pull_secret { 0 } else { 1 + usize::from(has_control_plane) };
+        assert_eq!(config_checks(release).len(), expected);
         assert_eq!(errors(release), "");
     }
 }
@@ -51,7 +63,7 @@ fn an_invalid_value_fails_the_check_with_its_cause() {
 #[test]
 fn the_check_runs_before_every_change_unless_it_is_disabled() {
     let release = with("edge.replicas=2");
-    let job = release.find("Job", "wcdn-edge-check-1").unwrap();
+    let job = edge_check(&release);
     let events = &job["metadata"]["annotations"]["helm.sh/hook"];
     assert_eq!(events, "pre-install,pre-upgrade,pre-rollback");
     assert!(config_checks(&with("configCheck.enabled=false")).is_empty());
@@ -65,10 +77,43 @@ fn the_check_does_not_wait_for_objects_that_helm_creates_after_it() {
          edge.extraVolumeMounts[0].name=keys2,edge.extraVolumeMounts[0].mountPath=/more,\
          edge.config.cluster.previous_key_file=/more/key,edge.config.walrus.committee_file=/more/nodes",
     );
-    let pod = &release.find("Job", "wcdn-edge-check-1").unwrap()["spec"]["template"]["spec"];
+    let pod = &edge_check(&release)["spec"]["template"]["spec"];
     assert!(pod["serviceAccountName"].is_null() && !pod.to_string().contains("claimName"), "{pod}");
     assert_eq!(pod["containers"][0]["envFrom"][0]["secretRef"]["optional"], true);
     assert_eq!(errors(&release), "");
+}
+
+/// `kubectl apply` cannot change the pod template of an existing Job.
+#[test]
+fn a_job_gets_a_new_valid_name_when_its_pod_changes() {
+    let long = format!("fullnameOverride={}", "n".repeat(36));
+    let (old, new) = (with(&long), with(&format!("{long},podLabels.team=cdn")));
+    assert_eq!(new.all("Job").count(), 3);
+    for job in new.all("Job") {
+        assert!(name(job).len() <= 63 && old.find("Job", name(job)).is_none(), "{}", name(job));
+        assert!(job["spec"]["ttlSecondsAfterFinished"].is_number());
+    }
+}
+
+#[test]
+fn hooks_have_the_workloads_cpu_limit_unless_their_resources_are_set() {
+    let workloads = "edge.resources.limits.cpu=1500m,controlPlane.resources.limits.cpu=1500m";
+    for (more, limit) in [("", "1500m"), (",configCheck.resources.limits.cpu=300m", "300m")] {
+        let release = with(&format!("{workloads}{more}"));
+        let jobs = release.all("Job").map(|job| &job["spec"]["template"]);
+        for pod in jobs.chain(release.all("Pod")) {
+            assert_eq!(pod["spec"]["containers"][0]["resources"]["limits"]["cpu"], limit);
+        }
+    }
+}
+
+#[test]
+fn an_endpoint_that_the_chart_adds_may_also_be_listed() {
+    let edges = with("edge.replicas=2");
+    let config = edges.find("ConfigMap", "wcdn-edge").unwrap().to_string();
+    let start = config.find("http://wcdn-control-plane.").unwrap();
+    let (host, _) = config[start..].split_once(":4501").unwrap();
+    assert_eq!(errors(&with(&format!("controlPlane.endpoints={{{host}:4501}}"))), "");
 }
 
 #[tokio::test]

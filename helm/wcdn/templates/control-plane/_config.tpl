@@ -12,6 +12,8 @@
 {{- /* DNS caches keep a replaced pod's address for up to 30 s, but the ClusterIP does not change. Edges keep one session. */ -}}
 {{- $service := include "wcdn.host" (dict "root" . "part" "control-plane") -}}
 {{- $own := list (printf "%s://%s:4501" $scheme (include "wcdn.controlPlane.host" .)) (printf "%s://%s:4501" $scheme $service) -}}
+{{- /* Edges reject a duplicate, and the operator may have listed these URLs too. */ -}}
+{{- range $own }}{{ $all = without ($all | default list) . (print . "/") }}{{ end -}}
 {{- $all = concat $own $all -}}
 {{- end -}}
 {{- toJson $all -}}

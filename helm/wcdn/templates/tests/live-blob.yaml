@@ -32,7 +32,7 @@ spec:
       {{- /* Kubernetes expands $(NAME) in arguments, and turns $$ into $. */}}
       command: [sh, -c, {{ .Files.Get "files/test.sh" | replace "$" "$$" | toJson }}]
       {{- include "wcdn.container.manners" $at | nindent 6 }}
-      {{- include "wcdn.hook.resources" . | nindent 6 }}
+      {{- include "wcdn.hook.resources" $at | nindent 6 }}
       env:
         - name: POD_UID
           valueFrom: {fieldRef: {fieldPath: metadata.uid}}
