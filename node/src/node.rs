@@ -4,6 +4,7 @@ mod follow;
 mod gossip;
 mod peering;
 mod reload;
+mod startup;
 
 use std::{array, io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -179,7 +180,7 @@ pub fn start(
     }
     peering.serve(&config, &edge, listeners.peer, &connections, &refuse, &accepting);
     let (starting, redis) = (health.clone(), edge.fills.redis().cloned());
-    let knowing = follow::begin(Arc::clone(&log), config.control.start_grace.duration());
+    let knowing = startup::wait_for_log(Arc::clone(&log), config.control.start_grace.duration());
     services.spawn(close.clone().run_until_cancelled_owned(async move {
         if let Some(redis) = redis {
             redis.settled().await;

@@ -22,7 +22,10 @@ use wcdn_proto::{
 };
 use wcdn_walrus::{Encoding, InvalidShards, StorageNode};
 
-use crate::{config::Config, origin::Pool, secrets::Secrets, storage_nodes::Membership};
+use crate::{
+    cache::redis::metrics::RedisMetrics, config::Config, origin::Pool, secrets::Secrets,
+    storage_nodes::Membership,
+};
 
 /// Aggregators, and storage nodes, that one self-test contacts at most. Mainnet has about 50 and 100.
 const MAX_PROBES: usize = 256;
@@ -36,6 +39,8 @@ pub(crate) struct SelfTest {
     pool: Pool,
     membership: Arc<Membership>,
     encoding: Encoding,
+    /// Present if the edge uses Redis.
+    redis: Option<Arc<RedisMetrics>>,
     serves_all: bool,
     has_public_url: bool,
     /// The certificate for viewers, and the setting that provides it.
@@ -50,6 +55,7 @@ impl SelfTest {
         secrets: &Secrets,
         pool: Pool,
         membership: Arc<Membership>,
+        redis: Arc<RedisMetrics>,
     ) -> Result<Self, InvalidShards> {
         let setting = if config.tls.acme.is_some() { "tls.acme" } else { "tls.certificate" };
         let client_pem = secrets.control_identity.as_ref().map(|(certificate, _)| certificate);
@@ -57,6 +63,7 @@ impl SelfTest {
             pool,
             membership,
             encoding: Encoding::new(config.walrus.n_shards)?,
+            redis: (!config.redis.urls.is_empty()).then_some(redis),
             serves_all: config.content.only.is_none(),
             has_public_url: config.node.url.is_some(),
             certificates: secrets.certificates.clone().map(|certificates| (setting, certificates)),
@@ -70,6 +77,7 @@ impl SelfTest {
             serves_all: self.serves_all,
             has_public_url: self.has_public_url,
             certificates: self.expiries(),
+            redis_available: self.redis.as_ref().map(|redis| redis.available.get() >= 1.0),
             ..SelfTestResult::default()
         };
         if request.probe {
@@ -121,5 +129,7 @@ fn timed_out() -> String {
 
 /// Formats an error with its causes. The length is limited because remote servers choose part of the text.
 fn describe(error: &dyn Error) -> String {
-    with_causes(error).chars().take(300).collect()
+    let text = with_causes(error);
+    // rustls appends a link to its manual.
+    text.split(": https://docs.rs/").next().unwrap_or_default().chars().take(300).collect()
 }

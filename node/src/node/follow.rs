@@ -29,6 +29,7 @@ use crate::{
         origins::PoolSelection,
         report::Sources,
         session::Context,
+        stop_marker::StopMarker,
         traffic::{self, Meters, Recorder},
     },
     edge::Edge,
@@ -150,8 +151,13 @@ pub(super) fn start(
     let (meters, machine) =
         tell_traffic(config, (edge, metrics), open_sessions.clone(), tasks, shutdown);
     let join_status = JoinStatus::default();
+    let stop_marker = StopMarker::new(config.node.state_dir.as_deref());
+    if stop_marker.is_set() {
+        log.postpone_begin();
+    }
     let (pool, membership) = (edge.fills.pool().clone(), Arc::clone(&edge.membership));
-    let self_test = SelfTest::new(config, secrets, pool, membership).map_err(io::Error::other)?;
+    let self_test = SelfTest::new(config, secrets, pool, membership, Arc::clone(&metrics.redis))
+        .map_err(io::Error::other)?;
     let context = Context {
         register,
         open_sessions,
@@ -175,6 +181,7 @@ pub(super) fn start(
         cordon: edge.viewers.cordon.clone(),
         join_status: join_status.clone(),
         issuer_keys: config.gossip.issuer_keys.clone(),
+        stop_marker,
     };
     let resolver = Resolver::new(config.dns.options());
     Sessions { endpoints, resolver, context }.start(tasks, shutdown);
@@ -348,19 +355,6 @@ fn reached_at(listens: SocketAddr, advertised: Option<SocketAddr>) -> SocketAddr
         Some(known) if listens.ip().is_unspecified() => SocketAddr::new(known.ip(), listens.port()),
         _ => listens,
     }
-}
-
-/// Waits until the node knows enough to serve, or has waited long enough.
-pub(super) async fn begin(log: Arc<Log>, grace: Duration) {
-    let mut applied = log.positions.watch();
-    let knowing = applied.wait_for(|_| log.has_begun());
-    if timeout(grace, knowing).await.is_err() {
-        tracing::warn!(
-            waited = ?grace,
-            "no control plane tells what is removed and withheld; serving all the same"
-        );
-    }
-    log.begin();
 }
 
 #[cfg(test)]

@@ -71,7 +71,7 @@ pub(super) async fn probe_all(
     let probes = origins.iter().map(|origin| {
         let ejected = reports.iter().any(|it| it.name == *origin.name() && it.is_banned);
         async move {
-            let probe = run.probe(origin.aggregator(), blob).await.unwrap_or_else(
+            let probe = Box::pin(run.probe(origin.aggregator(), blob)).await.unwrap_or_else(
                 |Failure(result, error)| AggregatorProbe {
                     result: result.into(),
                     error,
@@ -92,7 +92,7 @@ impl Run {
     ) -> Result<AggregatorProbe, Failure> {
         let (is_up, read) = tokio::join!(with_timeout(check_backend(aggregator)), async {
             match blob {
-                Some(id) => self.read(aggregator, id).await,
+                Some(id) => Box::pin(self.read(aggregator, id)).await,
                 None => Ok(AggregatorProbe {
                     result: ReadResult::Reachable.into(),
                     ..Default::default()

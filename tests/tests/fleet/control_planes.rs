@@ -185,8 +185,8 @@ async fn a_block_reaches_every_edge_soon_after_the_control_plane_moves() {
     let moved = Instant::now();
     let change = operator.begin_block(&ids).await;
     eventually("every edge applies it", async || operator.receipt(&change).await.complete).await;
-    // It takes about 2 s. The limit leaves room for a busy host, and is well below the TTL.
-    assert!(moved.elapsed() < Duration::from_secs(10), "{:?}", moved.elapsed());
+    // It takes about 2 s. The limit is the documented one.
+    assert!(moved.elapsed() < Duration::from_secs(5), "{:?}", moved.elapsed());
     for edge in 0..EDGES {
         let reply = fleet.client.get(&fleet.edge(edge, &format!("/cdn/{}", ids[0]))).await;
         assert_eq!(reply.status, StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS);
