@@ -122,7 +122,7 @@ pub(crate) async fn run(
         Command::Hooks(args) => hooks::run(&mut connect().await?, output, args).await,
         Command::Webhooks(args) => webhooks::run(&mut connect().await?, output, *args).await,
         Command::Stats(args) => stats::run(&mut connect().await?, output, *args).await,
-        Command::Audit(args) => audit_log(connect, output, *args).await,
+        Command::Audit(args) => Box::pin(audit_log(connect, output, *args)).await,
         Command::Status => status::show(&mut connect().await?, output).await,
         Command::Doctor(args) => doctor::run(&mut connect().await?, output, args).await,
         Command::Completions { shell } => completions(output, shell),

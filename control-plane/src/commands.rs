@@ -23,7 +23,7 @@ use crate::{
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
     /// The store cannot be used.
-    #[error("the store cannot be used")]
+    #[error("the command failed")]
     Store(#[from] StoreError),
     /// There is none, and no other was named.
     #[error(

@@ -28,7 +28,11 @@ use self::{
     schedule::Schedule,
     source::{Chain, Source},
 };
-use crate::{config::Config, jobs::Jobs, store::now_ms};
+use crate::{
+    config::{self, Config},
+    jobs::Jobs,
+    store::now_ms,
+};
 
 /// What is known of storage nodes. Clones share it.
 #[derive(Debug, Clone)]
@@ -45,6 +49,8 @@ struct Shared {
     network: Option<Network>,
     /// Whether it is read at all.
     is_read: bool,
+    /// Settings for [`Committees::test_source`].
+    source: (config::Walrus, Headers),
     statuses: StatusClient,
     metrics: CommitteeMetrics,
 }
@@ -89,7 +95,7 @@ impl Committees {
     ) -> Self {
         let source = Source::of(&config.walrus, headers.clone());
         let has_chain = matches!(source, Some(Source::Chain(_)));
-        let chain = if has_chain { None } else { Chain::of(&config.walrus, headers) };
+        let chain = if has_chain { None } else { Chain::of(&config.walrus, headers.clone()) };
         let metrics = CommitteeMetrics::default();
         if source.is_some() {
             metrics.register(registry);
@@ -105,6 +111,7 @@ impl Committees {
             allow_private: config.health.allow_private,
             network: config.walrus.network.public(),
             is_read: source.is_some(),
+            source: (config.walrus.clone(), headers),
             statuses: StatusClient::new(config.health.allow_private),
             metrics,
         });
@@ -137,6 +144,13 @@ impl Committees {
             age_ms: if told.read_at_ms == 0 { 0 } else { now_ms().saturating_sub(told.read_at_ms) },
             problem: self.shared.problem.lock().clone(),
         })
+    }
+
+    /// Reads the committee from its source without applying it. Returns the error, if any.
+    pub(crate) async fn test_source(&self) -> Option<String> {
+        let (walrus, headers) = &self.shared.source;
+        let read = Source::of(walrus, headers.clone())?.read(self.shared.allow_private).await;
+        read.err().map(|error| wcdn_daemon::with_causes(&error))
     }
 
     /// The present epoch, if it is known.

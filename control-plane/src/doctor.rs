@@ -68,22 +68,25 @@ impl Doctor {
         let _permit = self.runs.try_acquire().map_err(|_| Refusal::Full { what: "doctor runs" })?;
         let blob = blob.or(health.prober.known_blob());
         let known = nodes.tracker.lock().nodes(Instant::now());
+        let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
         let edges = self_tests::describe(nodes, &known).await;
-        let (regions, urls, publishers, database) = tokio::join!(
+        let (regions, urls, publishers, database, committee) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(&self.http, health, &edges.tested, blob, self.is_public_network),
             publishers::check(health, store),
             fleet::database_clock(store),
+            storage_nodes::read_committee(committees),
         );
-        let mut checks = fleet::nodes(&known);
+        let mut checks = fleet::nodes(&known, &stopped);
         checks.extend(edges.skipped);
         checks.extend(fleet::versions(&known));
         checks.extend(regions.skipped);
         checks.extend(regions.tested.iter().map(|edge| aggregators::read(edge, blob)));
         checks.extend(aggregators::each(&regions.tested));
-        checks.push(storage_nodes::committee(committees.status()));
+        checks.push(storage_nodes::committee(committee));
         checks.extend(regions.tested.iter().map(|edge| storage_nodes::metadata(edge, blob)));
         checks.extend(publishers);
+        checks.extend(fleet::redis(&edges.tested));
         checks.extend(urls.checks);
         checks.extend(fleet::clocks(&edges.tested, database));
         checks.extend(certificates::check(

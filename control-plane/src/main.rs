@@ -60,9 +60,8 @@ enum Command {
         /// The file to create, or - for standard output.
         file: PathBuf,
     },
-    /// Replace the SQLite file by a copy, while no control plane runs on it. A new epoch begins: edges take all
-    /// they hold as unproven. A copy that is put into place by hand does not begin one, and is noticed
-    /// only once an edge reports more than it holds: always use this command.
+    /// Replace the SQLite file with a backup. Stop the control plane first. This begins a new epoch, so edges
+    /// refetch their cached content. Do not copy a backup into place by hand, because edges may not notice it.
     Restore {
         /// The backup file, or - for standard input.
         file: PathBuf,
@@ -160,7 +159,7 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
             };
             println!("restored {} from {source}", store.path.display());
             if let Some(replaced) = replaced {
-                println!("what was there is in {}", replaced.display());
+                println!("the previous store was moved to {}", replaced.display());
             }
         }
         Command::RaiseEpoch { least } => {

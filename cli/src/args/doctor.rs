@@ -20,7 +20,7 @@ pub(crate) struct DoctorArgs {
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     pub(crate) blob: Option<BlobId>,
     /// Also upload a small test file to this vault and wait until every region has it. This pays
-    /// for one epoch of storage
+    /// for one epoch of storage, and needs the files:write scope
     #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) upload: Option<String>,
     /// How long to wait for the test upload

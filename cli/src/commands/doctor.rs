@@ -43,25 +43,27 @@ pub(super) async fn run(
     let request =
         DiagnoseRequest { blob_id: args.blob.map(|id| id.to_string()).unwrap_or_default() };
     let rpc = async |admin: &mut Admin, request| admin.doctor.diagnose(request).await;
-    let mut checks = client.call("the checks", request, rpc).await?.checks;
+    let mut checks = client.call("the doctor request", request, rpc).await?.checks;
     if let Some(vault) = args.upload {
         checks.push(upload::check(client, vault, args.timeout).await);
     }
     let with = |status| checks.iter().filter(|check| check.status() == status).count();
     let (passed, warnings) = (with(CheckStatus::Pass), with(CheckStatus::Warn));
     let failed = checks.len() - passed - warnings;
+    let of = checks.len();
+    checks.retain(|check| !output.is_quiet() || check.status() != CheckStatus::Pass);
     if output.is_json() {
         output
             .document(&Document { ok: failed == 0, checks: checks.iter().map(line).collect() })?;
     } else {
-        output.uncut_table(&table(&checks, output.is_quiet()))?;
+        output.uncut_table(&table(&checks))?;
         output.remark("")?;
         let warnings = count(warnings as u64, "warning");
         output.remark(&format!("{passed} passed, {warnings}, {failed} failed"))?;
     }
     match failed {
         0 => Ok(Outcome::Done),
-        _ => Err(Failure::NotAll { failed, of: checks.len(), what: "checks failed" }),
+        _ => Err(Failure::NotAll { failed, of, what: "checks failed" }),
     }
 }
 
@@ -83,9 +85,9 @@ fn label(status: CheckStatus) -> (&'static str, Tone) {
     }
 }
 
-fn table(checks: &[Check], only_problems: bool) -> Table<4> {
+fn table(checks: &[Check]) -> Table<4> {
     let mut table = Table::new(["STATUS", "CHECK", "SUBJECT", "RESULT"]);
-    for check in checks.iter().filter(|it| !only_problems || it.status() != CheckStatus::Pass) {
+    for check in checks {
         let (status, tone) = label(check.status());
         let Line { name, subject, message, next_step, .. } = line(check);
         let result = match next_step {

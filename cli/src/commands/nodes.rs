@@ -77,7 +77,7 @@ pub(super) async fn run(
 
 async fn forget(client: &mut Client, output: &Output, node: String) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.forget_node(request).await;
-    client.call("the node", ForgetNodeRequest { node: node.clone() }, rpc).await?;
+    client.call("the forget request", ForgetNodeRequest { node: node.clone() }, rpc).await?;
     if output.is_json() {
         output.document(&serde_json::json!({"node": node, "forgotten": true}))?;
     } else {

@@ -53,8 +53,9 @@ pub(super) fn read(edge: &Edge, blob: Option<BlobId>) -> Check {
     } else {
         let example = probes.first().map(|it| format!(" ({}: {})", it.name, it.error));
         subject.fail(
-            format!("no aggregator is reachable from {node}{}", example.unwrap_or_default()),
-            "Check the edge's DNS and egress rules, and the URLs in: wcdn origins",
+            format!("no aggregator is reachable and working from {node}{}", example.unwrap_or_default()),
+            "For connection errors, check the edge's DNS and egress rules. For error responses, check \
+             the aggregators or add others: wcdn origins",
         )
     }
 }

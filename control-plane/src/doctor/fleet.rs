@@ -26,7 +26,7 @@ const SKEW_FAILURE_MS: u64 = 60_000;
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reports the connected edges, and each edge that is not in sync.
-pub(super) fn nodes(known: &[NodeStatus]) -> Vec<Check> {
+pub(super) fn nodes(known: &[NodeStatus], stopped: &[NodeStatus]) -> Vec<Check> {
     let live = known.iter().filter(|node| node.state == State::Live && node.has_session);
     let mut regions = BTreeMap::<_, usize>::new();
     live.for_each(|node| *regions.entry(&node.who.region).or_default() += 1);
@@ -41,7 +41,15 @@ pub(super) fn nodes(known: &[NodeStatus]) -> Vec<Check> {
             Subject::new("nodes", "").pass(format!("{} in sync ({regions})", count(edges, "edge")))
         }
     };
-    [summary].into_iter().chain(known.iter().filter_map(node_problem)).collect()
+    let dark = stopped.iter().filter(|node| !regions.contains_key(&node.who.region));
+    let dark: BTreeMap<_, _> = dark.map(|node| (&node.who.region, &node.who.node)).collect();
+    let dark = dark.into_iter().map(|(region, node)| {
+        Subject::new("nodes", region).fail(
+            format!("no edge is running in this region; {node} has stopped"),
+            format!("Start an edge there. If the region is retired, run: wcdn nodes forget {node}"),
+        )
+    });
+    [summary].into_iter().chain(dark).chain(known.iter().filter_map(node_problem)).collect()
 }
 
 fn node_problem(node: &NodeStatus) -> Option<Check> {
@@ -50,8 +58,8 @@ fn node_problem(node: &NodeStatus) -> Option<Check> {
     let check = match node.state {
         State::Live if node.has_session => return None,
         State::Live => subject.warn(
-            "the edge receives events but has no session with this control plane",
-            "Check control.endpoints on the edge. Its log says why it cannot connect.",
+            "the edge has no session with this control plane; it may have just crashed",
+            "Check that the edge is running. If it is, its log shows why it cannot connect.",
         ),
         State::Unconfirmed | State::Fenced => subject.fail(
             format!(
@@ -61,7 +69,7 @@ fn node_problem(node: &NodeStatus) -> Option<Check> {
         ),
         State::Lost => subject.fail(
             "the edge is lost, so purge and block receipts are incomplete",
-            format!("Start the edge. If it is gone for good, run: wcdn nodes forget {name}"),
+            format!("Start the edge. If it was removed permanently, run: wcdn nodes forget {name}"),
         ),
     };
     Some(check)
@@ -129,6 +137,28 @@ fn skewed_clock(subject: &str, skew_ms: i64) -> Option<Check> {
         format!("clock skew: {seconds} s {direction} the control plane"),
         "Enable time synchronisation (NTP) on both hosts.",
     ))
+}
+
+/// Checks each region's Redis. An outage is a warning, because edges serve without it.
+pub(super) fn redis(edges: &[Edge]) -> Vec<Check> {
+    let mut regions = BTreeMap::<_, Vec<_>>::new();
+    for edge in edges {
+        if let Some(is_available) = edge.result.redis_available {
+            let affected = regions.entry(&edge.who.region).or_default();
+            affected.extend((!is_available).then_some(&edge.who.node));
+        }
+    }
+    let check = |(region, affected): (_, Vec<_>)| match affected.is_empty() {
+        true => Subject::new("redis", region).pass("available to every edge"),
+        false => Subject::new("redis", region).warn(
+            format!(
+                "Redis is unavailable to {}, so more requests go to aggregators",
+                list(affected)
+            ),
+            "Check that Redis is running, and redis.urls and the password on the edge.",
+        ),
+    };
+    regions.into_iter().map(check).collect()
 }
 
 /// Warns about edges that act as an open proxy for all of Walrus.

@@ -88,7 +88,7 @@ async fn check_one(
     match outcome.map(|(_, probe)| probe.outcome) {
         Ok(Ok(())) => subject.pass(format!("{text} serves the blob intact")),
         Ok(Err(fault)) if fault.kind == FaultKind::Unknown => subject.warn(
-            format!("{reachable}, but the blob could not be verified: {}", fault.reason),
+            format!("{reachable}, but the blob was not verified ({})", fault.reason),
             format!("See what it returns with: curl -i {text}/cdn/{blob}"),
         ),
         Ok(Err(fault)) => subject.fail(

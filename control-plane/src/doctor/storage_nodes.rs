@@ -1,5 +1,8 @@
 //! Checks of the Walrus committee, and of the metadata that its storage nodes return.
 
+use std::time::Duration;
+
+use tokio::time::timeout;
 use wcdn_proto::{
     BlobId,
     pb::admin::v1::{Check, Committee},
@@ -9,10 +12,20 @@ use super::{
     check::{Subject, count},
     self_tests::Edge,
 };
+use crate::committee::Committees;
+
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// What an operator loses without storage-node metadata.
 const CONSEQUENCE: &str =
     "verification is slower, and blobs above verify.max are served unverified";
+
+/// Returns the committee in use, with the error of a fresh attempt to read it, if that fails.
+pub(super) async fn read_committee(committees: &Committees) -> Option<Committee> {
+    let error = timeout(TIMEOUT, Box::pin(committees.test_source())).await;
+    let error = error.unwrap_or_else(|_| Some(format!("no response within {TIMEOUT:?}")));
+    Some(Committee { problem: error.unwrap_or_default(), ..committees.status()? })
+}
 
 /// Checks that the control plane has read the list of storage nodes.
 pub(super) fn committee(status: Option<Committee>) -> Check {
@@ -33,7 +46,7 @@ pub(super) fn committee(status: Option<Committee>) -> Check {
         (0, false) => subject.fail(format!("cannot read the committee: {problem}"), next_step),
         (_, true) => subject.pass(known),
         (_, false) => {
-            subject.warn(format!("{known}; the last refresh failed: {problem}"), next_step)
+            subject.warn(format!("{known}; it cannot be refreshed: {problem}"), next_step)
         }
     }
 }
@@ -56,7 +69,8 @@ pub(super) fn metadata(edge: &Edge, blob: Option<BlobId>) -> Check {
                   have private addresses, set health.allow_private on the control plane.";
     let valid = probes.iter().filter(|probe| probe.has_metadata).count();
     if failed.len() == probes.len() {
-        let message = format!("no storage node returns metadata to {node}{example}: {CONSEQUENCE}");
+        let message =
+            format!("no storage node returns metadata to {node}, so {CONSEQUENCE}{example}");
         subject.fail(message, egress)
     // Walrus itself tolerates the failure of a third of its shards.
     } else if failed.len() * 3 > probes.len() {

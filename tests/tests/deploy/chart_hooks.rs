@@ -112,7 +112,7 @@ fn an_endpoint_that_the_chart_adds_may_also_be_listed() {
     let edges = with("edge.replicas=2");
     let config = edges.find("ConfigMap", "wcdn-edge").unwrap().to_string();
     let start = config.find("http://wcdn-control-plane.").unwrap();
-    let (host, _) = config[start..].split_once(":4501").unwrap();
+    let (host, _) = config.get(start..).unwrap().split_once(":4501").unwrap();
     assert_eq!(errors(&with(&format!("controlPlane.endpoints={{{host}:4501}}"))), "");
 }
 

@@ -206,6 +206,29 @@ async fn an_expired_certificate_fails_on_the_edge_and_at_its_public_url() {
 }
 
 #[tokio::test]
+async fn a_stopped_region_a_dead_redis_and_an_unreachable_full_node_are_reported() {
+    let (mut fleet, _) = start(|topology| {
+        let port = wcdn_dev::ports::quiet().unwrap();
+        topology.edge.redis.urls = vec![format!("redis://127.0.0.1:{port}").parse().unwrap()];
+    })
+    .await;
+    let faults = format!("{}/_faults", fleet.cluster.standin().unwrap().full_node_url);
+    let request = fleet.client.request(Method::PUT, &faults).body(r#"{"refuse":true}"#);
+    assert!(request.header("content-type", "application/json").send().await.status.is_success());
+    let report = doctor(&fleet, &[]).await;
+    report.assert("warn", "redis", "eu-west", "unavailable to eu-west-1");
+    report.assert("warn", "committee", "", "cannot be refreshed");
+
+    let elsewhere = |config: &mut wcdn_node::Config| {
+        config.node.id = "eu-west-2".parse().unwrap();
+        (config.node.region, config.node.state_dir) = ("eu-west".parse().unwrap(), None);
+    };
+    fleet.cluster.restart_edge(0, elsewhere).await.unwrap();
+    fleet.operator().sees(3).await;
+    doctor(&fleet, &[]).await.assert("fail", "nodes", "us-west", "us-west-1 has stopped");
+}
+
+#[tokio::test]
 async fn a_skewed_clock_fails() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, _) = start(|topology| {

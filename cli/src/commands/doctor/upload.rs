@@ -32,7 +32,7 @@ pub(super) async fn check(client: &mut Client, vault: String, limit: Span) -> Ch
         ),
         Ok(Ok(())) | Err(_) => evaluate(&version.unwrap_or_default(), limit),
     };
-    if was_accepted && !delete(client, &path).await {
+    if was_accepted && !delete(client, &path).await.unwrap_or(false) {
         message.push_str("; the test file could not be deleted");
         next_step = format!("{next_step} Run: wcdn files rm {path}").trim_start().to_owned();
         status = status.max(CheckStatus::Warn);
@@ -47,6 +47,8 @@ async fn store(
     name: String,
     version: &mut Option<Version>,
 ) -> Result<(), Failure> {
+    // Deleting the file before it exists shows that this key will be allowed to clean up.
+    delete(client, &format!("{vault}/{name}")).await?;
     let content = format!("Test file {name}, uploaded by wcdn doctor.\n");
     let size = Some(content.len() as u64);
     let head =
@@ -95,9 +97,9 @@ fn evaluate(version: &Version, limit: Span) -> (CheckStatus, String, String) {
     }
 }
 
-async fn delete(client: &mut Client, path: &str) -> bool {
+async fn delete(client: &mut Client, path: &str) -> Result<bool, Failure> {
     let request = DeleteFilesRequest { files: vec![path.to_owned()] };
     let rpc = async |admin: &mut Admin, request| admin.files.delete_files(request).await;
-    let response = client.call(WHAT, request, rpc).await;
-    response.is_ok_and(|response| response.results.iter().all(|result| result.reason.is_empty()))
+    let response = client.call(WHAT, request, rpc).await?;
+    Ok(response.results.iter().all(|result| result.reason.is_empty()))
 }
