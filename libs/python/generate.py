@@ -83,7 +83,7 @@ def declared(name: str, schema: Schema) -> str:
     bases = [type_of(part) for part in parts if "$ref" in part]
     own = [part for part in parts if "$ref" not in part]
     if any("properties" not in part for part in own):
-        return f'\n{name}: TypeAlias = "{type_of(schema)}"\n{doc(schema)}'
+        return f"\n{name}: TypeAlias = {json.dumps(type_of(schema))}\n{doc(schema)}"
     fields = {field: its for part in own for field, its in part["properties"].items()}
     required = {field for part in own for field in part.get("required", [])}
     kinds = {

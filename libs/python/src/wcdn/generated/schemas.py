@@ -317,7 +317,7 @@ class Check(TypedDict):
     """The node, region or origin that was checked; null for the whole deployment."""
 
 
-CheckStatus: TypeAlias = "Literal["pass", "warn", "fail"]"
+CheckStatus: TypeAlias = "Literal[\"pass\", \"warn\", \"fail\"]"
 """The outcome of a check."""
 
 
