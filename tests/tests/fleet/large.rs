@@ -98,8 +98,9 @@ fn without_beginning(page: &[u8], head: &str) -> Vec<u8> {
     }
     let (length, total) = (last + 1 - first, page.len());
     let status = if in_query.is_some() { "200 OK" } else { "206 Partial Content" };
+    let id = head.split(['/', ' ']).nth(4).unwrap();
     let head = format!(
-        "HTTP/1.1 {status}\r\ncontent-range: bytes {first}-{last}/{total}\r\n\
+        "HTTP/1.1 {status}\r\netag: {id}-{first}-{length}\r\ncontent-range: bytes {first}-{last}/{total}\r\n\
          content-length: {length}\r\nconnection: close\r\n\r\n"
     );
     [head.as_bytes(), &page[first..=last]].concat()

@@ -151,7 +151,7 @@ impl Aggregator {
             return Ok(true);
         }
         // Once one byte has been read completely, such a cache returns it for an invalid range too.
-        let first = self.get_byte_range(id, 0, 1).await?;
+        let first = self.get_byte_range(id, start, 1).await?;
         if first.status() != StatusCode::OK {
             return Err(AggregatorError::read(first).await);
         }

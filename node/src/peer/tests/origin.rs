@@ -51,7 +51,8 @@ async fn answer(mut stream: TcpStream, body: Bytes, asks: Asks, holds_first: Arc
             Ok(more) => got += more,
         }
     }
-    let text = String::from_utf8_lossy(&request[..got]).to_lowercase();
+    let original = String::from_utf8_lossy(&request[..got]).into_owned();
+    let text = original.to_lowercase();
     let pair = |before: &str, between: &str, after: char| {
         let (first, rest) = text.split_once(before)?.1.split_once(between)?;
         Some((first.parse::<u64>().ok()?, rest.split_once(after)?.0.parse::<u64>().ok()?))
@@ -69,7 +70,9 @@ async fn answer(mut stream: TcpStream, body: Bytes, asks: Asks, holds_first: Arc
         Some((from, to)) => {
             let part = usize::try_from(from).unwrap()..usize::try_from(to).unwrap() + 1;
             let head = format!("206 P\r\ncontent-range: bytes {from}-{to}/{}\r\n", body.len());
-            (if in_query.is_some() { "200 OK\r\n".to_owned() } else { head }, body.slice(part))
+            let id = original.split('/').nth(3).unwrap();
+            let tagged = format!("200 OK\r\netag: {id}-{from}-{}\r\n", part.len());
+            (if in_query.is_some() { tagged } else { head }, body.slice(part))
         }
     };
     let length = bytes.len();

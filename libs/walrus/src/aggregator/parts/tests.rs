@@ -48,6 +48,7 @@ fn cached(request: &str) -> Reply {
     match request {
         "range" | "whole" => (200, ID.to_string(), "0123456789"),
         "start=0&length=1" => (200, format!("{ID}-0-1"), "0"),
+        "start=2&length=1" => (200, format!("{ID}-2-1"), "2"),
         "start=2&length=3" => (200, format!("W/\"{ID}-2-3\""), "234"),
         _ => (400, String::new(), OUT_OF_BOUNDS),
     }
