@@ -104,7 +104,8 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 33] = [
+const SENT_AS: [(&str, &str); 34] = [
+    ("blob_id", "blobId"),
     ("filter", "query"),
     ("list", "body"),
     ("pool", "body"),

@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn links_between_guides_lead_to_pages() {
         let page = page("troubleshooting");
-        assert!(page.contains("<a href=\"/docs/errors\">what they mean</a>"));
+        assert!(page.contains("<a href=\"/docs/errors\">error reference</a>"));
         assert!(!page.contains(".md\""));
     }
 }

@@ -1,9 +1,9 @@
 //! `wcdn doctor` passes on a healthy deployment, and names the cause of each injected fault.
 
-use http::Method;
+use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::process::Command;
-use wcdn_dev::Topology;
+use wcdn_dev::{Topology, standin::full_node::FullNodeFaults};
 use wcdn_node::config::Only;
 use wcdn_proto::BlobId;
 use wcdn_tests::{
@@ -212,9 +212,8 @@ async fn a_stopped_region_a_dead_redis_and_an_unreachable_full_node_are_reported
         topology.edge.redis.urls = vec![format!("redis://127.0.0.1:{port}").parse().unwrap()];
     })
     .await;
-    let faults = format!("{}/_faults", fleet.cluster.standin().unwrap().full_node_url);
-    let request = fleet.client.request(Method::PUT, &faults).body(r#"{"refuse":true}"#);
-    assert!(request.header("content-type", "application/json").send().await.status.is_success());
+    let faults = FullNodeFaults { status: Some(StatusCode::BAD_GATEWAY), ..Default::default() };
+    fleet.cluster.standin().unwrap().full_node.misbehave(faults);
     let report = doctor(&fleet, &[]).await;
     report.assert("warn", "redis", "eu-west", "unavailable to eu-west-1");
     report.assert("warn", "committee", "", "cannot be refreshed");
