@@ -29,7 +29,6 @@ pub mod origins;
 pub mod report;
 pub mod session;
 pub mod sessions;
-pub(crate) mod stop_marker;
 pub(crate) mod traffic;
 
 use tonic::{service::interceptor::InterceptedService, transport::Channel};

@@ -186,11 +186,6 @@ impl Log {
         self.blocking.lock().child_token()
     }
 
-    /// Rejects requests until [`Self::begin`], although the saved state would be enough to serve.
-    pub(crate) fn postpone_begin(&self) {
-        self.has_begun.store(false, Release);
-    }
-
     /// Enough is known to answer, or it cannot be had.
     pub fn begin(&self) {
         self.has_begun.store(true, Release);

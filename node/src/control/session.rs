@@ -34,7 +34,6 @@ use super::{
     keys::ToldKeys,
     origins::PoolSelection,
     report::{Marks, Reporter, Sources},
-    stop_marker::StopMarker,
 };
 use crate::{
     cache::fill::prefetch::Prefetcher,
@@ -72,8 +71,6 @@ pub struct Context {
     pub(crate) join_status: JoinStatus,
     /// The public keys whose events this node accepts, in hexadecimal.
     pub(crate) issuer_keys: Vec<String>,
-    /// Records across a restart that a clean stop was reported.
-    pub(crate) stop_marker: StopMarker,
 }
 
 /// A session with one control plane.
@@ -233,10 +230,9 @@ impl Session {
             endpoint = self.endpoint.url(), way = %self.route, version = welcome.version,
             "session with a control plane"
         );
-        self.context.stop_marker.clear().await;
         let ended = self.talk(&mut opened, &mut reporter).await;
         self.failures.clear();
-        if matches!(ended, Ended::Stopped) && self.context.stop_marker.set().await.is_ok() {
+        if matches!(ended, Ended::Stopped) {
             report_stop(opened, &mut reporter).await;
         }
         self.marks = reporter.marks();

@@ -29,7 +29,6 @@ use crate::{
         origins::PoolSelection,
         report::Sources,
         session::Context,
-        stop_marker::StopMarker,
         traffic::{self, Meters, Recorder},
     },
     edge::Edge,
@@ -151,10 +150,6 @@ pub(super) fn start(
     let (meters, machine) =
         tell_traffic(config, (edge, metrics), open_sessions.clone(), tasks, shutdown);
     let join_status = JoinStatus::default();
-    let stop_marker = StopMarker::new(config.node.state_dir.as_deref());
-    if stop_marker.is_set() {
-        log.postpone_begin();
-    }
     let (pool, membership) = (edge.fills.pool().clone(), Arc::clone(&edge.membership));
     let self_test = SelfTest::new(config, secrets, pool, membership, Arc::clone(&metrics.redis))
         .map_err(io::Error::other)?;
@@ -181,7 +176,6 @@ pub(super) fn start(
         cordon: edge.viewers.cordon.clone(),
         join_status: join_status.clone(),
         issuer_keys: config.gossip.issuer_keys.clone(),
-        stop_marker,
     };
     let resolver = Resolver::new(config.dns.options());
     Sessions { endpoints, resolver, context }.start(tasks, shutdown);

@@ -1,28 +1,77 @@
-//! The wait for the control plane before an edge serves its first request.
+//! The wait for the control plane before an edge reports that it is ready.
 
 use std::{sync::Arc, time::Duration};
 
 use tokio::time::{sleep, timeout};
-use wcdn_proto::Position;
 
 use crate::event_log::Log;
 
+/// The longest wait of an edge that has saved state. It is short because such an edge must also start
+/// while no control plane is available.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Waits until the edge has loaded a snapshot or caught up from its saved state, or until `grace` has passed.
+/// Waits until the edge knows the current purges and blocks, for at most `grace`.
+///
+/// Receipts omit an edge that stopped cleanly, so it should receive no traffic until it has caught up.
 pub(super) async fn wait_for_log(log: Arc<Log>, grace: Duration) {
-    let has_state = log.positions.applied() > Position::ORIGIN;
-    let is_current = || log.has_begun() || (has_state && log.positions.has_caught_up());
+    let has_state = log.has_begun();
+    let is_current = || if has_state { log.positions.has_caught_up() } else { log.has_begun() };
+    let limit = if has_state { grace.min(CATCH_UP_TIMEOUT) } else { grace };
     let waiting = async {
         while !is_current() {
             sleep(POLL_INTERVAL).await;
         }
     };
-    if timeout(grace, waiting).await.is_err() {
+    if timeout(limit, waiting).await.is_err() {
         tracing::warn!(
-            waited = ?grace,
-            "no control plane responded; serving without the latest purges and blocks"
+            waited = ?limit,
+            "not in sync with a control plane; serving without the latest purges and blocks"
         );
     }
     log.begin();
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+    use wcdn_proto::Position;
+
+    use super::*;
+    use crate::event_log::{Follows, Lease, disk::Kept};
+
+    const GRACE: Duration = Duration::from_secs(10);
+
+    fn restarted_at(seq: u64) -> Arc<Log> {
+        let lease = Lease { window: Duration::from_secs(5), is_strict: false };
+        let kept = Kept { position: Position { epoch: 1, seq }, ..Kept::default() };
+        Arc::new(Log::new(Follows::Log(lease), Some(&kept), Arc::default()))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_restarted_edge_is_ready_once_it_has_applied_the_events_it_missed() {
+        let (log, started) = (restarted_at(5), Instant::now());
+        let head = Position { epoch: 1, seq: 6 };
+        let catch_up = async {
+            log.positions.head(head);
+            sleep(Duration::from_secs(1)).await;
+            log.positions.advance(head);
+        };
+        let ready = async {
+            wait_for_log(Arc::clone(&log), GRACE).await;
+            log.positions.applied()
+        };
+        assert_eq!(tokio::join!(catch_up, ready).1, head);
+        assert!(started.elapsed() < CATCH_UP_TIMEOUT);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn without_a_control_plane_it_waits_only_briefly_and_an_edge_without_one_not_at_all() {
+        let started = Instant::now();
+        wait_for_log(Log::none(), GRACE).await;
+        assert_eq!(started.elapsed(), Duration::ZERO);
+        wait_for_log(restarted_at(5), GRACE).await;
+        assert_eq!(started.elapsed(), CATCH_UP_TIMEOUT);
+    }
 }

@@ -9,7 +9,7 @@ use wcdn_tests::{
     client::Reply,
     eventually,
     operator::{Operator, line},
-    program::{EdgeProcess, Program},
+    program::EdgeProcess,
     signal::Signal,
 };
 
@@ -80,38 +80,6 @@ async fn a_stopped_edge_is_not_awaited_until_it_returns() {
     drop(edge);
     let _edge = start_edge(&fleet, &data, Span::secs(0)).await;
     assert_eq!(operator.purge_all().await.nodes.len(), OTHERS + 1);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_stopped_edge_does_not_serve_blocked_content_while_it_waits_to_rejoin() {
-    let (mut fleet, edge, data) = start(1, Span::secs(0)).await;
-    let (operator, ids) = (fleet.operator(), fleet.held_everywhere(0..1).await);
-    // The edge has a saved position, which is enough to serve after a crash.
-    assert!(operator.purge_all().await.complete);
-    edge.signal(Signal::Terminate);
-    until_state(&operator, None).await;
-    let log = data.path().join(format!("{EXTRA}.log"));
-    eventually("it has exited", async || {
-        std::fs::read_to_string(&log).unwrap().contains("edge stopped")
-    })
-    .await;
-    assert!(operator.block(&ids).await.complete);
-    fleet.stop_control_plane().await;
-
-    let config = data.path().join(format!("{EXTRA}.toml"));
-    let text = std::fs::read_to_string(&config).unwrap();
-    assert!(text.contains("start_grace = \"10s\""));
-    std::fs::write(&config, text.replace("start_grace = \"10s\"", "start_grace = \"1h\"")).unwrap();
-    let restarted = Program::start("wcdn-node", &config, "edge serves").await;
-    let url = format!("http://{}/cdn/{}", restarted.began["edge"].as_str().unwrap(), ids[0]);
-    assert_eq!(fleet.client.get(&url).await.status, StatusCode::SERVICE_UNAVAILABLE);
-    fleet.start_control_plane().await;
-    eventually("it has caught up", async || {
-        let status = fleet.client.get(&url).await.status;
-        assert_ne!(status, StatusCode::OK);
-        status == StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS
-    })
-    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
