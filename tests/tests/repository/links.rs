@@ -47,8 +47,8 @@ fn anchor(heading: String) -> String {
 }
 
 fn pages() -> BTreeMap<PathBuf, Page> {
-    let folders =
-        ["", "docs", "docs/runbooks", "tests/bench"].map(|folder| Path::new(ROOT).join(folder));
+    let folders = ["", "docs", "docs/runbooks", "helm/wcdn", "tests/bench"]
+        .map(|folder| Path::new(ROOT).join(folder));
     let files = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
     let paths = files.map(|file| file.unwrap().path().canonicalize().unwrap());
     let pages = paths.filter(|path| path.extension().is_some_and(|it| it == "md"));
