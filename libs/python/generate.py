@@ -72,7 +72,7 @@ def write_schemas(schemas: dict[str, Schema]) -> str:
     head = (
         FIRST.format("What is sent and answered: dictionaries, with the names that JSON has.")
         + "\nfrom __future__ import annotations\n\n"
-        + "from typing import Any, Generic, NotRequired, TypeAlias, TypedDict, TypeVar\n"
+        + "from typing import Any, Generic, Literal, NotRequired, TypeAlias, TypedDict, TypeVar\n"
     )
     return "\n".join([head.rstrip("\n") + "\n", PAGE.strip("\n") + "\n", *written.values()])
 

@@ -5,7 +5,7 @@ Written by generate.py from docs/openapi.json: change that, and run it.
 
 from __future__ import annotations
 
-from typing import Any, Generic, NotRequired, TypeAlias, TypedDict, TypeVar
+from typing import Any, Generic, Literal, NotRequired, TypeAlias, TypedDict, TypeVar
 
 Item = TypeVar("Item")
 
