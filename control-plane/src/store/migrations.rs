@@ -14,7 +14,7 @@ macro_rules! files {
     };
 }
 
-const FILES: [(&str, &str); 27] = files! {
+const FILES: &[(&str, &str)] = &files! {
     "0001_start"
     "0002_leases"
     "0003_replicas"
@@ -46,7 +46,7 @@ const FILES: [(&str, &str); 27] = files! {
 
 /// Each file as a migration: its number, and its name in words.
 pub(super) fn all() -> impl Iterator<Item = Migration> {
-    FILES.into_iter().map(|(name, sql)| {
+    FILES.iter().map(|&(name, sql)| {
         let (number, name) = name.split_once('_').expect("a file has a number and a name");
         let number = number.parse().expect("a number comes first");
         let name = name.replace('_', " ").into();
@@ -66,6 +66,7 @@ mod tests {
             .map(|file| file.unwrap().file_name().into_string().unwrap())
             .collect();
         files.sort();
-        assert_eq!(files, FILES.map(|(name, _)| format!("{name}.sql")));
+        let listed: Vec<_> = FILES.iter().map(|(name, _)| format!("{name}.sql")).collect();
+        assert_eq!(files, listed);
     }
 }
