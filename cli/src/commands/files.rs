@@ -88,6 +88,7 @@ async fn list(
             tag: args.tag.clone().unwrap_or_default(),
             trashed: args.trashed,
             content_id: args.blob.clone().unwrap_or_default(),
+            ids: Vec::new(),
         };
         let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
         let page = client.call(LIST, question, rpc).await?;

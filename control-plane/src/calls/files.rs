@@ -109,6 +109,7 @@ pub(crate) async fn list(
         tag: request.tag,
         content: parse::sought(&request.content_id)?,
         trashed: request.trashed,
+        ids: ids(&request.ids)?,
     };
     // One more tells whether there is another page.
     let listing = records.store.list_files(&query, &after, size + 1);
@@ -344,6 +345,16 @@ async fn each(
     }
     let change = told(records, caller, is_moved).await;
     Ok((results, change))
+}
+
+/// Parses the IDs that a list is limited to.
+fn ids(ids: &[String]) -> Result<Vec<FileId>, Refusal> {
+    if ids.len() > MAX_FILES {
+        let problem = format!("has {} entries; the limit is {MAX_FILES}", ids.len());
+        return Err(Refusal::invalid("ids", problem));
+    }
+    let ids: Result<_, ()> = ids.iter().map(|id| id.parse()).collect();
+    ids.map_err(|()| Refusal::invalid("ids", "has an entry that is not a file ID (fil_…)"))
 }
 
 fn some(files: &[String]) -> Result<(), Refusal> {

@@ -64,8 +64,9 @@ pub(crate) async fn stream(
 ) -> Result<admin::UploadFileResponse, Refusal> {
     let (records, taking, by) = (records.clone(), intake.clone(), caller.clone());
     let work = async move { receive(&records, &taking, &by, messages).await };
-    let file = intake.to_its_end(work).await?;
-    Ok(admin::UploadFileResponse { file: Some(shown(view, caller, &file)) })
+    let (head, file) = intake.to_its_end(work).await?;
+    let (file, terms) = (Some(shown(view, caller, &file)), Some(view.terms(&head)));
+    Ok(admin::UploadFileResponse { file, terms })
 }
 
 /// A file as whoever uploaded it may see it. There may have been one of its name: those who may read none are not told what
@@ -131,7 +132,7 @@ async fn receive(
     intake: &Intake,
     caller: &Caller,
     mut messages: Streaming<admin::UploadFileRequest>,
-) -> Result<File, Refusal> {
+) -> Result<(Head, File), Refusal> {
     let first = timeout(intake.patience(), messages.message()).await;
     let first = first.map_err(|_| Refusal::UploadBroken)?.map_err(|_| Refusal::UploadBroken)?;
     let Some(Message::Head(said)) = first.and_then(|first| first.part) else {
@@ -153,11 +154,12 @@ async fn receive(
     }));
     let Some(token) = token else {
         return match offset {
-            0 => take(records, intake, &head, bytes).await,
+            0 => take(records, intake, &head, bytes).await.map(|file| (head, file)),
             _ => Err(Refusal::invalid("token", "is missing; without one an upload begins at 0")),
         };
     };
-    under(records, intake, caller, &head.vault, (token.as_str(), said), offset, bytes).await
+    let file = under(records, intake, caller, &head.vault, (token.as_str(), said), offset, bytes);
+    file.await.map(|file| (head, file))
 }
 
 /// Goes on with the upload of a token, or begins it.

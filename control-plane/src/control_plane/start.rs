@@ -219,7 +219,7 @@ pub async fn start(
         courier: sending.courier(),
     };
     let (cordons, alerting) = Box::pin(watching::start(parts, &mut registry, &jobs)).await?;
-    let view = Arc::new(View::new(Arc::clone(&nodes), committees.clone()));
+    let view = Arc::new(View::new(Arc::clone(&nodes), committees.clone(), &config));
     let services = Services {
         instance,
         issuer,

@@ -99,6 +99,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<File>>, Problem> {
         tag: query.tag,
         trashed: query.trashed,
         content_id: query.blob_id,
+        ids: Vec::new(),
     };
     let list = files::list(&call.services.records, &call.services.view, &caller, request).await?;
     Ok(Json(Page::new(list.files, list.next_page_token)))

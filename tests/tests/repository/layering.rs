@@ -13,7 +13,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("wcdn-daemon", &["wcdn-proto"]),
     ("wcdn-node", &["wcdn-proto", "wcdn-walrus", "wcdn-ipfs", "wcdn-gossip", "wcdn-daemon"]),
     ("wcdn-control-plane", &BELOW_CONTROL_PLANE),
-    ("wcdn", &["wcdn-proto"]),
+    ("wcdn", &["wcdn-proto", "wcdn-walrus"]),
     ("wcdn-postgres", &[]),
     ("wcdn-dev", &BELOW_DEV),
     ("wcdn-tests", &ALL_OTHERS),

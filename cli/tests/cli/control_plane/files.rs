@@ -125,7 +125,7 @@ impl FileService for Service {
     ) -> Result<Response<UploadFileResponse>, Status> {
         self.admit(&asked)?;
         let file = Some(self.receive(asked.into_inner()).await?);
-        Ok(Response::new(UploadFileResponse { file }))
+        Ok(Response::new(UploadFileResponse { file, terms: None }))
     }
 
     async fn get_upload(

@@ -8,8 +8,11 @@ use wcdn_proto::pb::admin::v1::{self as admin, VersionState};
 
 use crate::{
     committee::Committees,
+    config::Config,
+    intake::Head,
     model::file::{File, Version},
     nodes::{Nodes, tracker::State},
+    storing::Price,
 };
 
 /// What is known of regions and epochs.
@@ -17,6 +20,10 @@ use crate::{
 pub(crate) struct View {
     nodes: Arc<Nodes>,
     committees: Committees,
+    n_shards: u16,
+    /// Storage term of an upload for which neither the uploader nor the vault sets one.
+    default_epochs: u32,
+    quilt_bytes: u64,
 }
 
 /// One edge of each region that is alive, by its URL.
@@ -26,8 +33,34 @@ type Regions = BTreeMap<String, String>;
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 impl View {
-    pub(crate) fn new(nodes: Arc<Nodes>, committees: Committees) -> Self {
-        Self { nodes, committees }
+    pub(crate) fn new(nodes: Arc<Nodes>, committees: Committees, config: &Config) -> Self {
+        Self {
+            nodes,
+            committees,
+            n_shards: config.walrus.n_shards,
+            default_epochs: config.storing.epochs,
+            quilt_bytes: config.storing.quilt_bytes.bytes(),
+        }
+    }
+
+    /// Returns the vault settings, list price and expiry that apply to an upload.
+    pub(crate) fn terms(&self, head: &Head) -> admin::UploadTerms {
+        let vault = head.vault.to_wire();
+        let epochs = [head.epochs, vault.epochs].into_iter().find(|epochs| *epochs > 0);
+        let epochs = epochs.unwrap_or(self.default_epochs);
+        let end_epoch = self.committees.epoch().map(|present| present.saturating_add(epochs));
+        let ends_at_ms = end_epoch.and_then(|epoch| self.committees.begins_at_ms(epoch));
+        // Tusky sets its own price and term.
+        let is_ours = vault.backend.is_empty();
+        admin::UploadTerms {
+            access: vault.access,
+            site: vault.site,
+            batch: vault.batch,
+            renew: vault.renew,
+            frost_per_mib: if is_ours { Price::default().estimate(1 << 20, epochs) } else { 0 },
+            ends_at_ms: ends_at_ms.filter(|_| is_ours).unwrap_or(0),
+            batch_bytes: self.quilt_bytes,
+        }
     }
 
     pub(crate) fn file(&self, file: &File) -> admin::File {
@@ -93,6 +126,7 @@ impl View {
             served: stored.served.clone(),
             cid: version.cid.as_ref().map(ToString::to_string).unwrap_or_default(),
             content_id,
+            n_shards: self.n_shards.into(),
         }
     }
 

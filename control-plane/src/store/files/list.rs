@@ -5,7 +5,7 @@ use wcdn_proto::ContentId;
 use super::{Row, select};
 use crate::{
     model::{
-        file::File,
+        file::{File, FileId},
         vault::{Reach, VaultId},
     },
     store::{
@@ -31,6 +31,8 @@ pub(crate) struct FileQuery {
     pub(crate) content: Option<ContentId>,
     /// Those in the trash instead.
     pub(crate) trashed: bool,
+    /// Only these files, unless it is empty.
+    pub(crate) ids: Vec<FileId>,
 }
 
 /// The last file of a page: its vault, its name and its id.
@@ -115,7 +117,7 @@ fn narrow(list: &mut Statement, query: &FileQuery, after: &Last) {
     list.push(if query.trashed { "f.trashed_at_ms > 0" } else { "f.trashed_at_ms = 0" });
     if let Some(vault) = &query.vault {
         // Few files are a blob, and a vault may have a million: SQLite would go through all of those for their order.
-        let is_few = query.content.is_some();
+        let is_few = query.content.is_some() || !query.ids.is_empty();
         list.push(if is_few { " AND f.vault || '' = " } else { " AND f.vault = " });
         list.bind(vault.to_string());
     }
@@ -138,6 +140,13 @@ fn narrow(list: &mut Statement, query: &FileQuery, after: &Last) {
     if query.reach != Reach::All {
         list.push(" AND f.vault IN (SELECT v.id FROM vaults v WHERE 1 = 1");
         within(list, &query.reach);
+        list.push(")");
+    }
+    if let Some((first, others)) = query.ids.split_first() {
+        list.push(" AND f.id IN (").bind(first.to_string());
+        for id in others {
+            list.push(", ").bind(id.to_string());
+        }
         list.push(")");
     }
     if !query.prefix.is_empty() {
@@ -188,9 +197,10 @@ mod tests {
         let (_fresh, store) = Backend::Sqlite.store().await;
         let mut readers = store.readers.acquire().await.unwrap();
         for vault in [None, Some(VaultId::new(1))] {
-            let (prefix, text, tag, trashed) = Default::default();
+            let (prefix, text, tag, trashed, ids) = Default::default();
             let content = Some(ContentId::Blob(BlobId::from_bytes([7; 32])));
-            let query = FileQuery { vault, reach: Reach::All, prefix, text, tag, content, trashed };
+            let query =
+                FileQuery { vault, reach: Reach::All, prefix, text, tag, content, trashed, ids };
             let mut list = Statement::new(&readers, "SELECT f.id FROM files f WHERE ");
             narrow(&mut list, &query, &Last::default());
             list.push(order(&query));

@@ -219,6 +219,7 @@ async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
         tag: String::new(),
         content: None,
         trashed: false,
+        ids: Vec::new(),
     };
     for query in [all.clone(), FileQuery { vault: Some(one.id.clone()), ..all.clone() }] {
         let (mut found, mut after): (Vec<File>, _) = (Vec::new(), Last::default());
@@ -241,6 +242,9 @@ async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
     assert_eq!(count(FileQuery { prefix: "ß%".to_owned(), ..all.clone() }).await, 2);
     assert_eq!(count(FileQuery { text: "%_\\".to_owned(), ..all.clone() }).await, 2);
     assert_eq!(count(FileQuery { text: "b".to_owned(), ..all.clone() }).await, 4);
+    let files = store.list_files(&all, &Last::default(), 3).await.unwrap();
+    let ids = files.into_iter().skip(1).map(|file| file.id).collect();
+    assert_eq!(count(FileQuery { ids, ..all.clone() }).await, 2);
     assert_eq!(count(FileQuery { tag: "t1".to_owned(), ..all }).await, 2);
 }
 
