@@ -74,7 +74,7 @@ bench: cargo-is-here ## micro benches, the edge beside other caches, and what wa
 fuzz: cargo-is-here ## bytes that break parsers: libFuzzer for FUZZ_SECONDS each, then properties
 	@scripts/fuzz
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} PROPTEST_MAX_GLOBAL_REJECTS=1000000 \
-	$(CARGO) test --locked --release --no-fail-fast --lib -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-gossip -p wcdn-daemon -p wcdn-node -p wcdn-control-plane
+	$(CARGO) test --locked --release --no-fail-fast --lib -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-gossip -p wcdn-daemon -p wcdn-node -p wcdn-control-plane
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --bins -p wcdn
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --tests -p wcdn-encoding
 

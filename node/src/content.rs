@@ -1,13 +1,12 @@
 //! What is said of bytes: what they are, what tells versions apart, where they came from.
 
 pub mod etag;
-mod markup;
-pub mod media_type;
 pub mod owner_headers;
 
 use std::{sync::Arc, time::Duration};
 
 use http::HeaderValue;
+pub use wcdn_site::media_type;
 
 use self::{media_type::MediaType, owner_headers::OwnerHeaders};
 

@@ -69,7 +69,6 @@ pub mod rendezvous;
 mod secrets;
 mod self_test;
 mod single_flight;
-pub mod site;
 pub mod storage_nodes;
 mod traffic;
 pub mod verify;
@@ -81,6 +80,7 @@ pub use listeners::Listeners;
 pub use node::{Following, Node, Reloaded, StartError, start};
 pub use secrets::Secrets;
 pub use wcdn_daemon::listen::BindError;
+pub use wcdn_site as site;
 
 #[doc(hidden)]
 pub mod proof {

@@ -3,6 +3,7 @@
 mod found;
 mod print;
 mod sending;
+mod site_rules;
 mod source;
 mod waiting;
 

@@ -8,6 +8,8 @@ use http::{
     header::{CONTENT_DISPOSITION, CONTENT_ENCODING, CONTENT_LANGUAGE},
 };
 
+use super::media_type::content_coding;
+
 /// Headers that go with content.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OwnerHeaders {
@@ -23,9 +25,6 @@ pub struct OwnerHeaders {
 pub(crate) const X_QUILT_PATCH_IDENTIFIER: HeaderName =
     HeaderName::from_static("x-quilt-patch-identifier");
 
-/// Codings that browsers know (RFC 9110 §8.4.1, RFC 7932, RFC 8878). Several at once are not believed.
-const CODINGS: [&str; 4] = ["gzip", "br", "zstd", "deflate"];
-
 /// Bytes of the longest disposition: a file name of 80 letters, each percent-encoded as three bytes.
 const MAX_DISPOSITION: usize = 800;
 
@@ -40,7 +39,7 @@ impl OwnerHeaders {
         for (name, value) in said {
             let is = |header: &HeaderName| name.eq_ignore_ascii_case(header.as_str());
             let (place, value) = if is(&CONTENT_ENCODING) {
-                (&mut owner_headers.encoding, coding(value))
+                (&mut owner_headers.encoding, content_coding(value))
             } else if is(&CONTENT_DISPOSITION) {
                 (&mut owner_headers.disposition, disposition(value))
             } else if is(&CONTENT_LANGUAGE) {
@@ -80,11 +79,6 @@ impl OwnerHeaders {
 /// The headers that say how a body is to be read, which a 304 does not repeat.
 pub(crate) const OF_BODY: [HeaderName; 3] =
     [CONTENT_ENCODING, CONTENT_DISPOSITION, CONTENT_LANGUAGE];
-
-fn coding(text: &str) -> Option<HeaderValue> {
-    let known = |coding: &&str| coding.eq_ignore_ascii_case(text.trim());
-    CODINGS.into_iter().find(known).map(HeaderValue::from_static)
-}
 
 /// `inline` or `attachment`, with whatever parameters (RFC 6266).
 fn disposition(text: &str) -> Option<HeaderValue> {

@@ -9,11 +9,15 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("wcdn-walrus", &["wcdn-proto", "wcdn-encoding"]),
     ("wcdn-tusky", &["wcdn-proto", "wcdn-walrus"]),
     ("wcdn-ipfs", &[]),
+    ("wcdn-site", &["wcdn-proto"]),
     ("wcdn-gossip", &["wcdn-proto"]),
     ("wcdn-daemon", &["wcdn-proto"]),
-    ("wcdn-node", &["wcdn-proto", "wcdn-walrus", "wcdn-ipfs", "wcdn-gossip", "wcdn-daemon"]),
+    (
+        "wcdn-node",
+        &["wcdn-proto", "wcdn-walrus", "wcdn-ipfs", "wcdn-site", "wcdn-gossip", "wcdn-daemon"],
+    ),
     ("wcdn-control-plane", &BELOW_CONTROL_PLANE),
-    ("wcdn", &["wcdn-proto", "wcdn-walrus"]),
+    ("wcdn", &["wcdn-proto", "wcdn-site", "wcdn-walrus"]),
     ("wcdn-postgres", &[]),
     ("wcdn-dev", &BELOW_DEV),
     ("wcdn-tests", &ALL_OTHERS),
@@ -21,31 +25,34 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("wcdn-fuzz", &BELOW_FUZZ),
 ];
 
-const BELOW_CONTROL_PLANE: [&str; 7] = [
+const BELOW_CONTROL_PLANE: [&str; 8] = [
     "wcdn-proto",
     "wcdn-walrus",
     "wcdn-tusky",
     "wcdn-ipfs",
+    "wcdn-site",
     "wcdn-gossip",
     "wcdn-daemon",
     FOR_TESTS,
 ];
 
-const BELOW_FUZZ: [&str; 7] = [
+const BELOW_FUZZ: [&str; 8] = [
     "wcdn-proto",
     "wcdn-walrus",
     "wcdn-ipfs",
+    "wcdn-site",
     "wcdn-gossip",
     "wcdn-daemon",
     "wcdn-node",
     "wcdn-control-plane",
 ];
 
-const BELOW_DEV: [&str; 9] = [
+const BELOW_DEV: [&str; 10] = [
     "wcdn-proto",
     "wcdn-walrus",
     "wcdn-tusky",
     "wcdn-ipfs",
+    "wcdn-site",
     "wcdn-gossip",
     "wcdn-daemon",
     "wcdn-node",
@@ -56,11 +63,12 @@ const BELOW_DEV: [&str; 9] = [
 /// What the programs that are shipped use in their tests only.
 const FOR_TESTS: &str = "wcdn-postgres";
 
-const ALL_OTHERS: [&str; 12] = [
+const ALL_OTHERS: [&str; 13] = [
     "wcdn-proto",
     "wcdn-walrus",
     "wcdn-tusky",
     "wcdn-ipfs",
+    "wcdn-site",
     "wcdn-gossip",
     "wcdn-daemon",
     "wcdn-node",

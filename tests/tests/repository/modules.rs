@@ -11,12 +11,13 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// The crates with modules, which may not go in circles.
-const CRATES: [&str; 11] = [
+const CRATES: [&str; 12] = [
     "proto",
     "libs/walrus/encoding",
     "libs/walrus",
     "libs/tusky",
     "libs/ipfs",
+    "libs/site",
     "libs/gossip",
     "libs/daemon",
     "node",

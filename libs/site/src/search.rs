@@ -12,13 +12,16 @@ use super::{
 
 /// A search whose steps are taken with the answer to the last one.
 ///
-/// First come rules that are forced; then the file itself, `path.html` and `path/index.html`; then the other rules; at
-/// last the nearest `404.html` above. What a rule leads to is matched by no other one, so each search ends soon.
+/// Only the first matching rule counts. If it is forced, it applies at once. Otherwise it applies if the file itself,
+/// `path.html` and `path/index.html` are all missing. The nearest `404.html` comes last. The target of a rule is not
+/// matched against other rules, so every search ends.
 #[derive(Debug, Clone)]
 pub struct Search<'r> {
     rules: &'r Rules,
     path: String,
     query: Option<String>,
+    /// The result of the first matching rule, until it is applied.
+    rule: Option<Found>,
     /// Where it goes on when there is no name left to look for.
     stage: Stage,
     /// Names to look for, each with what to do if there is such a file.
@@ -77,6 +80,7 @@ impl<'r> Search<'r> {
             rules,
             path: path.to_owned(),
             query: query.map(str::to_owned),
+            rule: None,
             stage: Stage::ForcedRules,
             tries: Vec::new().into_iter(),
             then: None,
@@ -101,7 +105,10 @@ impl<'r> Search<'r> {
             match self.stage {
                 Stage::ForcedRules => {
                     self.stage = Stage::Files;
-                    if let Some(step) = self.obey(true) {
+                    let rule = self.rules.redirects.find(&self.path, self.query.as_deref());
+                    let is_forced = rule.as_ref().is_some_and(|(_, is_forced)| *is_forced);
+                    self.rule = rule.map(|(found, _)| found);
+                    if is_forced && let Some(step) = self.obey() {
                         return step;
                     }
                 }
@@ -111,7 +118,7 @@ impl<'r> Search<'r> {
                 }
                 Stage::OtherRules => {
                     self.stage = Stage::NotFound;
-                    if let Some(step) = self.obey(false) {
+                    if let Some(step) = self.obey() {
                         return step;
                     }
                 }
@@ -140,8 +147,8 @@ impl<'r> Search<'r> {
     }
 
     /// Does what the first rule says that is for the path, if there is one.
-    fn obey(&mut self, is_forced: bool) -> Option<Step> {
-        match self.rules.redirects.find(is_forced, &self.path, self.query.as_deref())? {
+    fn obey(&mut self) -> Option<Step> {
+        match self.rule.take()? {
             Found::Elsewhere { to, status } => {
                 self.stage = Stage::End;
                 Some(Step::Redirect { to, status })

@@ -65,6 +65,12 @@ impl Pattern {
         }
     }
 
+    /// Returns one path that matches.
+    pub(super) fn example(&self) -> String {
+        let start = self.pieces.iter().map(|(Piece::Text(text) | Piece::Part(text))| &**text);
+        start.chain(self.end.iter().flat_map(|end| ["*", end])).collect()
+    }
+
     /// Whether a path is one of them; it has no slash at its beginning.
     pub(super) fn matches(&self, path: &str) -> bool {
         self.compare(path, |_, _| ())

@@ -4,27 +4,27 @@ use http::StatusCode;
 
 use super::{
     destination::{Destination, path_at, with_query},
-    lines::{lines, text},
+    ignored::{Ignored, Reason, excerpt},
+    lines::{below, lines, text},
     pattern::Pattern,
     table::Table,
 };
 
-/// Rules in their order, those apart that hold whether there is a file or not (`301!`).
+/// Rules in file order.
 #[derive(Debug, Default)]
-pub(super) struct Redirects {
-    forced: Table<Redirect>,
-    others: Table<Redirect>,
-}
+pub(super) struct Redirects(Table<Redirect>);
 
 /// Where paths lead. With a status that is no redirection it is to a file of the site.
 #[derive(Debug)]
 struct Redirect {
     to: Destination,
     status: StatusCode,
+    /// Whether the rule applies even if a file exists at the path (`301!`).
+    is_forced: bool,
 }
 
 /// What a rule says of a path.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) enum Found {
     /// The browser is to ask there.
     Elsewhere { to: String, status: StatusCode },
@@ -40,33 +40,31 @@ const MAX_LINE: usize = 1_000;
 const STATUSES: [u16; 9] = [200, 301, 302, 303, 307, 308, 404, 410, 451];
 
 impl Redirects {
-    /// Reads a file, and counts the lines that are not obeyed.
-    pub(super) fn parse(file: &[u8]) -> (Self, usize) {
-        let (mut redirects, mut passed_over) = (Self::default(), 0);
-        for line in lines(file) {
-            let text = text(line, MAX_LINE).filter(|_| redirects.len() < MAX_RULES);
-            match text.and_then(rule) {
-                Some((from, redirect, is_forced)) => {
-                    let table =
-                        if is_forced { &mut redirects.forced } else { &mut redirects.others };
-                    table.add(from, redirect);
-                }
-                None => passed_over += 1,
+    /// Parses a file, and lists the lines that it ignores.
+    pub(super) fn parse(file: &[u8]) -> (Self, Vec<Ignored>) {
+        let (mut rules, mut ignored) = (Table::default(), Vec::new());
+        for (number, line) in lines(file) {
+            let parsed = below(rules.len(), MAX_RULES, "rules")
+                .and_then(|()| text(line, MAX_LINE))
+                .and_then(rule);
+            match parsed {
+                Ok((from, redirect)) => rules.add(from, redirect),
+                Err(reason) => ignored.push(Ignored { line: Some(number), reason }),
             }
         }
-        (redirects, passed_over)
+        (Self(rules), ignored)
     }
 
     /// How many there are.
     pub(super) fn len(&self) -> usize {
-        self.forced.len() + self.others.len()
+        self.0.len()
     }
 
-    /// What the first rule says that is for a path, of those that are forced or of the others.
-    pub(super) fn find(&self, is_forced: bool, path: &str, query: Option<&str>) -> Option<Found> {
-        let table = if is_forced { &self.forced } else { &self.others };
-        let mut matching = table.matching(path);
-        matching.find_map(|(from, redirect)| redirect.found(&from.values(path), path, query))
+    /// Returns the result of the first rule that matches a path, and whether that rule is forced.
+    pub(super) fn find(&self, path: &str, query: Option<&str>) -> Option<(Found, bool)> {
+        self.0.matching(path).find_map(|(from, redirect)| {
+            Some((redirect.found(&from.values(path), path, query)?, redirect.is_forced))
+        })
     }
 }
 
@@ -83,17 +81,28 @@ impl Redirect {
     }
 }
 
-/// A line, if all of it is known, and whether it is forced.
-fn rule(line: &str) -> Option<(Pattern, Redirect, bool)> {
+/// Parses one line. A line with any unsupported part is rejected as a whole.
+fn rule(line: &str) -> Result<(Pattern, Redirect), Reason> {
     let mut words = line.split_ascii_whitespace().take_while(|word| !word.starts_with('#'));
-    let (from, to) = (Pattern::parse(words.next()?)?, Destination::parse(words.next()?)?);
+    let from = words.next().unwrap_or_default();
+    let from = Pattern::parse(from).ok_or_else(|| Reason::Path(excerpt(from)))?;
+    let unsupported = |word: &str, otherwise: fn(String) -> Reason| {
+        let is_condition = word.contains('=') && !word.contains(['/', '?']);
+        if is_condition { Reason::Condition(excerpt(word)) } else { otherwise(excerpt(word)) }
+    };
+    let to = words.next().ok_or(Reason::NoTarget)?;
+    let to = Destination::parse(to).ok_or_else(|| unsupported(to, Reason::Target))?;
     let (status, is_forced) = match words.next() {
-        Some(word) => read_status(word)?,
+        Some(word) => read_status(word).ok_or_else(|| unsupported(word, Reason::Status))?,
         None => (StatusCode::MOVED_PERMANENTLY, false),
     };
-    // Behind the status are conditions. An edge gives nobody the pages of others.
-    let is_known = words.next().is_none() && (to.is_here() || status.is_redirection());
-    is_known.then_some((from, Redirect { to, status }, is_forced))
+    if let Some(word) = words.next() {
+        return Err(Reason::Condition(excerpt(word)));
+    }
+    if !to.is_here() && !status.is_redirection() {
+        return Err(Reason::Proxy);
+    }
+    Ok((from, Redirect { to, status, is_forced }))
 }
 
 fn read_status(word: &str) -> Option<(StatusCode, bool)> {
@@ -107,10 +116,10 @@ fn read_status(word: &str) -> Option<(StatusCode, bool)> {
 mod tests {
     use super::*;
 
-    /// What rules say of a path, those that are forced first.
+    /// What rules say of a path.
     fn found(file: &str, path: &str) -> String {
         let (redirects, _) = Redirects::parse(file.as_bytes());
-        match [true, false].into_iter().find_map(|it| redirects.find(it, path, Some("q=1"))) {
+        match redirects.find(path, Some("q=1")).map(|(found, _)| found) {
             Some(Found::Elsewhere { to, status }) => format!("{} {to}", status.as_u16()),
             Some(Found::Page { path, status }) => format!("{} [{path}]", status.as_u16()),
             None => "nothing".into(),
@@ -152,7 +161,7 @@ mod tests {
             "[[redirects]]",
         ] {
             assert_eq!(found(&format!("{line}\n/a /last"), "a"), "301 /last?q=1", "{line}");
-            assert_eq!(Redirects::parse(line.as_bytes()).1, 1, "{line}");
+            assert_eq!(Redirects::parse(line.as_bytes()).1.len(), 1, "{line}");
         }
     }
 
@@ -163,7 +172,7 @@ mod tests {
         assert_eq!(found(slashes, "a/"), "301 /c?q=1");
         assert_eq!(found(slashes, "b/"), "301 /b?q=1");
         assert_eq!(found(slashes, "c"), "nothing");
-        assert_eq!(found("/a /1\n/a /2 302!", "a"), "302 /2?q=1", "forced ones are first");
+        assert_eq!(found("/a /1\n/a /2 302!", "a"), "301 /1?q=1", "forcing does not reorder rules");
     }
 
     #[test]
@@ -171,7 +180,7 @@ mod tests {
         let long = format!("/long /{}\n", "x".repeat(MAX_LINE));
         let rules: String = (0..MAX_RULES + 3).map(|n| format!("/{n} /to/{n}\n")).collect();
         let file = long + &rules;
-        assert_eq!(Redirects::parse(file.as_bytes()).1, 4);
+        assert_eq!(Redirects::parse(file.as_bytes()).1.len(), 4);
         assert_eq!(found(&file, "long"), "nothing");
         assert_eq!(found(&file, "1999"), "301 /to/1999?q=1");
         assert_eq!(found(&file, "2000"), "nothing");

@@ -105,7 +105,7 @@ fn behind_doctype(text: &[u8]) -> Option<&[u8]> {
 
 #[cfg(test)]
 mod tests {
-    use crate::content::media_type::sniff;
+    use crate::media_type::sniff;
 
     #[test]
     fn a_picture_is_known_by_its_first_element_whatever_stands_before_it() {

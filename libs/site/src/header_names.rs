@@ -3,12 +3,11 @@
 use http::HeaderName;
 
 /// Those that say how bytes are sent, or what they are compared by.
-const OF_TRANSFER: [&str; 19] = [
+const OF_TRANSFER: [&str; 18] = [
     "accept-ranges",
     "age",
     "allow",
     "connection",
-    "content-encoding",
     "content-length",
     "content-range",
     "date",

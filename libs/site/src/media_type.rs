@@ -3,9 +3,11 @@
 //! Never from what a viewer asks for: an aggregator copies `Accept` into `Content-Type`, and a
 //! cache that passed it on could be made to call a picture a page, for everybody.
 
+mod markup;
+
 use http::HeaderValue;
 
-use super::markup::markup;
+use self::markup::markup;
 
 /// A media type, ready to be sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,6 +106,12 @@ impl MediaType {
     pub fn is_active(&self) -> bool {
         self.active
     }
+}
+
+/// Parses a `Content-Encoding` that browsers can decode (RFC 9110 §8.4.1, RFC 7932, RFC 8878). Lists are rejected.
+pub fn content_coding(text: &str) -> Option<HeaderValue> {
+    let matches = |coding: &&str| coding.eq_ignore_ascii_case(text.trim());
+    ["gzip", "br", "zstd", "deflate"].into_iter().find(matches).map(HeaderValue::from_static)
 }
 
 fn is_token(text: &str) -> bool {

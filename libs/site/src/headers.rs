@@ -3,17 +3,19 @@
 use http::{
     HeaderMap, HeaderName, HeaderValue,
     header::{
-        CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY_REPORT_ONLY, CONTENT_TYPE, LINK, VARY,
+        CONTENT_ENCODING, CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY_REPORT_ONLY,
+        CONTENT_TYPE, LINK, VARY,
     },
 };
 
 use super::{
     header_names::is_of_site,
-    lines::{lines, text},
+    ignored::{Ignored, Reason, excerpt},
+    lines::{below, lines, text},
+    media_type::{MediaType, content_coding},
     pattern::Pattern,
     table::Table,
 };
-use crate::content::media_type::MediaType;
 
 /// Blocks in their order: all that are for a path apply to it.
 #[derive(Debug, Default)]
@@ -32,6 +34,8 @@ struct Block {
     media: Option<MediaType>,
     /// Of all its lines.
     bytes: usize,
+    /// The number of its path line.
+    line: usize,
 }
 
 /// Blocks of a file, its lines, and characters of a line: policies are long.
@@ -41,6 +45,8 @@ const MAX_LINE: usize = 2_000;
 
 /// Bytes of a block, and of all that are for one path: many a client refuses a larger head.
 const MAX_BYTES: usize = 16 << 10;
+
+const TOO_LARGE: Reason = Reason::HeadersTooLarge { limit: MAX_BYTES };
 
 /// Those of which several values hold together, wherever they are said.
 const JOINED: [HeaderName; 5] = [
@@ -52,28 +58,44 @@ const JOINED: [HeaderName; 5] = [
 ];
 
 impl Headers {
-    /// Reads a file, and counts the lines that are not obeyed.
-    pub(super) fn parse(file: &[u8]) -> (Self, usize) {
-        let (mut headers, mut passed_over) = (Self::default(), 0);
-        // Whether the last path is known: what follows one that is not is for nobody.
-        let mut is_for_somebody = false;
-        for line in lines(file) {
-            let text = text(line, MAX_LINE).filter(|_| headers.lines < MAX_LINES);
-            let blocks = &mut headers.blocks;
-            let obeyed = if is_path(line) {
-                let path = text.and_then(Pattern::parse).filter(|_| blocks.len() < MAX_BLOCKS);
-                is_for_somebody = path.is_some();
-                path.map(|path| blocks.add(path, Block::default()))
+    /// Parses a file, and lists the lines that it ignores.
+    pub(super) fn parse(file: &[u8]) -> (Self, Vec<Ignored>) {
+        let (mut headers, mut ignored) = (Self::default(), Vec::new());
+        // Headers after an ignored path line must not join the block before it.
+        let mut has_path = false;
+        for (number, line) in lines(file) {
+            let text = below(headers.lines, MAX_LINES, "lines").and_then(|()| text(line, MAX_LINE));
+            let result = if is_path(line) {
+                let result = text.and_then(|text| headers.begin_block(number, text));
+                has_path = result.is_ok();
+                result
             } else {
-                let block = blocks.last_mut().filter(|_| is_for_somebody);
-                block.zip(text).and_then(|(block, text)| block.read(text))
+                let block = headers.blocks.last_mut().filter(|_| has_path);
+                text.and_then(|text| block.ok_or(Reason::NoPath)?.read(text))
             };
-            match obeyed {
-                Some(()) => headers.lines += 1,
-                None => passed_over += 1,
+            match result {
+                Ok(()) => headers.lines += 1,
+                Err(reason) => ignored.push(Ignored { line: Some(number), reason }),
             }
         }
-        (headers, passed_over)
+        (headers, ignored)
+    }
+
+    fn begin_block(&mut self, line: usize, path: &str) -> Result<(), Reason> {
+        below(self.blocks.len(), MAX_BLOCKS, "paths")?;
+        let pattern = Pattern::parse(path).ok_or_else(|| Reason::Path(excerpt(path)))?;
+        self.blocks.add(pattern, Block { line, ..Block::default() });
+        Ok(())
+    }
+
+    /// Lists the blocks that exceed the size limit together with earlier blocks for the same path.
+    pub(super) fn crowded_out(&self) -> impl Iterator<Item = Ignored> {
+        let crowded = self.blocks.iter().filter(|(pattern, block)| {
+            let path = pattern.example();
+            let so_far = self.blocks.matching(&path).take_while(|(_, it)| it.line <= block.line);
+            so_far.map(|(_, it)| it.bytes).sum::<usize>() > MAX_BYTES
+        });
+        crowded.map(|(_, block)| Ignored { line: Some(block.line), reason: TOO_LARGE })
     }
 
     /// How many lines there are.
@@ -107,31 +129,48 @@ impl Headers {
 }
 
 impl Block {
-    /// Takes a line, `Name: value` or `! Name`; `None` if it is neither, or not a site's to say.
-    fn read(&mut self, line: &str) -> Option<()> {
-        self.bytes = Some(self.bytes + line.len()).filter(|bytes| *bytes <= MAX_BYTES)?;
+    /// Adds a line of the form `Name: value` or `! Name`.
+    fn read(&mut self, line: &str) -> Result<(), Reason> {
+        self.bytes =
+            Some(self.bytes + line.len()).filter(|bytes| *bytes <= MAX_BYTES).ok_or(TOO_LARGE)?;
         if let Some(name) = line.strip_prefix('!') {
-            self.replaced.push(HeaderName::from_bytes(name.trim().as_bytes()).ok()?);
-            return Some(());
+            self.replaced.push(header_name(name)?);
+            return Ok(());
         }
-        let (name, value) = line.split_once(':')?;
-        let name = HeaderName::from_bytes(name.trim().as_bytes()).ok()?;
-        let value = value.trim();
-        let is_visible = value.bytes().all(|byte| (b' '..=b'~').contains(&byte));
-        if value.is_empty() || !is_visible || !is_of_site(&name) {
-            return None;
+        let (name, value) = line.split_once(':').ok_or_else(|| Reason::NoColon(excerpt(line)))?;
+        let (name, value) = (header_name(name)?, value.trim());
+        if !is_of_site(&name) {
+            return Err(Reason::ReservedHeader(excerpt(name.as_str())));
+        }
+        if value.is_empty() {
+            return Err(Reason::NoValue(excerpt(name.as_str())));
+        }
+        if let Some(character) = value.chars().find(|it| !(' '..='~').contains(it)) {
+            return Err(Reason::NotAscii(character));
         }
         if name == CONTENT_TYPE {
-            self.media = Some(MediaType::declared(value)?);
-            return Some(());
+            let media = MediaType::declared(value);
+            self.media = Some(media.ok_or_else(|| Reason::MediaType(excerpt(value)))?);
+            return Ok(());
         }
-        let value = HeaderValue::from_str(value).ok()?;
+        let value = if name == CONTENT_ENCODING {
+            let coding = content_coding(value).ok_or_else(|| Reason::Encoding(excerpt(value)))?;
+            // A second value would tell clients to decompress twice.
+            self.added.retain(|(name, _)| name != CONTENT_ENCODING);
+            coding
+        } else {
+            HeaderValue::from_str(value).expect("it is printable ASCII")
+        };
         if !JOINED.contains(&name) {
             self.replaced.push(name.clone());
         }
         self.added.push((name, value));
-        Some(())
+        Ok(())
     }
+}
+
+fn header_name(text: &str) -> Result<HeaderName, Reason> {
+    HeaderName::from_bytes(text.trim().as_bytes()).map_err(|_| Reason::HeaderName(excerpt(text)))
 }
 
 /// Whether a line is one with a path; one with a whole URL is for a host, of which nothing is known here.
@@ -190,7 +229,7 @@ mod tests {
             "link: <https://example.com/a>; rel=\"canonical\"",
         ];
         assert_eq!(said(FILE, "assets/a.js"), asset);
-        assert_eq!(Headers::parse(FILE.as_bytes()).1, 0);
+        assert_eq!(Headers::parse(FILE.as_bytes()).1.len(), 0);
     }
 
     #[test]
@@ -215,7 +254,7 @@ mod tests {
         ] {
             let file = format!("/*\n  {line}\n  X-Last: 1");
             assert_eq!(said(&file, "a"), ["x-last: 1"], "{line}");
-            assert_eq!(Headers::parse(file.as_bytes()).1, 1, "{line}");
+            assert_eq!(Headers::parse(file.as_bytes()).1.len(), 1, "{line}");
         }
     }
 
@@ -225,7 +264,7 @@ mod tests {
         for path in ["https://example.com/*", "/*/a/*", "/a?b", long.as_str()] {
             let file = format!("X-None: 0\n/*\n  X-A: 1\n{path}\n  X-B: 2\n  ! X-A\n");
             assert_eq!(said(&file, "a"), ["x-a: 1"], "{path}");
-            assert_eq!(Headers::parse(file.as_bytes()).1, 4, "{path}");
+            assert_eq!(Headers::parse(file.as_bytes()).1.len(), 4, "{path}");
         }
     }
 
@@ -237,7 +276,7 @@ mod tests {
         assert_eq!(media("a"), Some(("text/html", true)));
         assert_eq!(media("feed"), Some(("text/plain", false)));
         assert!(headers.of("a").is_empty());
-        assert_eq!(passed_over, 1);
+        assert_eq!(passed_over.len(), 1);
     }
 
     #[test]
@@ -245,15 +284,15 @@ mod tests {
         let blocks: String = (0..=MAX_BLOCKS).map(|n| format!("/{n}\n  X-N: {n}\n")).collect();
         assert_eq!(said(&blocks, "999"), ["x-n: 999"]);
         assert_eq!(said(&blocks, "1000"), [""; 0]);
-        assert_eq!(Headers::parse(blocks.as_bytes()).1, 2);
+        assert_eq!(Headers::parse(blocks.as_bytes()).1.len(), 2);
         let block = |name: &str, lines: usize| -> String {
             iter::once("/*\n".to_owned())
                 .chain((0..lines).map(|n| format!("{name}{n}:a\n")))
                 .collect()
         };
         let (full, passed_over) = Headers::parse(block("x", 10_000).as_bytes());
-        assert_eq!(full.of("a").len() + passed_over, 10_000);
-        assert!(passed_over > 5_000);
+        assert_eq!(full.of("a").len() + passed_over.len(), 10_000);
+        assert!(passed_over.len() > 5_000);
         let two = block("x", 2_000) + &block("y", 2_000);
         assert_eq!(said(&two, "a").len(), 2_000, "the second one has no room");
     }

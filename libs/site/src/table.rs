@@ -34,6 +34,11 @@ impl<T> Table<T> {
         self.rules.push((pattern, rule));
     }
 
+    /// Returns all rules in order.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &(Pattern, T)> {
+        self.rules.iter()
+    }
+
     /// The rule that was added last.
     pub(super) fn last_mut(&mut self) -> Option<&mut T> {
         self.rules.last_mut().map(|(_, rule)| rule)

@@ -97,6 +97,71 @@ fn rules_come_after_files_unless_they_are_forced() {
 }
 
 #[test]
+fn the_first_matching_rule_wins_even_if_a_later_one_is_forced() {
+    let rules = redirects(
+        "/docs/legacy/* /archive/:splat 301\n/about /team\n/docs/* /manual/:splat 301!\n/* /index.html 200!",
+    );
+    for (asked, expected) in [
+        ("docs/legacy/a", "301 -> /archive/a"),
+        ("docs/index.html", "301 -> /manual/index.html"),
+        ("about", "200 about.html"),
+        ("app/main.js", "200 index.html"),
+    ] {
+        assert_eq!(answer(&rules, &FILES, asked), expected, "{asked}");
+    }
+}
+
+#[test]
+fn each_ignored_line_is_reported_with_its_number_and_reason() {
+    let text = |text: &str| text.to_owned();
+    let long = format!("/a /{}", "x".repeat(2_000));
+    for (name, line, reason) in [
+        (REDIRECTS, "/old /new 3O1", Reason::Status(text("3O1"))),
+        (REDIRECTS, "/old", Reason::NoTarget),
+        (REDIRECTS, "old /new", Reason::Path(text("old"))),
+        (REDIRECTS, "/a mailto:a@example.com", Reason::Target(text("mailto:a@example.com"))),
+        (REDIRECTS, "/a https://b\u{fc}.example", Reason::Target(text("https://b\u{fc}.example"))),
+        (REDIRECTS, "/a id=:id /b", Reason::Condition(text("id=:id"))),
+        (REDIRECTS, "/a /b 302 Country=ch", Reason::Condition(text("Country=ch"))),
+        (REDIRECTS, "/a https://example.com 200", Reason::Proxy),
+        (REDIRECTS, &long, Reason::LineTooLong { limit: 1_000 }),
+        (HEADERS, &long, Reason::LineTooLong { limit: 2_000 }),
+        (HEADERS, "X-Frame-Options DENY", Reason::NoColon(text("X-Frame-Options DENY"))),
+        (HEADERS, "X A: 1", Reason::HeaderName(text("X A"))),
+        (HEADERS, "Set-Cookie: a", Reason::ReservedHeader(text("set-cookie"))),
+        (HEADERS, "X-A:", Reason::NoValue(text("x-a"))),
+        (HEADERS, "X-A: a\u{a0}b", Reason::NotAscii('\u{a0}')),
+        (HEADERS, "Content-Type: html", Reason::MediaType(text("html"))),
+        (HEADERS, "Content-Encoding: gzip, br", Reason::Encoding(text("gzip, br"))),
+    ] {
+        let first = if name == HEADERS { "/*" } else { "/x /y" };
+        for end in ["\n", "\r\n", "\r"] {
+            let file = [first, "# comment", "", line, ""].join(end);
+            let expected = Ignored { line: Some(4), reason: reason.clone() };
+            assert_eq!(ignored(name, file.as_bytes()), [expected], "{line} {end:?}");
+        }
+    }
+    let not_utf8 = Ignored { line: Some(2), reason: Reason::NotUtf8 };
+    assert_eq!(ignored(REDIRECTS, b"/a /b\r\n/gr\xFCn /a\r\n"), [not_utf8]);
+    assert_eq!(ignored(HEADERS, b"X-A: 1"), [Ignored { line: Some(1), reason: Reason::NoPath }]);
+    assert_eq!(ignored("index.html", b"<p>"), []);
+}
+
+#[test]
+fn lines_and_files_over_a_limit_are_reported() {
+    let only = |name, file: String, line, reason| {
+        assert_eq!(ignored(name, file.as_bytes()), [Ignored { line, reason }]);
+    };
+    let too_many = |limit, unit| Reason::TooMany { limit, unit };
+    only(REDIRECTS, "/a /b\n".repeat(2_001), Some(2_001), too_many(2_000, "rules"));
+    only(HEADERS, "/a\n".repeat(1_001), Some(1_001), too_many(1_000, "paths"));
+    only(HEADERS, "#".repeat(MAX_FILE + 1), None, Reason::FileTooLarge { bytes: MAX_FILE + 1 });
+    let block = format!("X-A: {}\n", "a".repeat(1_900)).repeat(5);
+    let file = format!("/a/*\n{block}/b\n{block}/a/:name/*.js\n{block}");
+    only(HEADERS, file, Some(13), Reason::HeadersTooLarge { limit: 16 << 10 });
+}
+
+#[test]
 fn files_of_rules_say_the_same_however_they_were_saved() {
     let saved = |text: &str| -> [Vec<u8>; 4] {
         let marked = format!("\u{feff}{text}");

@@ -6,7 +6,9 @@
 mod destination;
 mod header_names;
 mod headers;
+mod ignored;
 mod lines;
+pub mod media_type;
 mod pattern;
 mod redirects;
 mod search;
@@ -19,9 +21,11 @@ use std::borrow::Cow;
 use http::HeaderMap;
 use wcdn_proto::written;
 
-pub use self::search::{Search, Step};
-use self::{headers::Headers, redirects::Redirects};
-use crate::content::media_type::MediaType;
+use self::{headers::Headers, media_type::MediaType, redirects::Redirects};
+pub use self::{
+    ignored::{Ignored, Reason},
+    search::{Search, Step},
+};
 
 /// What the file with redirects is called in a vault.
 pub const REDIRECTS: &str = "_redirects";
@@ -53,7 +57,8 @@ impl Rules {
         let text = redirects.len() + headers.len();
         let (redirects, no_redirects) = Redirects::parse(&redirects);
         let (headers, no_headers) = Headers::parse(&headers);
-        Self { redirects, headers, passed_over: too_large + no_redirects + no_headers, text }
+        let passed_over = too_large + no_redirects.len() + no_headers.len();
+        Self { redirects, headers, passed_over, text }
     }
 
     /// About how many bytes of memory they take: many times as many as the files have, where lines are short.
@@ -78,6 +83,26 @@ impl Rules {
     pub fn media_type(&self, path: &str) -> Option<&MediaType> {
         self.headers.media_type(path)
     }
+}
+
+/// Lists what an edge ignores in the vault file called `name`, in line order. Empty unless `name` is [`REDIRECTS`] or
+/// [`HEADERS`].
+pub fn ignored(name: &str, file: &[u8]) -> Vec<Ignored> {
+    let text = readable(file);
+    let mut ignored = match name {
+        REDIRECTS => Redirects::parse(&text).1,
+        HEADERS => {
+            let (headers, mut ignored) = Headers::parse(&text);
+            ignored.extend(headers.crowded_out());
+            ignored
+        }
+        _ => return Vec::new(),
+    };
+    if file.len() > MAX_FILE {
+        ignored.push(Ignored { line: None, reason: Reason::FileTooLarge { bytes: file.len() } });
+    }
+    ignored.sort_by_key(|it| it.line);
+    ignored
 }
 
 /// A file in UTF-8, whatever an editor or a shell saved it in; as it is, where some of it is no text. Nothing of one that is too

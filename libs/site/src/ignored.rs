@@ -1,0 +1,72 @@
+//! Why a line of `_redirects` or `_headers` has no effect.
+
+/// A line, or a whole file, that edges ignore.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ignored {
+    /// The line number, from 1. `None` if the whole file is ignored.
+    pub line: Option<usize>,
+    /// The cause.
+    pub reason: Reason,
+}
+
+/// The cause of an [`Ignored`] line. Its message quotes values from the file with control characters escaped.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "each variant is described by its message")]
+pub enum Reason {
+    #[error(
+        "the file has {bytes} bytes and the limit is {}; no rule in it applies",
+        crate::MAX_FILE
+    )]
+    FileTooLarge { bytes: usize },
+    #[error("the line is not valid UTF-8; save the file as UTF-8")]
+    NotUtf8,
+    #[error("the line is longer than {limit} characters")]
+    LineTooLong { limit: usize },
+    #[error("the file exceeds the limit of {limit} {unit}")]
+    TooMany { limit: usize, unit: &'static str },
+    #[error(
+        "unsupported path {0:?}; a path starts with /, has at most one *, and has no host, query or fragment"
+    )]
+    Path(String),
+    #[error("the rule has no target; write FROM TO [STATUS]")]
+    NoTarget,
+    #[error(
+        "unsupported target {0:?}; use a path that starts with /, or an http(s) URL with an ASCII (Punycode) host name"
+    )]
+    Target(String),
+    #[error("unsupported status {0:?}; use 200, 301, 302, 303, 307, 308, 404, 410 or 451")]
+    Status(String),
+    #[error("conditions and query parameters such as {0:?} are not supported")]
+    Condition(String),
+    #[error("proxying to another host is not supported; use a redirect status such as 302")]
+    Proxy,
+    #[error("the header does not follow a valid path line")]
+    NoPath,
+    #[error("{0:?} has no colon; write Name: value")]
+    NoColon(String),
+    #[error("{0:?} is not a valid header name")]
+    HeaderName(String),
+    #[error("a site cannot set the header {0}")]
+    ReservedHeader(String),
+    #[error("the header {0} has no value")]
+    NoValue(String),
+    #[error("the value contains U+{:04X}; header values must be printable ASCII", u32::from(*.0))]
+    NotAscii(char),
+    #[error("{0:?} is not a media type; write one such as text/html")]
+    MediaType(String),
+    #[error("unsupported Content-Encoding {0:?}; use one of gzip, br, zstd or deflate")]
+    Encoding(String),
+    #[error("the headers for this path exceed {limit} bytes, including those of earlier blocks")]
+    HeadersTooLarge { limit: usize },
+}
+
+/// Characters of a value that a message quotes.
+const MAX_QUOTED: usize = 60;
+
+/// Shortens a value for a message.
+pub(crate) fn excerpt(value: &str) -> String {
+    let mut characters = value.chars();
+    let start: String = characters.by_ref().take(MAX_QUOTED).collect();
+    if characters.next().is_some() { start + "…" } else { start }
+}

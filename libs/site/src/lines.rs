@@ -1,0 +1,50 @@
+//! The lines of a file of rules, however it was saved.
+
+use crate::ignored::Reason;
+
+/// Returns the trimmed lines with their numbers, without empty lines and comments. LF, CRLF and CR each end a line.
+pub(super) fn lines(file: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
+    let file = file.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(file);
+    let lines = file
+        .split(|byte| *byte == b'\n')
+        .flat_map(|line| line.strip_suffix(b"\r").unwrap_or(line).split(|byte| *byte == b'\r'));
+    let lines = (1..).zip(lines.map(<[u8]>::trim_ascii));
+    lines.filter(|(_, line)| !line.is_empty() && !line.starts_with(b"#"))
+}
+
+/// Decodes a line of at most `limit` characters.
+pub(super) fn text(line: &[u8], limit: usize) -> Result<&str, Reason> {
+    let text = std::str::from_utf8(line).map_err(|_| Reason::NotUtf8)?;
+    let fits = text.len() <= limit || text.chars().count() <= limit;
+    if fits { Ok(text) } else { Err(Reason::LineTooLong { limit }) }
+}
+
+/// Checks that there is space for another item after `count` of them.
+pub(super) fn below(count: usize, limit: usize, unit: &'static str) -> Result<(), Reason> {
+    if count < limit { Ok(()) } else { Err(Reason::TooMany { limit, unit }) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_are_the_same_however_a_file_was_saved() {
+        for file in [
+            "/a /b\n/c /d",
+            "\u{feff}/a /b\r\n/c /d\r\n",
+            "/a /b\r/c /d\r",
+            "# a comment\n\n\t/a /b  \n   \n  # another\n/c /d\n\n",
+        ] {
+            let read: Vec<_> = lines(file.as_bytes()).map(|(_, line)| text(line, 5).ok()).collect();
+            assert_eq!(read, [Some("/a /b"), Some("/c /d")], "{file:?}");
+        }
+    }
+
+    #[test]
+    fn a_long_line_and_one_that_is_no_text_are_told_apart_from_others() {
+        assert_eq!(text("/ü /ö".as_bytes(), 5), Ok("/ü /ö"), "characters count, not bytes");
+        assert_eq!(text(b"/a /bc", 5), Err(Reason::LineTooLong { limit: 5 }));
+        assert_eq!(text(b"/\xFC", 5), Err(Reason::NotUtf8));
+    }
+}
