@@ -17,7 +17,7 @@ use prometheus_client::{
 use tokio::time::sleep;
 use wcdn_proto::{
     BlobId, ByteSize,
-    pb::edge::v1::{Preload, Preloaded},
+    pb::edge::v1::{Preload, PreloadFailureReason as Reason, Preloaded},
 };
 
 use crate::{
@@ -67,14 +67,14 @@ impl Preloads {
         for id in ids {
             match BlobId::try_from(&*id) {
                 Ok(blob) if self.waiting.len() < MAX_WAITING => self.waiting.push_back((job, blob)),
-                Ok(_) => self.refuse(job, id, "too many wait to be fetched"),
-                Err(_) => self.refuse(job, id, "it is no blob"),
+                Ok(_) => self.refuse(job, id, Reason::QueueFull, "too many wait to be fetched"),
+                Err(_) => self.refuse(job, id, Reason::InvalidId, "it is no blob"),
             }
         }
     }
 
-    fn refuse(&mut self, job: u64, id: bytes::Bytes, why: &str) {
-        self.end(Preloaded { job, id, length: 0, failure: why.to_owned() });
+    fn refuse(&mut self, job: u64, id: bytes::Bytes, reason: Reason, why: &str) {
+        self.end(Preloaded { job, id, length: 0, failure: why.to_owned(), reason: reason.into() });
     }
 
     fn end(&mut self, outcome: Preloaded) {
@@ -108,21 +108,28 @@ impl Preloads {
 
 async fn fetch(prefetcher: Prefetcher, job: u64, id: BlobId) -> Preloaded {
     let mut tries = 0;
-    let (length, failure) = loop {
+    let (length, reason, failure) = loop {
         tries += 1;
         match prefetcher.fetch(id).await {
-            Ok(Fetched::Whole(entry, _)) => break (entry.record().length, String::new()),
+            Ok(Fetched::Whole(entry, _)) => {
+                break (entry.record().length, Reason::Unspecified, String::new());
+            }
             Ok(Fetched::Large { total }) => {
                 let (total, most) = (ByteSize::new(total), ByteSize::new(prefetcher.whole()));
-                break (0, format!("it has {total}; up to {most} are held as a whole"));
+                // Older control planes recognize this case by the end of the message.
+                break (
+                    0,
+                    Reason::TooLarge,
+                    format!("it has {total}; up to {most} are held as a whole"),
+                );
             }
             Err(error) if tries < TRIES && may_pass(&error) => {
                 sleep(jittered(PAUSE * tries)).await;
             }
-            Err(error) => break (0, error.to_string()),
+            Err(error) => break (0, Reason::FetchFailed, error.to_string()),
         }
     };
-    Preloaded { job, id: id.as_bytes().to_vec().into(), length, failure }
+    Preloaded { job, id: id.as_bytes().to_vec().into(), length, failure, reason: reason.into() }
 }
 
 fn may_pass(error: &FillError) -> bool {

@@ -268,7 +268,7 @@ fn print(output: &Output, job: &PreloadJob) -> io::Result<()> {
     }
     output.table(&table)?;
     let mut failures = Table::new(["ID", "REGION", "REASON"]);
-    for PreloadFailure { id, region, reason } in &job.failures {
+    for PreloadFailure { id, region, reason, .. } in &job.failures {
         failures.row([id.into(), region.into(), reason.into()]);
     }
     output.table(&failures)?;

@@ -70,6 +70,7 @@ us      2       2     0       3 MiB
 async fn a_blob_that_cannot_be_preloaded_is_named_and_exits_with_5() {
     let control_plane = ControlPlane::start().await;
     let failure = PreloadFailure {
+        too_large: false,
         id: id(2),
         region: "eu".into(),
         reason: "eu-1: no origin has the blob".into(),

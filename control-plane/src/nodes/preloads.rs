@@ -327,6 +327,7 @@ impl Job {
                 id,
                 region,
                 reason: format!("{node}: {why}"),
+                too_large: is_too_large(outcome),
             });
         }
         settled
@@ -358,6 +359,15 @@ impl Job {
             settled: self.is_settled(),
             failures: self.failures.clone(),
         }
+    }
+}
+
+/// Whether a preload failed only because the edge serves the blob in slices.
+fn is_too_large(outcome: &edge::Preloaded) -> bool {
+    match outcome.reason {
+        // Older edges send no reason, only this text.
+        0 => outcome.failure.ends_with("are held as a whole"),
+        _ => outcome.reason() == edge::PreloadFailureReason::TooLarge,
     }
 }
 

@@ -48,9 +48,6 @@ const HEARD_LOOK: Duration = Duration::from_millis(5);
 /// Between two looks at what some region lacks all the same.
 const LACKING: Duration = Duration::from_secs(60);
 
-/// What nodes say of a blob that they serve in parts, since they cannot hold it as a whole. So they have found it.
-const IN_PARTS: &str = "are held as a whole";
-
 impl Turn {
     /// Has regions fetch what is certified, for as long as the turn lasts.
     pub(super) async fn follow_regions(&self) {
@@ -183,7 +180,7 @@ fn without(job: &PreloadJob, region: &PreloadedRegion, blobs: &[BlobId]) -> Vec<
         // Not all are named.
         return blobs.to_vec();
     }
-    let failed = failures.into_iter().filter(|failure| !failure.reason.contains(IN_PARTS));
+    let failed = failures.into_iter().filter(|failure| !failure.too_large);
     failed.filter_map(|failure| failure.id.parse().ok()).collect()
 }
 
@@ -196,16 +193,14 @@ mod tests {
     #[test]
     fn a_region_has_what_it_did_not_fail_with_and_what_it_serves_in_parts() {
         let blobs = [1, 2, 3].map(|n| BlobId::from_bytes([n; 32]));
-        let failure = |n: usize, region: &str, reason: &str| PreloadFailure {
+        let failure = |n: usize, region: &str, too_large| PreloadFailure {
             id: blobs[n].to_string(),
             region: region.to_owned(),
-            reason: reason.to_owned(),
+            too_large,
+            ..PreloadFailure::default()
         };
-        let failures = vec![
-            failure(0, "here", "a1: no origin has the blob"),
-            failure(1, "here", "a1: it has 300 MiB; up to 128 MiB are held as a whole"),
-            failure(2, "there", "b1: no origin has the blob"),
-        ];
+        let failures =
+            vec![failure(0, "here", false), failure(1, "here", true), failure(2, "there", false)];
         let job = PreloadJob { failures, settled: true, ..PreloadJob::default() };
         let region = |failed| PreloadedRegion {
             region: "here".to_owned(),

@@ -27,6 +27,7 @@ async fn tell(edge: &FakeEdge, piece: &Preload, failure: &str) {
         id: id.clone(),
         length: 7,
         failure: failure.to_owned(),
+        ..Preloaded::default()
     };
     let preloads = piece.ids.iter().map(outcome).collect();
     edge.send(Report { preloads, ..Report::default() }).await;

@@ -36,7 +36,7 @@ fn done(piece: &edge::Preload) -> Vec<edge::Preloaded> {
         job: piece.job,
         id: id.clone(),
         length: 10,
-        failure: String::new(),
+        ..edge::Preloaded::default()
     };
     piece.ids.iter().map(outcome).collect()
 }
@@ -161,5 +161,24 @@ proptest! {
         prop_assert_eq!((standing.regions[0].wanted, standing.regions[0].done), (count, count));
         prop_assert_eq!(preloads.unsettled, 0);
         prop_assert!(preloads.workers.values().all(|worker| worker.taken == 0));
+    }
+}
+
+#[test]
+fn the_reason_decides_whether_a_blob_is_too_large_and_the_text_only_from_older_edges() {
+    use edge::PreloadFailureReason::{FetchFailed, TooLarge, Unspecified};
+    let old_text = "it has 300 MiB; up to 128 MiB are held as a whole";
+    for (reason, failure, expected) in [
+        (TooLarge, "any other wording", true),
+        (FetchFailed, old_text, false),
+        (Unspecified, old_text, true),
+        (Unspecified, "no origin has the blob", false),
+    ] {
+        let outcome = edge::Preloaded {
+            reason: reason.into(),
+            failure: failure.to_owned(),
+            ..edge::Preloaded::default()
+        };
+        assert_eq!(is_too_large(&outcome), expected, "{reason:?} {failure}");
     }
 }
