@@ -15,11 +15,13 @@
 //! - [`ByteSize`], [`Span`]: sizes and durations as people write them (`"2 GiB"`, `"30s"`)
 //! - [`written`], [`moment_ms`]: texts and times as people leave them
 //! - [`pb`]: the gRPC services, and what travels
+//! - [`codec`]: the limit on list entries in a request
 
 mod amount;
 pub mod audit;
 mod blob;
 mod certified;
+pub mod codec;
 mod content;
 mod denylist;
 mod event;

@@ -7,6 +7,9 @@ use crate::written;
 /// What may stand between cells.
 pub(super) const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 
+/// Maximum number of cells in a line, as in Excel. Any further text counts as one more cell, which bounds memory.
+const MAX_CELLS: usize = 16_384;
+
 /// Names of a column with ids, the surest first: a table may number its rows, and have URLs as well.
 const IDS: [&str; 15] = [
     "blobid",
@@ -117,6 +120,10 @@ pub(super) fn cells(line: &str, separator: char) -> Result<Vec<String>, InvalidL
         };
         cells.push(format!("{said}{more}").trim().to_owned());
         match next {
+            Some(next) if cells.len() == MAX_CELLS => {
+                cells.push(next.trim_matches([separator, ' ']).to_owned());
+                return Ok(cells);
+            }
             Some(next) => rest = next,
             None => return Ok(cells),
         }
@@ -148,4 +155,16 @@ pub(super) fn cell(text: &str) -> String {
 pub(super) fn needs_quotes(reason: &str) -> bool {
     reason.starts_with(|c: char| c == '#' || SEPARATORS.contains(&c))
         || written::bare(reason).is_empty()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_of_separators_is_not_split_without_limit() {
+        let cells = cells(&format!("id{}last,,", ",".repeat(1 << 20)), ',').unwrap();
+        assert_eq!(cells.len(), MAX_CELLS + 1);
+        assert_eq!((cells[0].as_str(), cells[MAX_CELLS].as_str()), ("id", "last"));
+    }
 }
