@@ -41,6 +41,7 @@ pub(crate) mod spool;
 mod statement;
 mod tagged;
 pub(crate) mod traffic;
+pub(crate) mod transaction;
 pub(crate) mod uploaded;
 pub(crate) mod uploads;
 pub(crate) mod vaults;

@@ -28,14 +28,12 @@ use crate::{
     store::{
         Store, StoreError,
         log::{Committed, Most, Refused},
+        transaction::retry_deadlocks,
     },
 };
 
 /// Events of one transaction, unless one request alone has more.
 const MAX_EVENTS: usize = 2_000;
-
-/// How often a transaction is tried that a database ended since two waited for each other.
-const TRIES: u32 = 5;
 
 /// Between two looks whether others wrote, should nobody tell, and whether a store that failed answers.
 const LOOK: Duration = Duration::from_secs(1);
@@ -235,15 +233,9 @@ impl Writer {
     async fn write(&mut self, requests: &[Request]) -> Result<Committed, StoreError> {
         let begun = Instant::now();
         self.is_unsure = true;
-        let mut tries = 1;
-        let committed = loop {
-            let appending = self.store.append(&self.key, self.most, requests);
-            match self.store.in_time(appending).await {
-                // Nothing was written, and whoever it waited for goes on.
-                Err(error) if error.is_deadlock() && tries < TRIES => tries += 1,
-                committed => break committed?,
-            }
-        };
+        let (store, key, most) = (&self.store, &self.key, self.most);
+        let committed =
+            retry_deadlocks(|| store.in_time(store.append(key, most, requests))).await?;
         self.subscribers.metrics.committed(begun.elapsed(), &committed);
         Ok(committed)
     }

@@ -1,6 +1,7 @@
 //! Fresh stores for tests, on both databases.
 
 use std::{
+    collections::BTreeMap,
     path::PathBuf,
     sync::atomic::{AtomicU32, Ordering::Relaxed},
 };
@@ -8,9 +9,17 @@ use std::{
 use tempfile::TempDir;
 use tokio::sync::OnceCell;
 use wcdn_postgres::Postgres;
+use wcdn_proto::BlobId;
 
 use super::{Location, Store};
-use crate::config;
+use crate::{
+    config,
+    model::{
+        author::Author,
+        file::{FileId, FileName, NewVersion, ReceivedBlob},
+        vault::{Vault, VaultId, VaultSettings},
+    },
+};
 
 /// One server for all tests of this program; a shell ends it when the program has.
 static SERVER: OnceCell<Postgres> = OnceCell::const_new();
@@ -87,6 +96,44 @@ impl TestStore {
     pub(crate) fn path(&self) -> PathBuf {
         self.location.file().unwrap().to_owned()
     }
+}
+
+/// Creates a vault whose owner has the same name.
+pub(crate) async fn add_vault(store: &Store, name: &str) -> VaultId {
+    let settings = VaultSettings { owner: name.to_owned(), epochs: 2, ..VaultSettings::default() };
+    let (id, name, created_by) = (VaultId::new(1), name.to_owned(), "test".to_owned());
+    let vault =
+        Vault { id, name, settings, created_at_ms: 1, created_by, revision: 1, files: 0, bytes: 0 };
+    store.add_vault(&vault, &Author::program("test")).await.unwrap().unwrap();
+    vault.id
+}
+
+/// Uploads a file of 10 bytes whose blob ID repeats `byte`.
+pub(crate) async fn add_file(store: &Store, vault: &VaultId, name: &str, byte: u8) -> FileId {
+    let new = NewVersion {
+        vault: vault.clone(),
+        name: FileName::parse(name).unwrap(),
+        tags: Vec::new(),
+        metadata: BTreeMap::new(),
+        media_type: "text/plain".to_owned(),
+        blob: ReceivedBlob {
+            id: BlobId::from_bytes([byte; 32]),
+            length: 10,
+            digest: [byte; 32],
+            cid: None,
+            spool: format!("spool-{name}-{byte}"),
+            epochs: 0,
+        },
+        by: Author::program("test"),
+    };
+    store.add_version(&new).await.unwrap().unwrap().file.id
+}
+
+/// Waits until `count` PostgreSQL sessions are waiting for a lock.
+pub(crate) async fn wait_for_blocked(store: &Store, count: i64) {
+    const BLOCKED: &str = "SELECT COUNT(*) FROM pg_stat_activity \
+        WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    while sqlx::query_scalar::<_, i64>(BLOCKED).fetch_one(&store.readers).await.unwrap() < count {}
 }
 
 /// The URL of an empty database.

@@ -10,9 +10,14 @@ use crate::{
         audit::{Class, Draft},
         author::Author,
         file::{File, FileId, FileName},
+        file_change::MOST_DELETED,
         vault::VaultId,
     },
-    store::{Store, StoreError, Tx, audit, names, now_ms, number, sql, tagged, vaults},
+    store::{
+        Store, StoreError, Tx, audit, names, now_ms, number, sql, tagged,
+        transaction::{lock_vaults_of, retry_deadlocks},
+        vaults,
+    },
 };
 
 /// What a file is to be; what is not named stays.
@@ -33,8 +38,20 @@ impl Store {
         change: FileChange,
         by: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
+        retry_deadlocks(|| self.try_update_file(id, revision, change.clone(), by)).await
+    }
+
+    async fn try_update_file(
+        &self,
+        id: &FileId,
+        revision: u64,
+        change: FileChange,
+        by: &Author,
+    ) -> Result<Result<File, FileRefused>, StoreError> {
         let mut tx = self.write().await?;
-        let Some(before) = locked(&mut tx, id).await? else { return Ok(Err(FileRefused::Unknown)) };
+        let Some(before) = locked(&mut tx, id, change.vault.as_ref()).await? else {
+            return Ok(Err(FileRefused::Unknown));
+        };
         if revision != 0 && revision != before.revision {
             return Ok(Err(FileRefused::Changed { revision: before.revision }));
         }
@@ -81,8 +98,19 @@ impl Store {
         number: u32,
         by: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
+        retry_deadlocks(|| self.try_use_version(id, number, by)).await
+    }
+
+    async fn try_use_version(
+        &self,
+        id: &FileId,
+        number: u32,
+        by: &Author,
+    ) -> Result<Result<File, FileRefused>, StoreError> {
         let mut tx = self.write().await?;
-        let Some(before) = locked(&mut tx, id).await? else { return Ok(Err(FileRefused::Unknown)) };
+        let Some(before) = locked(&mut tx, id, None).await? else {
+            return Ok(Err(FileRefused::Unknown));
+        };
         let there: Option<i64> =
             sqlx::query_scalar("SELECT number FROM versions WHERE file = $1 AND number = $2")
                 .bind(id.as_str())
@@ -116,8 +144,19 @@ impl Store {
         is_trashed: bool,
         by: &Author,
     ) -> Result<Result<(), FileRefused>, StoreError> {
+        retry_deadlocks(|| self.try_set_trashed(id, is_trashed, by)).await
+    }
+
+    async fn try_set_trashed(
+        &self,
+        id: &FileId,
+        is_trashed: bool,
+        by: &Author,
+    ) -> Result<Result<(), FileRefused>, StoreError> {
         let mut tx = self.write().await?;
-        let Some(file) = locked(&mut tx, id).await? else { return Ok(Err(FileRefused::Unknown)) };
+        let Some(file) = locked(&mut tx, id, None).await? else {
+            return Ok(Err(FileRefused::Unknown));
+        };
         if is_trashed == (file.trashed_at_ms > 0) {
             // It is as it should be: once more changes nothing.
             return Ok(Ok(()));
@@ -140,28 +179,28 @@ impl Store {
         Ok(Ok(()))
     }
 
-    /// How many files were put into the trash before then.
+    /// Counts the files that were trashed before `before_ms`, up to the number that one deletion removes.
     pub(crate) async fn long_trashed(&self, before_ms: u64) -> Result<u64, StoreError> {
         let count: i64 = sqlx::query_scalar(
-            "SELECT COUNT(*) FROM files WHERE trashed_at_ms > 0 AND trashed_at_ms < $1",
+            "SELECT COUNT(*) FROM (SELECT 1 FROM files WHERE trashed_at_ms > 0 \
+             AND trashed_at_ms < $1 LIMIT $2) f",
         )
         .bind(sql(before_ms))
+        .bind(i64::from(MOST_DELETED))
         .fetch_one(&self.readers)
         .await?;
         Ok(number(count))
     }
 }
 
-/// A file that nobody else changes until the transaction ends: whoever does locks its vault first, as those
-/// do who add a version.
-async fn locked(tx: &mut Tx, id: &FileId) -> Result<Option<File>, StoreError> {
-    let vault: Option<String> = sqlx::query_scalar(
-        "UPDATE vaults SET files = files WHERE id = (SELECT vault FROM files WHERE id = $1) RETURNING id",
-    )
-    .bind(id.as_str())
-    .fetch_optional(&mut **tx)
-    .await?;
-    if vault.is_none() { Ok(None) } else { super::by_id(&mut *tx, id.as_str()).await }
+/// Reads a file after locking its vault, and the vault that it moves to. Every change of a file takes that lock first.
+async fn locked(
+    tx: &mut Tx,
+    id: &FileId,
+    destination: Option<&VaultId>,
+) -> Result<Option<File>, StoreError> {
+    lock_vaults_of(tx, &[id.to_string()], destination).await?;
+    super::by_id(&mut *tx, id.as_str()).await
 }
 
 /// The name of a file leads elsewhere, unless the file is in the trash: then it has none.
