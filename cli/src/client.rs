@@ -1,6 +1,8 @@
 //! The connection to a control plane: the key in every call, a deadline on every answer, and another
 //! one where the first is gone.
 
+mod throttle;
+
 use std::{
     ops::{Deref, DerefMut},
     time::Duration,
@@ -22,6 +24,7 @@ use wcdn_proto::pb::admin::v1::{
     webhook_service_client::WebhookServiceClient,
 };
 
+pub(crate) use self::throttle::Throttle;
 use crate::{
     config::{ApiKey, CONNECT_TIMEOUT, Connection, Way},
     failure::Failure,
@@ -173,28 +176,27 @@ impl Client {
         &self.ways[self.at].address
     }
 
-    /// Asks, and waits for the answer.
-    pub(crate) async fn call<Q, A>(
+    /// Sends a request and waits for the response. Retries it while the rate limit rejects it.
+    pub(crate) async fn call<Q: Clone, A>(
         &mut self,
         what: &'static str,
         question: Q,
-        rpc: impl AsyncFnOnce(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
+        rpc: impl AsyncFn(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
     ) -> Result<A, Failure> {
-        let mut request = Request::new(question);
         // For the other side to know when nobody listens any more. It is a little longer, so that
         // the one who tells of it is always this side.
-        request.set_timeout(self.call_timeout + Duration::from_secs(1));
-        self.answered(what, request, rpc).await
+        let deadline = self.call_timeout + Duration::from_secs(1);
+        self.answered(what, question, Some(deadline), rpc).await
     }
 
-    /// Asks for a stream, and waits for its head; the stream itself may take any time.
-    pub(crate) async fn open<Q, A>(
+    /// Opens a stream, and retries as [`Self::call`] does. The stream itself has no deadline.
+    pub(crate) async fn open<Q: Clone, A>(
         &mut self,
         what: &'static str,
         question: Q,
-        rpc: impl AsyncFnOnce(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
+        rpc: impl AsyncFn(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
     ) -> Result<A, Failure> {
-        self.answered(what, Request::new(question), rpc).await
+        self.answered(what, question, None, rpc).await
     }
 
     /// Sends a stream, and waits for the answer to all of it, for as long as the caller does.
@@ -208,16 +210,26 @@ impl Client {
         answer.map(Response::into_inner).map_err(|status| self.refused(what, status))
     }
 
-    async fn answered<Q, A>(
+    async fn answered<Q: Clone, A>(
         &mut self,
         what: &'static str,
-        request: Request<Q>,
-        rpc: impl AsyncFnOnce(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
+        question: Q,
+        deadline: Option<Duration>,
+        rpc: impl AsyncFn(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
     ) -> Result<A, Failure> {
-        match timeout(self.call_timeout, rpc(&mut self.admin, request)).await {
-            Ok(Ok(answer)) => Ok(answer.into_inner()),
-            Ok(Err(status)) => Err(self.refused(what, status)),
-            Err(_elapsed) => Err(self.overdue(what)),
+        let mut throttle = Throttle::default();
+        loop {
+            let mut request = Request::new(question.clone());
+            if let Some(deadline) = deadline {
+                request.set_timeout(deadline);
+            }
+            let failure = match timeout(self.call_timeout, rpc(&mut self.admin, request)).await {
+                Ok(Ok(answer)) => return Ok(answer.into_inner()),
+                Ok(Err(status)) => self.refused(what, status),
+                Err(_elapsed) => return Err(self.overdue(what)),
+            };
+            let Some(delay) = throttle.delay(&failure) else { return Err(failure) };
+            sleep(delay).await;
         }
     }
 

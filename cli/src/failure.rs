@@ -247,6 +247,9 @@ impl Failure {
                 Code::PermissionDenied if status.get_details_error_info().is_none() => {
                     Some("use a key that has the scope")
                 }
+                Code::OutOfRange if self.is_refused_for("FILE_TOO_LARGE") => Some(
+                    "the limit is uploads.max_file of the control plane, or --max-file of the API key",
+                ),
                 Code::OutOfRange => Some("`wcdn status` tells from where events can be had"),
                 Code::Aborted => Some(
                     "somebody else changed it meanwhile: read it again, and make the change anew",
