@@ -1,10 +1,12 @@
 //! Files as they were before they were uploaded: from an edge, and opened where their vault is encrypted.
 
 mod remote;
+mod verify;
 
 use std::{
     collections::HashMap,
     io::{self, BufReader, Read, Seek, SeekFrom, Write},
+    path::PathBuf,
     time::Duration,
 };
 
@@ -14,7 +16,10 @@ use http::Uri;
 use tokio::{net::TcpStream, task::spawn_blocking, time::timeout};
 use wcdn_proto::pb::admin::v1::{File, VersionState};
 
-use self::remote::{Http, Remote};
+use self::{
+    remote::{Http, Remote},
+    verify::Verifier,
+};
 use crate::{
     client::Client,
     failure::{Failure, FetchError},
@@ -46,19 +51,21 @@ pub(crate) struct Fetcher {
     keys: HashMap<String, Option<Vec<Opened>>>,
     /// The region that was connected to first.
     nearest: Option<String>,
+    verifier: Verifier,
 }
 
 impl Fetcher {
-    /// Without a connection yet.
-    pub(crate) fn new() -> Self {
-        Self { http: remote::client(), keys: HashMap::new(), nearest: None }
+    /// Creates a fetcher that keeps large downloads in the folder `scratch` until they are verified.
+    pub(crate) fn new(scratch: PathBuf) -> Self {
+        let http = remote::client();
+        let verifier = Verifier::new(http.clone(), scratch);
+        Self { http, keys: HashMap::new(), nearest: None, verifier }
     }
 
-    /// Writes the current version of a file, and gives back where it was written to.
+    /// Writes the current version of a file to `into`, and returns that writer. Only verified bytes are written.
     ///
     /// # Errors
-    /// If it does not come whole, or is not what was uploaded. Something of it may be written then. [`Failure::Output`], if it
-    /// cannot be written.
+    /// [`FetchError`] if no edge delivers the right bytes, and [`Failure::Output`] if they cannot be written.
     pub(crate) async fn fetch<W: Write + Send + 'static>(
         &mut self,
         client: &mut Client,
@@ -81,16 +88,19 @@ impl Fetcher {
         let urls: Vec<Uri> = urls.into_iter().filter_map(|(_, url)| url.parse().ok()).collect();
         let is_to_come = matches!(current.state(), VersionState::Received | VersionState::Storing);
         let waits = || "Walrus does not have it yet; `wcdn files show` tells more".to_owned();
-        let problem = Some(current.problem).filter(|it| !it.is_empty()).unwrap_or_else(waits);
+        let problem = Some(current.problem.clone()).filter(|it| !it.is_empty());
+        let problem = problem.unwrap_or_else(waits);
         if urls.is_empty() {
             return Err(FetchError::NotServed { file: name, problem }.into());
         }
-        // What is encrypted proves itself, chunk by chunk.
-        let tag = keys.is_none().then(|| format!("\"{}\"", current.content_id));
-        let remote = Remote::new(self.http.clone(), urls, current.size, tag);
+        let (http, verifier) = (self.http.clone(), self.verifier.clone());
         let done = spawn_blocking(move || match keys {
-            None => copied(remote, wanted, into),
-            Some(keys) => unsealed(remote, &keys, wanted, into),
+            // Decryption authenticates every chunk, so a range does not need the rest of the file.
+            Some(keys) if wanted != Wanted::All || current.digest.is_empty() => {
+                unsealed(Remote::new(http, urls, current.size), &keys, wanted, into)
+            }
+            Some(keys) => unsealed(verifier.download(urls, &current)?, &keys, wanted, into),
+            None => copied(verifier.download(urls, &current)?, wanted, into),
         });
         let done = done.await.expect("fetching does not panic, and is not aborted");
         done.map_err(|trouble| match trouble {
@@ -100,6 +110,7 @@ impl Fetcher {
                 FetchError::NotServed { file: name, problem }.into()
             }
             Trouble::Broken(cause) => FetchError::Broken { file: name, cause }.into(),
+            Trouble::Mismatch => FetchError::Mismatch { file: name }.into(),
             Trouble::Locked(error) => {
                 FetchError::Locked { file: name, problem: error.to_string() }.into()
             }
@@ -110,18 +121,20 @@ impl Fetcher {
 /// What can go wrong between an edge and a file here.
 enum Trouble {
     Broken(io::Error),
+    /// The bytes do not match the file's digest or blob ID.
+    Mismatch,
     Locked(age::DecryptError),
     /// Which is not the fault of what is fetched.
     Unwritable(io::Error),
 }
 
 fn unsealed<W: Write>(
-    remote: Remote,
+    sealed: impl Read + Seek,
     keys: &[Opened],
     wanted: Wanted,
     into: W,
 ) -> Result<W, Trouble> {
-    let opened = Decryptor::new_buffered(BufReader::with_capacity(PIECE, remote))
+    let opened = Decryptor::new_buffered(BufReader::with_capacity(PIECE, sealed))
         .and_then(|file| file.decrypt(keys.iter().map(|opened| opened.key.as_identity())));
     match opened {
         Ok(plain) => copied(plain, wanted, into),

@@ -4,7 +4,7 @@ use std::{
     fs::File,
     io::{self, Read},
     os::unix::fs::PermissionsExt as _,
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use wcdn_proto::written;
@@ -29,4 +29,15 @@ pub(crate) fn text(path: &Path, most: u64) -> io::Result<String> {
 /// Whether every user of the machine may read a file.
 pub(crate) fn is_open_to_others(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|about| about.permissions().mode() & 0o004 != 0)
+}
+
+/// Returns the path of a temporary file next to `path`: its name plus `suffix`. A name that would be too long becomes a hash.
+pub(crate) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    const MAX_NAME: usize = 255;
+    let mut name = path.file_name().unwrap_or_default().to_owned();
+    if name.len() + suffix.len() > MAX_NAME {
+        name = format!("wcdn-{}", blake3::hash(name.as_encoded_bytes())).into();
+    }
+    name.push(suffix);
+    path.with_file_name(name)
 }

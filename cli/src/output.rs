@@ -1,5 +1,7 @@
 //! Standard output: people's tables or programs' JSON.
 
+mod escape;
+
 use std::{
     env,
     io::{self, IsTerminal as _, Write as _},
@@ -18,6 +20,12 @@ use crate::{
 pub(crate) fn complain(line: &str) {
     // Nobody who closed standard error wants to know.
     let _unread = writeln!(io::stderr().lock(), "wcdn: {}", plain(line)).is_err();
+}
+
+/// Returns standard output for data such as CSV. A terminal gets control characters escaped; a file or pipe gets the exact bytes.
+pub(crate) fn data() -> Box<dyn io::Write + Send> {
+    let stdout = io::stdout();
+    if stdout.is_terminal() { Box::new(escape::Escaper::new(stdout)) } else { Box::new(stdout) }
 }
 
 /// Where results go, and how they are to look.

@@ -3,10 +3,7 @@
 mod part;
 pub(super) mod verify;
 
-use std::{
-    io::{self, Write as _},
-    path::PathBuf,
-};
+use std::{io::Write as _, path::PathBuf};
 
 use serde::Serialize;
 use wcdn_proto::pb::admin::v1::{
@@ -19,7 +16,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
-    output::Output,
+    output::{self, Output},
     table::{Cell, Table, Tone},
     text::{self, Moment, NOTHING},
 };
@@ -119,12 +116,12 @@ pub(super) async fn export(
     let rpc = async |admin: &mut Admin, request| admin.audit.export_audit(request).await;
     let mut lines = client.open(WHAT, question, rpc).await?;
     let mut part = to.map(Part::open).transpose()?;
-    let mut count: u64 = 0;
+    let (mut stdout, mut count) = (output::data(), 0_u64);
     while let Some(next) = client.next_in_time(WHAT, &mut lines).await? {
         count += next.lines.iter().filter(|byte| **byte == b'\n').count() as u64;
         match &mut part {
             Some(part) => part.file.write_all(&next.lines)?,
-            None => io::stdout().write_all(&next.lines)?,
+            None => stdout.write_all(&next.lines)?,
         }
     }
     match part {
@@ -132,7 +129,7 @@ pub(super) async fn export(
             let path = part.finish()?;
             output.remark(&format!("{} in {}", text::count(count, "line"), path.display()))?;
         }
-        None => io::stdout().flush()?,
+        None => stdout.flush()?,
     }
     Ok(Outcome::Done)
 }

@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal as _, Write as _};
 
-use crate::failure::Failure;
+use crate::{failure::Failure, text::plain};
 
 /// Asks whether something is meant. Scripts are never asked.
 ///
@@ -13,7 +13,7 @@ pub(super) fn confirm(question: &str, otherwise: &str) -> Result<(), Failure> {
     if !stdin.is_terminal() || !stderr.is_terminal() {
         return Ok(());
     }
-    write!(stderr, "{question} Go on? [y/N] ")?;
+    write!(stderr, "{} Go on? [y/N] ", plain(question))?;
     stderr.flush()?;
     let mut answer = String::new();
     stdin.read_line(&mut answer)?;

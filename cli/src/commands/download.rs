@@ -1,8 +1,8 @@
 //! A file of a vault, on its way to this machine.
 
 use std::{
+    env,
     fs::{self, OpenOptions},
-    io,
     path::{Path, PathBuf},
 };
 
@@ -14,8 +14,9 @@ use crate::{
     client::{Admin, Client},
     failure::{Failure, FetchError},
     fetching::{Fetcher, Wanted},
+    files,
     outcome::Outcome,
-    output::Output,
+    output::{self, Output},
 };
 
 const FILE: &str = "the file";
@@ -37,9 +38,8 @@ pub(super) async fn run(
     let told = client.call(FILE, GetFileRequest { file: args.file }, rpc).await?;
     let file = client.present(FILE, told.file, "no file")?;
     let wanted = args.range.map_or(Wanted::All, |(from, to)| Wanted::Part { from, to });
-    let mut fetcher = Fetcher::new();
     if args.output.as_deref().is_some_and(|path| path.as_os_str() == "-") {
-        fetcher.fetch(client, &file, wanted, io::stdout()).await?;
+        Fetcher::new(env::temp_dir()).fetch(client, &file, wanted, output::data()).await?;
         return Ok(Outcome::Done);
     }
     let path = match args.output {
@@ -54,7 +54,8 @@ pub(super) async fn run(
             path
         }
     };
-    let part = beside(&path);
+    let part = files::with_suffix(&path, &format!(".part-{:08x}", rand::random::<u32>()));
+    let mut fetcher = Fetcher::new(Path::new(".").join(path.parent().unwrap_or(&path)));
     let bytes = write(&mut fetcher, client, &file, wanted, &part).await;
     let unwritable = |cause| FetchError::Unwritable { path: path.clone(), cause };
     let done = bytes.and_then(|bytes| {
@@ -93,11 +94,4 @@ async fn write(
         })?;
     into.sync_all().map_err(unwritable)?;
     Ok(into.metadata().map_err(unwritable)?.len())
-}
-
-/// Where a file is written until it is whole.
-fn beside(path: &Path) -> PathBuf {
-    let mut name = path.file_name().unwrap_or_default().to_owned();
-    name.push(format!(".part-{:08x}", rand::random::<u32>()));
-    path.with_file_name(name)
 }

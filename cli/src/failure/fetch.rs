@@ -13,6 +13,11 @@ pub(crate) enum FetchError {
         #[source]
         cause: io::Error,
     },
+    #[error(
+        "the bytes received for {file} do not match its digest or blob ID, so they were discarded; an edge, origin or proxy \
+         serves wrong bytes: purge the file and try again"
+    )]
+    Mismatch { file: String },
     #[error("cannot open {file}, which is encrypted: {problem}")]
     Locked { file: String, problem: String },
     #[error("{} is there already; name another place by --output", path.display())]

@@ -8,10 +8,7 @@ use std::{
 };
 
 use bytes::{Buf as _, Bytes};
-use http::{
-    Request, StatusCode, Uri,
-    header::{ETAG, RANGE},
-};
+use http::{Request, StatusCode, Uri, header::RANGE};
 use http_body_util::{BodyExt as _, Empty};
 use hyper::body::{Body as _, Incoming};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
@@ -43,8 +40,6 @@ pub(super) struct Remote {
     body: Option<Incoming>,
     /// What came, and was not read.
     rest: Bytes,
-    /// What the `ETag` must be: it says that the edge has checked its bytes. None of what proves itself.
-    tag: Option<String>,
 }
 
 /// One without connections.
@@ -61,9 +56,24 @@ pub(super) fn client() -> Http {
 
 impl Remote {
     /// To be read on a thread that may block, of the runtime that this is called on.
-    pub(super) fn new(http: Http, urls: Vec<Uri>, length: u64, tag: Option<String>) -> Self {
+    pub(super) fn new(http: Http, urls: Vec<Uri>, length: u64) -> Self {
         let (runtime, edge, at, body, rest) = (Handle::current(), 0, 0, None, Bytes::new());
-        Self { http, runtime, urls, edge, length, at, body, rest, tag }
+        Self { http, runtime, urls, edge, length, at, body, rest }
+    }
+
+    /// Opens a blob of unknown length, and takes the length from the first edge that serves it. Blocks.
+    pub(super) fn measured(http: Http, urls: Vec<Uri>) -> io::Result<Self> {
+        let mut remote = Self::new(http, urls, 0);
+        let mut failed = io::Error::other("no edge is known");
+        for edge in 0..remote.urls.len() {
+            remote.edge = edge;
+            match remote.runtime.block_on(async { timeout(SILENCE, remote.ask()).await }) {
+                Ok(Ok((body, length))) => return Ok(Self { body: Some(body), length, ..remote }),
+                Ok(Err(error)) => failed = error,
+                Err(elapsed) => failed = elapsed.into(),
+            }
+        }
+        Err(failed)
     }
 
     /// The next bytes, from whichever edge has them.
@@ -85,7 +95,12 @@ impl Remote {
 
     async fn piece(&mut self) -> io::Result<Bytes> {
         if self.body.is_none() {
-            self.body = Some(self.ask().await?);
+            let (body, length) = self.ask().await?;
+            if length != self.length - self.at {
+                let url = &self.urls[self.edge];
+                return Err(io::Error::other(format!("{url} has another length than the file")));
+            }
+            self.body = Some(body);
         }
         let body = self.body.as_mut().expect("it was asked for");
         while let Some(frame) = body.frame().await {
@@ -97,8 +112,8 @@ impl Remote {
         Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it broke off"))
     }
 
-    /// Asks for all that follows.
-    async fn ask(&self) -> io::Result<Incoming> {
+    /// Requests the rest of the file, and returns the body with its length.
+    async fn ask(&self) -> io::Result<(Incoming, u64)> {
         let url = &self.urls[self.edge];
         let (mut request, mut expected) = (Request::get(url), StatusCode::OK);
         if self.at > 0 {
@@ -110,16 +125,9 @@ impl Remote {
         if answer.status() != expected {
             return Err(io::Error::other(format!("{url} answered {}", answer.status())));
         }
-        if let Some(tag) = &self.tag
-            && answer.headers().get(ETAG).is_none_or(|told| told.as_bytes() != tag.as_bytes())
-        {
-            return Err(io::Error::other(format!("{url} has not checked its bytes")));
-        }
-        let (told, left) = (answer.body().size_hint().exact(), self.length - self.at);
-        if told != Some(left) {
-            return Err(io::Error::other(format!("{url} has another length than the file")));
-        }
-        Ok(answer.into_body())
+        let length = answer.body().size_hint().exact();
+        let length = length.ok_or_else(|| io::Error::other(format!("{url} sent no length")))?;
+        Ok((answer.into_body(), length))
     }
 }
 

@@ -10,6 +10,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::files;
+
 /// A file that is being written, which only its owner may read.
 #[derive(Debug)]
 pub(super) struct Part {
@@ -22,9 +24,7 @@ impl Part {
     /// The beginning of a file that does not exist yet: an export is evidence, and replaces none.
     pub(super) fn open(to: PathBuf) -> io::Result<Self> {
         is_free(&to)?;
-        let mut path = to.clone().into_os_string();
-        path.push(".part");
-        let path = PathBuf::from(path);
+        let path = files::with_suffix(&to, ".part");
         let mut options = OpenOptions::new();
         options.write(true).create(true).truncate(false).mode(0o600);
         let file = options.open(&path).map_err(|error| cannot("create", &path, &error))?;

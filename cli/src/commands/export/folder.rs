@@ -46,7 +46,7 @@ impl Folder {
     pub(super) fn open(path: &Path) -> Result<Self, Failure> {
         fs::create_dir_all(path)?;
         let (record, seen) = (Record::open(path)?, HashSet::new());
-        Ok(Self { path: path.to_owned(), record, fetcher: Fetcher::new(), seen })
+        Ok(Self { path: path.to_owned(), record, fetcher: Fetcher::new(path.to_owned()), seen })
     }
 
     /// Fetches a file, unless it is there as it was fetched before.
@@ -64,7 +64,8 @@ impl Folder {
         if there.is_none() || there != self.record.digest(file) {
             let part = self.path.join(PART);
             let into = Hashing { to: BufWriter::new(File::create(&part)?), hasher: Hasher::new() };
-            let written = self.fetcher.fetch(client, file, Wanted::All, into).await?;
+            let written = self.fetcher.fetch(client, file, Wanted::All, into).await;
+            let written = written.inspect_err(|_| drop(fs::remove_file(&part)))?;
             // Noted first: what is there and was not noted is somebody else's.
             self.record.note(file, written.end()?)?;
             fs::rename(&part, &place)?;

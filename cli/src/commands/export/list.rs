@@ -10,10 +10,10 @@ use std::{
 use serde::Serialize;
 use wcdn_proto::{
     pb::admin::v1::{self as admin, Version},
-    written::without_formulas,
+    written::{visible_json, without_formulas},
 };
 
-use crate::{commands::files::print::word, text};
+use crate::{commands::files::print::word, files, output, text};
 
 /// A list that is being written. One that broke off has another name.
 pub(super) struct List {
@@ -54,10 +54,10 @@ impl List {
     /// Begins one there, or on standard output. What its form is, its name says.
     pub(super) fn begin(path: Option<&Path>, is_json: bool) -> io::Result<Self> {
         let is_json = path.map_or(is_json, |path| path.extension().is_some_and(|it| it == "json"));
-        let names = path.map(|path| [path.with_added_extension("part"), path.to_owned()]);
+        let names = path.map(|path| [files::with_suffix(path, ".part"), path.to_owned()]);
         let mut to: Box<dyn Write> = match &names {
             Some([part, _]) => Box::new(BufWriter::new(File::create(part)?)),
-            None => Box::new(io::stdout()),
+            None => output::data(),
         };
         let form = if is_json {
             to.write_all(b"{\"versions\": [")?;
@@ -96,7 +96,7 @@ impl List {
             Form::Table(table) => table.serialize(row).map_err(io::Error::from),
             Form::Json { to, is_empty } => {
                 let between = if std::mem::take(is_empty) { "\n" } else { ",\n" };
-                write!(to, "{between}{}", serde_json::to_string(&row)?)
+                write!(to, "{between}{}", visible_json(serde_json::to_string(&row)?))
             }
         }
     }
@@ -160,6 +160,11 @@ mod tests {
             let text = fs::read_to_string(path).unwrap();
             assert!(text.contains(expected), "{text}");
         }
+    }
+
+    #[test]
+    fn a_list_can_have_the_longest_file_name() {
+        assert_eq!(written(&"é".repeat(127)).lines().count(), 3);
     }
 
     #[test]

@@ -225,7 +225,7 @@ pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::
 
 /// Lines for spreadsheets, which take none of their texts for a formula.
 fn sheet(names: &[&str], lines: impl Iterator<Item = Vec<String>>) -> io::Result<()> {
-    let mut table = csv::Writer::from_writer(io::stdout());
+    let mut table = csv::Writer::from_writer(crate::output::data());
     table.write_record(names)?;
     for line in lines {
         table.write_record(line.iter().map(|cell| without_formulas(cell)))?;

@@ -1,0 +1,227 @@
+//! Downloads that are verified here before any of their bytes is used.
+//!
+//! An uploaded file is compared with the control plane's BLAKE3 digest. An imported file has no digest, so its blob ID is computed.
+//! A patch ID says nothing about the patch's bytes: the whole quilt is verified, and the file is cut out of it.
+
+use std::{
+    collections::VecDeque,
+    io::{self, Read, Seek as _, SeekFrom, Write as _},
+    path::PathBuf,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+use http::Uri;
+use tempfile::SpooledTempFile;
+use wcdn_proto::{BlobId, ContentId, QuiltPatchId, pb::admin::v1::Version};
+use wcdn_walrus::{
+    Encoding, Hashing, Place, Turn,
+    quilt::{self, Shape},
+};
+
+use super::{
+    Trouble, Wanted, copied,
+    remote::{Http, Remote},
+};
+
+/// Size above which a download moves from memory to an unnamed temporary file.
+const IN_MEMORY: usize = 16 << 20;
+
+/// Number of verified quilts that are kept for their other files.
+const KEPT_QUILTS: usize = 8;
+
+/// Downloads and verifies files. Its methods block, and clones share the kept quilts.
+#[derive(Debug, Clone)]
+pub(super) struct Verifier {
+    http: Http,
+    scratch: PathBuf,
+    quilts: Arc<Mutex<VecDeque<(BlobId, SpooledTempFile)>>>,
+}
+
+/// A downloaded blob and working space for computing its ID.
+#[derive(Debug)]
+struct Workspace {
+    blob: SpooledTempFile,
+    room: SpooledTempFile,
+    /// The first I/O error, after which the computed ID means nothing.
+    error: Option<io::Error>,
+}
+
+#[derive(Debug)]
+struct SharedWorkspace(Arc<Mutex<Workspace>>);
+
+impl Verifier {
+    pub(super) fn new(http: Http, scratch: PathBuf) -> Self {
+        Self { http, scratch, quilts: Arc::default() }
+    }
+
+    /// Returns the verified bytes of a version. If one edge delivers wrong bytes, the next one is tried.
+    pub(super) fn download(
+        &self,
+        mut urls: Vec<Uri>,
+        version: &Version,
+    ) -> Result<SpooledTempFile, Trouble> {
+        let mut result = self.attempt(&urls, version);
+        while matches!(result, Err(Trouble::Mismatch)) && urls.len() > 1 {
+            urls.remove(0);
+            result = match self.attempt(&urls, version) {
+                Err(Trouble::Broken(_)) => return Err(Trouble::Mismatch),
+                result => result,
+            };
+        }
+        let mut bytes = result?;
+        bytes.rewind().map_err(Trouble::Unwritable)?;
+        Ok(bytes)
+    }
+
+    fn attempt(&self, urls: &[Uri], version: &Version) -> Result<SpooledTempFile, Trouble> {
+        let remote = Remote::new(self.http.clone(), urls.to_vec(), version.size);
+        if !version.digest.is_empty() {
+            let mut bytes = self.spool(remote)?;
+            let mut hasher = blake3::Hasher::new();
+            hasher.update_reader(&mut bytes).map_err(Trouble::Unwritable)?;
+            let is_right = hasher.finalize().as_bytes()[..] == version.digest[..];
+            return if is_right { Ok(bytes) } else { Err(Trouble::Mismatch) };
+        }
+        // An older control plane does not report the number of shards.
+        let shards = u16::try_from(version.n_shards).unwrap_or(0);
+        let encoding = Encoding::new(shards).unwrap_or(Encoding::PUBLIC);
+        match version
+            .content_id
+            .parse()
+            .map_err(|error| Trouble::Broken(io::Error::other(error)))?
+        {
+            ContentId::Blob(id) => self.blob(remote, encoding, id),
+            ContentId::Patch(id) => self.patch(urls, encoding, id),
+        }
+    }
+
+    fn spool(&self, remote: Remote) -> Result<SpooledTempFile, Trouble> {
+        let mut bytes = copied(remote, Wanted::All, self.temporary())?;
+        bytes.rewind().map_err(Trouble::Unwritable)?;
+        Ok(bytes)
+    }
+
+    fn temporary(&self) -> SpooledTempFile {
+        SpooledTempFile::new_in(IN_MEMORY, &self.scratch)
+    }
+
+    fn blob(
+        &self,
+        remote: Remote,
+        encoding: Encoding,
+        id: BlobId,
+    ) -> Result<SpooledTempFile, Trouble> {
+        let mut blob = self.spool(remote)?;
+        let length = blob.seek(SeekFrom::End(0)).map_err(Trouble::Unwritable)?;
+        let workspace = Workspace { blob, room: self.temporary(), error: None };
+        let workspace = Arc::new(Mutex::new(workspace));
+        let place = Box::new(SharedWorkspace(Arc::clone(&workspace)));
+        let hashing = Hashing::elsewhere(encoding, place, length).map_err(|_| Trouble::Mismatch)?;
+        let computed = loop {
+            if let Turn::Done(hashes) = hashing.turn(&mut || {}) {
+                break hashes.blob_id();
+            }
+        };
+        let mut workspace = lock(&workspace);
+        match workspace.error.take() {
+            Some(error) => Err(Trouble::Unwritable(error)),
+            None if computed == id => Ok(std::mem::replace(&mut workspace.blob, self.temporary())),
+            None => Err(Trouble::Mismatch),
+        }
+    }
+
+    fn patch(
+        &self,
+        urls: &[Uri],
+        encoding: Encoding,
+        id: QuiltPatchId,
+    ) -> Result<SpooledTempFile, Trouble> {
+        let mut quilts = lock(&self.quilts);
+        let kept = quilts.iter().position(|(quilt, _)| *quilt == id.quilt());
+        let mut quilt = match kept.and_then(|at| quilts.remove(at)) {
+            Some((_, quilt)) => quilt,
+            None => self.blob(self.open_quilt(urls, id)?, encoding, id.quilt())?,
+        };
+        let data = extract(&mut quilt, encoding, id).map_err(Trouble::Broken);
+        quilts.push_front((id.quilt(), quilt));
+        quilts.truncate(KEPT_QUILTS);
+        let mut bytes = self.temporary();
+        bytes.write_all(&data?).map_err(Trouble::Unwritable)?;
+        Ok(bytes)
+    }
+
+    fn open_quilt(&self, urls: &[Uri], id: QuiltPatchId) -> Result<Remote, Trouble> {
+        let (patch, quilt) = (id.to_string(), id.quilt().to_string());
+        let urls =
+            urls.iter().filter_map(|url| url.to_string().replace(&patch, &quilt).parse().ok());
+        Remote::measured(self.http.clone(), urls.collect()).map_err(|error| {
+            let problem = format!("verifying it needs its whole quilt, and {error}");
+            Trouble::Broken(io::Error::other(problem))
+        })
+    }
+}
+
+/// Reads one file out of a quilt, which stores it column by column.
+fn extract(
+    quilt: &mut SpooledTempFile,
+    encoding: Encoding,
+    id: QuiltPatchId,
+) -> io::Result<bytes::Bytes> {
+    let shape = Shape::of(encoding, quilt.seek(SeekFrom::End(0))?).map_err(io::Error::other)?;
+    if id.end() > encoding.columns() {
+        return Err(io::Error::other(format!("the quilt has no column {}", id.end())));
+    }
+    let (count, symbol) =
+        (id.end() - id.start(), shape.column_len() / usize::from(encoding.rows()));
+    let mut columns = vec![0; usize::from(count) * shape.column_len()];
+    let mut symbols = vec![0; usize::from(count) * symbol];
+    for row in 0..usize::from(encoding.rows()) {
+        let first = row * usize::from(encoding.columns()) + usize::from(id.start());
+        quilt.seek(SeekFrom::Start((first * symbol) as u64))?;
+        quilt.read_exact(&mut symbols)?;
+        for (column, bytes) in columns.chunks_mut(shape.column_len()).zip(symbols.chunks(symbol)) {
+            column[row * symbol..][..symbol].copy_from_slice(bytes);
+        }
+    }
+    Ok(quilt::read_columns(shape, &[columns.into()], count).map_err(io::Error::other)?.data)
+}
+
+impl SharedWorkspace {
+    fn with(&self, work: impl FnOnce(&mut Workspace) -> io::Result<()>) {
+        let mut workspace = lock(&self.0);
+        if let Err(error) = work(&mut workspace) {
+            workspace.error.get_or_insert(error);
+        }
+    }
+}
+
+impl Place for SharedWorkspace {
+    fn read(&self, offset: u64, to: &mut [u8]) {
+        self.with(|workspace| fill(&mut workspace.blob, offset, to));
+    }
+
+    fn keep(&self, offset: u64, bytes: &[u8]) {
+        self.with(|workspace| {
+            workspace.room.seek(SeekFrom::Start(offset))?;
+            workspace.room.write_all(bytes)
+        });
+    }
+
+    fn kept(&self, offset: u64, to: &mut [u8]) {
+        self.with(|workspace| fill(&mut workspace.room, offset, to));
+    }
+}
+
+/// Fills `to` from `offset` on, with zeros after the end of the file.
+fn fill(file: &mut SpooledTempFile, offset: u64, mut to: &mut [u8]) -> io::Result<()> {
+    file.seek(SeekFrom::Start(offset))?;
+    while let read @ 1.. = file.read(to)? {
+        to = &mut to[read..];
+    }
+    to.fill(0);
+    Ok(())
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
