@@ -72,8 +72,9 @@ const LIST: &str = "\
 JSON: {files: [{name, id, size}], failures: [{name, problem}], dryRun, renewalCostFrost}. renewalCostFrost is the estimated
 cost of the storage that a vault with --renew buys after the import; it is omitted if no purchase is due.
 
-A table as spreadsheets save it, with commas, semicolons, tabs or |; # begins a remark. Columns are found by their names in the
-first line (name, path or file; quiltPatchId, blobId, id or url; type), else by what is in them. The id may be a URL with
-one. Without a name a file is called by its id. What `wcdn export --list` writes is such a list.
+The list is a table with commas, semicolons, tabs or | between cells. Columns are found by their titles (name, path or file;
+quiltPatchId, blobId, id or url; type), or else by their content. Title rows above the header are skipped. A line that starts
+with # is a comment, unless a cell holds an ID or a column title. An ID may be a URL that contains one. A file without a name
+is named by its ID. `wcdn export --list` writes such a list.
 
 A name that is there gets another version. A folder of this machine is brought by `wcdn upload`.";

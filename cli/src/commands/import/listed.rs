@@ -73,7 +73,13 @@ impl Listed {
         if text.len() as u64 > MAX_LIST {
             return Err(unreadable(io::ErrorKind::FileTooLarge.into()));
         }
-        let (rows, damaged) = table::read(&text);
+        let table::List { rows, damaged, warnings } = table::read(&text);
+        for warning in warnings.iter().take(MAX_TOLD) {
+            complain(warning);
+        }
+        if warnings.len() > MAX_TOLD {
+            complain(&format!("and {} more warnings", warnings.len() - MAX_TOLD));
+        }
         if !damaged.is_empty() {
             let told = told(&damaged);
             match args.lenient {
@@ -226,7 +232,7 @@ mod tests {
     fn a_quilt_counts_once_in_the_renewal_cost() {
         let [blob, quilt] = [1, 2].map(|n| BlobId::from_bytes([n; 32]));
         let [first, second] = [1, 2].map(|n| QuiltPatchId::new(quilt, n, n + 1).unwrap());
-        let (rows, _) = table::read(&format!("name,id\na,{blob}\nb,{first}\nc,{second}\n"));
+        let rows = table::read(&format!("name,id\na,{blob}\nb,{first}\nc,{second}\n")).rows;
         let costs = |costs: [u64; 3]| {
             costs.map(|renewal_cost_frost| ListedResult {
                 renewal_cost_frost,

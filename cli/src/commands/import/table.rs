@@ -1,9 +1,24 @@
 //! A list of files as people save it: a table with names and ids, in any order. Pure.
 
+mod columns;
+#[cfg(test)]
+mod tests;
+
 use std::collections::HashSet;
 
 use csv::{ReaderBuilder, StringRecord};
-use wcdn_proto::{ContentId, InvalidLine, written::with_formulas};
+use wcdn_proto::{ContentId, Removable};
+
+use self::columns::{Columns, has_id, is_header};
+
+/// The contents of a list.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct List {
+    pub(super) rows: Vec<Row>,
+    pub(super) damaged: Vec<Damaged>,
+    /// Notes on lines that could also have been read in another way.
+    pub(super) warnings: Vec<String>,
+}
 
 /// A file that a line names.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,199 +37,126 @@ pub(super) struct Damaged {
     pub(super) problem: String,
 }
 
-/// Which column is which, as far as the first line says so.
-#[derive(Debug, Default)]
-struct Columns {
-    /// The surest first: of a file that shares a blob with others the blob id alone leads nowhere.
-    ids: Vec<usize>,
-    name: Option<usize>,
-    media: Option<usize>,
-    /// Whether blanks around a name belong to it: as a program wrote it, which tells versions, too. People leave some.
-    is_exact: bool,
-}
+/// Possible cell separators. File names may contain `|`, so it comes last.
+const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 
-const IDS: [&str; 9] =
-    ["quiltpatchid", "patchid", "contentid", "blobid", "blob", "id", "cid", "url", "link"];
-const NAMES: [&str; 5] = ["path", "name", "filename", "file", "title"];
-const MEDIA: [&str; 4] = ["contenttype", "mimetype", "mediatype", "type"];
-const VERSION: &str = "version";
+/// Number of lines from which the separator and the columns are detected.
+const SAMPLE: usize = 1_000;
 
-/// What may stand between cells.
-const SEPARATORS: [char; 3] = [',', ';', '\t'];
+/// Prefix that keeps the CSV reader from dropping a line that starts with `#`.
+const GUARD: char = '\0';
 
-/// What a list names, and what is wrong with it. Of lines that say the same the last one counts: of a file's versions, that is the one
-/// that it is in the end.
-pub(super) fn read(text: &str) -> (Vec<Row>, Vec<Damaged>) {
-    let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
-    let first = lines.find(|line| !line.starts_with('#')).unwrap_or_default();
-    let separator =
-        SEPARATORS.into_iter().max_by_key(|it| (first.matches(*it).count(), *it == ','));
-    // Names of files may have it, so that it counts only where there is nothing else.
-    let is_piped = first.contains('|') && !first.contains(SEPARATORS);
-    let separator = if is_piped { '|' } else { separator.unwrap_or(',') };
-    let mut reader = ReaderBuilder::new()
-        .delimiter(u8::try_from(separator).unwrap_or(b','))
-        .has_headers(false)
-        .flexible(true)
-        .comment(Some(b'#'))
-        .from_reader(text.as_bytes());
-    let (mut columns, mut rows, mut damaged) = (None, Vec::new(), Vec::new());
-    for record in reader.records() {
-        let record = match record {
-            Ok(record) => record,
-            Err(error) => {
-                let line = error.position().map_or(0, csv::Position::line);
-                damaged.push(Damaged { line, problem: error.to_string() });
-                continue;
-            }
-        };
-        // What says to spreadsheets what is between cells.
-        let mut cells = record.iter().map(str::trim).filter(|cell| !cell.is_empty());
-        let first = cells.next();
-        if first.is_none_or(|cell| cell.starts_with("sep=") && cells.next().is_none()) {
-            continue;
-        }
-        let is_first = columns.is_none();
-        let columns = columns.get_or_insert_with(|| Columns::of(&record));
-        if is_first && !columns.ids.is_empty() {
+/// Reads a list. Of rows with the same name and ID the last one is kept, because a file's last version becomes its current one.
+pub(super) fn read(text: &str) -> List {
+    let (mut list, separator) = (List::default(), separator(text));
+    let text = guard_data(text, separator, &mut list.warnings);
+    let mut reader = reader(separator).comment(Some(b'#')).from_reader(text.as_bytes());
+    // The text is UTF-8 and rows may have any length, so reading cannot fail.
+    let records = reader.records().map_while(Result::ok);
+    let mut records = records.map(|it| unguard(it, &text)).filter(|it| !is_blank(it));
+    let sample: Vec<StringRecord> = records.by_ref().take(SAMPLE).collect();
+    let (columns, header) = Columns::detect(&sample, &mut list);
+    for (at, record) in sample.into_iter().chain(records).enumerate() {
+        let is_title = header.is_some_and(|header| at < header) && !mentions_id(&record);
+        let is_comment = record.as_slice().starts_with('#') && !has_id(&record);
+        if is_title || header == Some(at) || is_comment && is_header(&record) {
             continue;
         }
         match columns.read(&record) {
-            Ok(row) => rows.push(row),
+            Ok(row) => list.rows.push(row),
             Err(problem) => {
-                let line = record.position().map_or(0, csv::Position::line);
-                damaged.push(Damaged { line, problem: problem.to_string() });
+                let problem = match at == 0 && !mentions_id(&record) {
+                    true => "there is no blob ID; if this is a header or a title, add the header name,id"
+                        .to_owned(),
+                    false => problem.to_string(),
+                };
+                list.damaged.push(Damaged { line: line_of(&record), problem });
             }
         }
     }
-    let mut said = HashSet::new();
-    rows.reverse();
-    rows.retain(|row: &Row| said.insert((row.name.clone(), row.content)));
-    rows.reverse();
-    (rows, damaged)
+    let mut seen = HashSet::new();
+    list.rows.reverse();
+    list.rows.retain(|row: &Row| seen.insert((row.name.clone(), row.content)));
+    list.rows.reverse();
+    list
 }
 
-impl Columns {
-    /// What a line calls them, if it names no content.
-    fn of(record: &StringRecord) -> Self {
-        if record.iter().any(|cell| ContentId::named(cell).is_ok()) {
-            return Self::default();
-        }
-        let plain = |cell: &str| -> String {
-            cell.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
-        };
-        let names: Vec<String> = record.iter().map(plain).collect();
-        let all = |known: &[&str]| -> Vec<usize> {
-            known.iter().filter_map(|it| names.iter().position(|name| name == it)).collect()
-        };
-        let [name, media] = [&NAMES[..], &MEDIA[..]].map(|known| all(known).first().copied());
-        let is_exact = names.iter().any(|name| name == VERSION);
-        Self { ids: all(&IDS), name, media, is_exact }
-    }
-
-    fn read(&self, record: &StringRecord) -> Result<Row, InvalidLine> {
-        let cell = |at: &usize| record.get(*at).unwrap_or_default().trim();
-        let (ids, others): (Vec<&str>, Vec<&str>) = match self.ids.is_empty() {
-            false => (self.ids.iter().map(cell).collect(), Vec::new()),
-            // Nobody said which is which.
-            true => record.iter().map(str::trim).partition(|cell| ContentId::named(cell).is_ok()),
-        };
-        let mut ids = ids.into_iter().filter(|id| !id.is_empty()).map(ContentId::named);
-        let first = ids.next().unwrap_or_else(|| ContentId::named(cell(&0)));
-        // The first that is none tells what is wrong.
-        let content = first.or_else(|problem| ids.find_map(Result::ok).ok_or(problem))?;
-        let name = match &self.name {
-            Some(at) if self.is_exact => with_formulas(record.get(*at).unwrap_or_default()),
-            Some(at) => cell(at).to_owned(),
-            None => others.into_iter().find(|cell| !cell.is_empty()).unwrap_or_default().to_owned(),
-        };
-        let name = if name.is_empty() { content.to_string() } else { name };
-        let media_type = self.media.as_ref().map(cell).unwrap_or_default().to_owned();
-        Ok(Row { name, content, media_type })
-    }
+fn reader(separator: u8) -> ReaderBuilder {
+    let mut builder = ReaderBuilder::new();
+    builder.delimiter(separator).has_headers(false).flexible(true);
+    builder
 }
 
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-    use wcdn_proto::{BlobId, QuiltPatchId, written::without_formulas};
+/// Splits one line into cells.
+fn cells(line: &str, separator: u8) -> StringRecord {
+    let first = reader(separator).from_reader(line.as_bytes()).into_records().next();
+    first.and_then(Result::ok).unwrap_or_default()
+}
 
-    use super::*;
+/// Detects the separator from the first line that it splits into a header or a row. Lines that start with `#` are tried last.
+fn separator(text: &str) -> u8 {
+    let lines = text.lines().filter(|line| !line.trim().is_empty()).take(SAMPLE);
+    let (comments, others): (Vec<_>, Vec<_>) = lines.partition(|line| line.starts_with('#'));
+    let of_line = |line: &str| {
+        let present = SEPARATORS.into_iter().filter(|it| line.as_bytes().contains(it));
+        let split = present.map(|it| (it, cells(line, it)));
+        let fitting = split.filter(|(_, row)| row.len() > 1 && (has_id(row) || is_header(row)));
+        fitting.max_by_key(|(it, row)| (*it != b'|', row.len(), *it == b',')).map(|(it, _)| it)
+    };
+    others.into_iter().chain(comments).find_map(of_line).unwrap_or(b',')
+}
 
-    fn blob(n: u8) -> BlobId {
-        BlobId::from_bytes([n; 32])
-    }
-
-    fn row(name: &str, content: ContentId) -> Row {
-        Row { name: name.to_owned(), content, media_type: String::new() }
-    }
-
-    #[test]
-    fn names_and_ids_are_found_wherever_they_stand() {
-        let (one, two) = (blob(1), blob(2));
-        let [first, second] = [one, two].map(ContentId::Blob);
-        for text in [
-            format!("cat.jpg,{one}\ndog.jpg,https://a.example/cdn/{two}\n"),
-            format!("sep=;\n{one};cat.jpg\r\n{two};dog.jpg"),
-            format!("name|id\ncat.jpg|{one}\ndog.jpg|{two}\n"),
-            format!("# mine\nURL\tName\nhttps://a.example/v1/blobs/{one}\tcat.jpg\n{two}\tdog.jpg"),
-        ] {
-            let expected = vec![row("cat.jpg", first), row("dog.jpg", second)];
-            assert_eq!(read(&text), (expected, Vec::new()), "{text}");
+/// Marks the lines that start with `#` and are data: those with a valid ID in a cell, or with column titles.
+fn guard_data(text: &str, separator: u8, warnings: &mut Vec<String>) -> String {
+    let (mut guarded, mut width) = (String::with_capacity(text.len()), None);
+    for (line, number) in text.split_inclusive('\n').zip(1_u64..) {
+        if line.starts_with('#') {
+            let row = cells(line, separator);
+            let is_row = has_id(&row);
+            if is_row || row.len() > 1 && is_header(&row) && !mentions_id(&row) {
+                guarded.push(GUARD);
+                if is_row && line.starts_with("# ") {
+                    warnings.push(format!(
+                        "line {number} starts with # but has an ID, so it is imported"
+                    ));
+                }
+            } else if mentions_id(&row) || row.len() > 1 && width == Some(row.len()) {
+                warnings.push(format!("line {number} is skipped as a comment: it starts with #"));
+            }
+        } else if width.is_none() && line.as_bytes().contains(&separator) {
+            width = Some(cells(line, separator).len());
         }
-        assert_eq!(read(&one.to_string()).0, [row(&one.to_string(), first)]);
+        guarded.push_str(line);
     }
+    guarded
+}
 
-    #[test]
-    fn a_file_that_shares_a_blob_is_named_by_its_place_in_it() {
-        let patch = QuiltPatchId::new(blob(1), 1, 2).unwrap();
-        let text = format!(
-            "id,name,blobId,quiltPatchId,mimeType\n8e7c-4f,\"a, b\",{0},{patch},image/png\n9a,c,{0},,\n",
-            blob(2)
-        );
-        let (rows, damaged) = read(&text);
-        let media_type = "image/png".to_owned();
-        let first = Row { media_type, ..row("a, b", ContentId::Patch(patch)) };
-        assert_eq!(rows, [first, row("c", ContentId::Blob(blob(2)))]);
-        assert!(damaged.is_empty());
-    }
+/// Removes [`GUARD`], and corrects the line number, which the CSV reader takes before it skips comments and blank lines.
+fn unguard(record: StringRecord, text: &str) -> StringRecord {
+    let mut position = record.position().cloned().unwrap_or_else(csv::Position::new);
+    let rest = usize::try_from(position.byte()).ok().and_then(|at| text.get(at..));
+    let lines = rest.unwrap_or_default().lines();
+    let skipped = lines.take_while(|line| line.is_empty() || line.starts_with('#')).count();
+    position.set_line(position.line() + skipped as u64);
+    let mut record = match record.as_slice().contains(GUARD) {
+        true => record.iter().map(|cell| cell.replace(GUARD, "")).collect(),
+        false => record,
+    };
+    record.set_position(Some(position));
+    record
+}
 
-    #[test]
-    fn what_was_exported_is_read_as_it_was() {
-        let [one, two] = [1, 2].map(|n| ContentId::Blob(blob(n)));
-        let mut writer = csv::WriterBuilder::new().comment(Some(b'#')).from_writer(Vec::new());
-        writer.write_record(["vault", "name", "version", "blobId"]).unwrap();
-        for (vault, name, version, id) in [
-            ("#1", " a ", "1", one),
-            ("sep=", "a", "1", two),
-            // What it was at first it is again.
-            ("#1", "b", "1", one),
-            ("#1", "b", "2", two),
-            ("#1", "b", "3", one),
-            ("#1", "=1;'-2", "1", one),
-        ] {
-            let name = without_formulas(name);
-            writer.write_record([vault, &name, version, &id.to_string()]).unwrap();
-        }
-        let text = String::from_utf8(writer.into_inner().unwrap()).unwrap();
-        let [spaced, plain] = [row(" a ", one), row("a", two)];
-        let expected = [spaced, plain, row("b", two), row("b", one), row("=1;'-2", one)];
-        assert_eq!(read(&text), (expected.to_vec(), Vec::new()), "{text}");
-        assert_eq!(read(&format!("name, id\n a , {one}\n")).0, [row("a", one)]);
-    }
+/// Whether a line is empty, or is a spreadsheet's `sep=` hint.
+fn is_blank(record: &StringRecord) -> bool {
+    let mut cells = record.iter().map(str::trim).filter(|cell| !cell.is_empty());
+    cells.next().is_none_or(|cell| cell.starts_with("sep=") && cells.next().is_none())
+}
 
-    #[test]
-    fn a_line_that_names_nothing_is_told() {
-        let (rows, damaged) = read(&format!("name,id\na,{}\nb,short\nc\n", blob(1)));
-        assert_eq!(rows.len(), 1);
-        assert_eq!(damaged.iter().map(|it| it.line).collect::<Vec<_>>(), [3, 4]);
-    }
+/// Whether a line contains an ID anywhere, even a damaged one.
+fn mentions_id(record: &StringRecord) -> bool {
+    record.iter().any(|cell| Removable::within(cell).next().is_some())
+}
 
-    proptest! {
-        #[test]
-        fn no_list_makes_the_reader_panic(text in "[a-z,;\"\t\n#=]{0,200}") {
-            let (rows, damaged) = read(&text);
-            prop_assert!(rows.len() + damaged.len() <= text.len());
-        }
-    }
+fn line_of(record: &StringRecord) -> u64 {
+    record.position().map_or(0, csv::Position::line)
 }

@@ -1,0 +1,195 @@
+//! Detection of the columns that hold a list's IDs, names and content types.
+
+use std::{cmp::Reverse, collections::HashSet};
+
+use csv::StringRecord;
+use wcdn_proto::{ContentId, InvalidLine, written::with_formulas};
+
+use super::{Damaged, List, Row, line_of};
+
+/// Titles of ID columns, in order of precedence: the blob ID of a file in a quilt identifies the whole quilt.
+const IDS: [&str; 9] =
+    ["quiltpatchid", "patchid", "contentid", "blobid", "blob", "id", "cid", "url", "link"];
+const NAMES: [&str; 11] = [
+    "path",
+    "name",
+    "filename",
+    "file",
+    "title",
+    "filepath",
+    "relativepath",
+    "fullpath",
+    "pathname",
+    "objectkey",
+    "identifier",
+];
+const MEDIA: [&str; 4] = ["contenttype", "mimetype", "mediatype", "type"];
+
+/// Title of a column that `wcdn export` writes.
+const VERSION: &str = "version";
+
+/// The roles of a list's columns. Without a header, cells are recognized by their content.
+#[derive(Debug, Default)]
+pub(super) struct Columns {
+    ids: Vec<usize>,
+    name: Option<usize>,
+    media: Option<usize>,
+    has_header: bool,
+    /// Whether spaces around a name belong to it, as they do in an export.
+    is_exact: bool,
+}
+
+impl Columns {
+    /// Finds the header among the first records. Returns the columns and the header's index, and adds any doubts to `list`.
+    pub(super) fn detect(sample: &[StringRecord], list: &mut List) -> (Self, Option<usize>) {
+        let first_row = sample.iter().position(has_id).unwrap_or(sample.len());
+        let (above, rows) = sample.split_at(first_row);
+        let candidates = above.iter().enumerate().filter_map(|(at, record)| {
+            let columns = Self::of(record);
+            let fits = rows.first().is_some_and(|row| columns.read(row).is_ok());
+            let known = columns.ids.len() + usize::from(columns.name.is_some());
+            // A single word or a comment can look like a header by accident.
+            let is_sure = !columns.ids.is_empty() && !record.as_slice().starts_with('#');
+            let is_likely = fits && record.len() > 1 && rows[0].len() <= record.len();
+            (known > 0 && (is_sure || is_likely)).then_some((at, columns, (fits, known)))
+        });
+        let best = candidates.max_by_key(|(at, _, score)| (*score, Reverse(*at)));
+        let Some((at, mut columns, _)) = best else { return (Self::default(), None) };
+        if columns.name.is_none() {
+            columns.name = columns.infer_name(&sample[at], rows, list);
+        }
+        (columns, Some(at))
+    }
+
+    fn of(header: &StringRecord) -> Self {
+        let titles: Vec<String> = header.iter().map(title).collect();
+        let all = |known: &[&str]| -> Vec<usize> {
+            known.iter().filter_map(|it| titles.iter().position(|title| title == it)).collect()
+        };
+        let [name, media] = [&NAMES[..], &MEDIA[..]].map(|known| all(known).first().copied());
+        let is_exact = titles.iter().any(|title| title == VERSION);
+        Self { ids: all(&IDS), name, media, has_header: true, is_exact }
+    }
+
+    /// Chooses the name column by its values, for a header without a known title for it.
+    fn infer_name(
+        &self,
+        header: &StringRecord,
+        rows: &[StringRecord],
+        list: &mut List,
+    ) -> Option<usize> {
+        let values = |at: usize| -> Vec<&str> {
+            let cells = rows.iter().filter_map(|row| row.get(at)).map(str::trim);
+            cells.filter(|cell| !cell.is_empty()).collect()
+        };
+        let unknown =
+            (0..header.len()).filter(|at| !self.ids.contains(at) && self.media != Some(*at));
+        let unknown: Vec<usize> = unknown.filter(|at| !values(*at).is_empty()).collect();
+        let is_text = |at: &usize| values(*at).into_iter().any(|it| !is_figure(it) && !is_id(it));
+        let texts: Vec<usize> = unknown.iter().copied().filter(is_text).collect();
+        let are_file_names = |at: &usize| {
+            let values = values(*at);
+            2 * values.iter().filter(|it| has_extension(it)).count() > values.len()
+        };
+        let are_distinct = |at: usize| {
+            let values = values(at);
+            values.iter().collect::<HashSet<_>>().len() == values.len()
+        };
+        let file_names: Vec<usize> = texts.iter().copied().filter(are_file_names).collect();
+        let titles = |columns: &[usize]| {
+            let titles = columns.iter().map(|at| format!("{:?}", header[*at].trim()));
+            titles.collect::<Vec<_>>().join(", ")
+        };
+        let chosen = match (file_names.as_slice(), texts.as_slice()) {
+            ([at], _) => Some(*at),
+            ([], [at]) if are_distinct(*at) => Some(*at),
+            _ => None,
+        };
+        let line = line_of(header);
+        match chosen {
+            Some(at) => {
+                list.warnings.push(format!(
+                    "line {line}: file names are read from column {}",
+                    titles(&[at])
+                ));
+            }
+            None if !texts.is_empty() => {
+                let problem = format!(
+                    "cannot tell whether file names are in {}; give their column the title \"name\", or remove the other \
+                     columns to name files by ID",
+                    titles(&texts)
+                );
+                list.damaged.push(Damaged { line, problem });
+            }
+            None if !unknown.is_empty() => {
+                list.warnings.push(format!(
+                    "line {line}: no column is titled \"name\", so files are named by ID"
+                ));
+            }
+            None => {}
+        }
+        chosen
+    }
+
+    pub(super) fn read(&self, record: &StringRecord) -> Result<Row, InvalidLine> {
+        let cell = |at: &usize| record.get(*at).unwrap_or_default().trim();
+        let (ids, others): (Vec<&str>, Vec<&str>) = match self.ids.is_empty() {
+            false => (self.ids.iter().map(cell).collect(), Vec::new()),
+            true => record.iter().map(str::trim).partition(|cell| is_id(cell)),
+        };
+        let mut ids = ids.into_iter().filter(|id| !id.is_empty()).map(ContentId::named);
+        let first = ids.next().unwrap_or_else(|| ContentId::named(cell(&0)));
+        // If no cell has an ID, the first one explains the error.
+        let content = first.or_else(|problem| ids.find_map(Result::ok).ok_or(problem))?;
+        let name = match &self.name {
+            Some(at) if self.is_exact => with_formulas(record.get(*at).unwrap_or_default()),
+            Some(at) => cell(at).to_owned(),
+            None if self.has_header => String::new(),
+            None => likely_name(&others).to_owned(),
+        };
+        let name = if name.is_empty() { content.to_string() } else { name };
+        let media_type = self.media.as_ref().map(cell).unwrap_or_default().to_owned();
+        Ok(Row { name, content, media_type })
+    }
+}
+
+/// Whether a cell of the record is an ID, or a URL with one.
+pub(super) fn has_id(record: &StringRecord) -> bool {
+    record.iter().any(is_id)
+}
+
+/// Whether a cell of the record is a known title of an ID or name column.
+pub(super) fn is_header(record: &StringRecord) -> bool {
+    record.iter().map(title).any(|it| IDS.contains(&it.as_str()) || NAMES.contains(&it.as_str()))
+}
+
+/// Returns the first cell that is not empty, unless it is a row number in front of a file name.
+fn likely_name<'a>(cells: &[&'a str]) -> &'a str {
+    let mut cells = cells.iter().copied().filter(|cell| !cell.is_empty());
+    let first = cells.next().unwrap_or_default();
+    cells.find(|cell| is_figure(first) && has_extension(cell)).unwrap_or(first)
+}
+
+fn is_id(cell: &str) -> bool {
+    ContentId::named(cell).is_ok()
+}
+
+/// Whether a cell is a number, a size or a date.
+fn is_figure(cell: &str) -> bool {
+    const UNITS: [&str; 9] = ["", "b", "kb", "mb", "gb", "kib", "mib", "gib", "tz"];
+    let letters: String = cell.chars().filter(|c| c.is_alphabetic()).collect();
+    cell.contains(|c: char| c.is_ascii_digit()) && UNITS.contains(&letters.to_lowercase().as_str())
+}
+
+fn has_extension(cell: &str) -> bool {
+    let extension = cell.rsplit_once('.').map_or("", |(_, extension)| extension);
+    (1..=5).contains(&extension.len())
+        && extension.chars().all(|c| c.is_ascii_alphanumeric())
+        && !is_figure(cell)
+        && !cell.contains('@')
+}
+
+/// Normalizes a title: `Blob_ID`, `blob id` and `BlobId` are the same.
+fn title(cell: &str) -> String {
+    cell.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}

@@ -1,0 +1,163 @@
+use proptest::prelude::*;
+use wcdn_proto::{BlobId, QuiltPatchId, written::without_formulas};
+
+use super::*;
+
+fn read(text: &str) -> (Vec<Row>, Vec<Damaged>) {
+    let list = super::read(text);
+    (list.rows, list.damaged)
+}
+
+/// Returns the names of a list without damaged lines, in which `A` and `B` stand for two IDs, and its warnings.
+fn names(text: &str) -> (Vec<String>, Vec<String>) {
+    let list = super::read(&with_ids(text));
+    assert_eq!(list.damaged, [], "{text}");
+    (list.rows.into_iter().map(|row| row.name).collect(), list.warnings)
+}
+
+fn with_ids(text: &str) -> String {
+    let id = |c| match c {
+        'A' => blob(1).to_string(),
+        'B' => blob(2).to_string(),
+        c => c.to_string(),
+    };
+    text.chars().map(id).collect()
+}
+
+fn blob(n: u8) -> BlobId {
+    BlobId::from_bytes([n; 32])
+}
+
+fn row(name: &str, content: ContentId) -> Row {
+    Row { name: name.to_owned(), content, media_type: String::new() }
+}
+
+#[test]
+fn names_and_ids_are_found_wherever_they_stand() {
+    let (one, two) = (blob(1), blob(2));
+    let [first, second] = [one, two].map(ContentId::Blob);
+    for text in [
+        format!("cat.jpg,{one}\ndog.jpg,https://a.example/cdn/{two}\n"),
+        format!("sep=;\n{one};cat.jpg\r\n{two};dog.jpg"),
+        format!("name|id\ncat.jpg|{one}\ndog.jpg|{two}\n"),
+        format!("# mine\nURL\tName\nhttps://a.example/v1/blobs/{one}\tcat.jpg\n{two}\tdog.jpg"),
+    ] {
+        let expected = vec![row("cat.jpg", first), row("dog.jpg", second)];
+        assert_eq!(read(&text), (expected, Vec::new()), "{text}");
+    }
+    assert_eq!(read(&one.to_string()).0, [row(&one.to_string(), first)]);
+}
+
+#[test]
+fn a_file_that_shares_a_blob_is_named_by_its_place_in_it() {
+    let patch = QuiltPatchId::new(blob(1), 1, 2).unwrap();
+    let text = format!(
+        "id,name,blobId,quiltPatchId,mimeType\n8e7c-4f,\"a, b\",{0},{patch},image/png\n9a,c,{0},,\n",
+        blob(2)
+    );
+    let (rows, damaged) = read(&text);
+    let media_type = "image/png".to_owned();
+    let first = Row { media_type, ..row("a, b", ContentId::Patch(patch)) };
+    assert_eq!(rows, [first, row("c", ContentId::Blob(blob(2)))]);
+    assert!(damaged.is_empty());
+}
+
+#[test]
+fn what_was_exported_is_read_as_it_was() {
+    let [one, two] = [1, 2].map(|n| ContentId::Blob(blob(n)));
+    let mut writer = csv::WriterBuilder::new().comment(Some(b'#')).from_writer(Vec::new());
+    writer.write_record(["vault", "name", "version", "blobId"]).unwrap();
+    for (vault, name, version, id) in [
+        ("#1", " a ", "1", one),
+        ("sep=", "a", "1", two),
+        // What it was at first it is again.
+        ("#1", "b", "1", one),
+        ("#1", "b", "2", two),
+        ("#1", "b", "3", one),
+        ("#1", "=1;'-2", "1", one),
+    ] {
+        let name = without_formulas(name);
+        writer.write_record([vault, &name, version, &id.to_string()]).unwrap();
+    }
+    let text = String::from_utf8(writer.into_inner().unwrap()).unwrap();
+    let [spaced, plain] = [row(" a ", one), row("a", two)];
+    let expected = [spaced, plain, row("b", two), row("b", one), row("=1;'-2", one)];
+    assert_eq!(read(&text), (expected.to_vec(), Vec::new()), "{text}");
+    assert_eq!(read(&format!("name, id\n a , {one}\n")).0, [row("a", one)]);
+}
+
+#[test]
+fn a_line_that_names_nothing_is_told() {
+    let (rows, damaged) = read(&format!("name,id\na,{}\nb,short\nc\n", blob(1)));
+    assert_eq!(rows.len(), 1);
+    assert_eq!(damaged.iter().map(|it| it.line).collect::<Vec<_>>(), [3, 4]);
+}
+
+#[test]
+fn a_line_with_an_id_or_column_titles_is_not_a_comment() {
+    for text in [
+        "name,id\n#1 hit.mp3,A\nb.mp3,B\n",
+        "#1 hit.mp3,A\nb.mp3,B",
+        "#,name,id\n1,#1 hit.mp3,A\n2,b.mp3,B\n",
+        "#;name;id\n#1;#1 hit.mp3;A\n#2;b.mp3;B\n",
+        "#name\tid\n#1 hit.mp3\tA\nb.mp3\tB\n",
+        "# my songs,\"all of them\nname|id\n#1 hit.mp3|A\n# more\nb.mp3|B\n",
+        "# id, and what it is called\n#1 hit.mp3,A\nb.mp3,B\n",
+        "1,#1 hit.mp3,A\n2,b.mp3,B\n",
+    ] {
+        assert_eq!(names(text), (vec!["#1 hit.mp3".into(), "b.mp3".into()], vec![]), "{text}");
+    }
+}
+
+#[test]
+fn a_comment_that_may_be_a_row_gets_a_warning_with_its_line() {
+    for text in ["id,name\nA,a\n#B,b\n", "name,id\na,A\n#2 hit.mp3,short\n"] {
+        let warning = "line 3 is skipped as a comment: it starts with #";
+        assert_eq!(names(text), (vec!["a".into()], vec![warning.into()]), "{text}");
+    }
+}
+
+#[test]
+fn names_are_found_under_unknown_titles_and_below_title_rows() {
+    for text in [
+        "file_path,blob_id\ncat.jpg,A\ndog.jpg,B\n",
+        "datei;blob id\ncat.jpg;A\ndog.jpg;B\n",
+        "no,owner,asset,size,blob_id\n1,ann,cat.jpg,1.5 kb,A\n2,ann,dog.jpg,7,B\n",
+        "name,walrus reference\ncat.jpg,A\ndog.jpg,B\n",
+        "my files, 2026\n\nname;id\ncat.jpg;A\ndog.jpg;B\n",
+        "blob,,\nexported today,,\nname,id,\ncat.jpg,A,\ndog.jpg,B,\n",
+    ] {
+        assert_eq!(names(text).0, ["cat.jpg", "dog.jpg"], "{text}");
+    }
+    let (named, warnings) = names("blob_id,size\nA,17\n");
+    assert_eq!((named, warnings.len()), (vec![blob(1).to_string()], 1));
+}
+
+#[test]
+fn an_unclear_header_is_an_error_that_names_the_fix() {
+    for (text, line, expected) in [
+        (
+            "old,new,id\na.jpg,b.jpg,A\n",
+            1,
+            "cannot tell whether file names are in \"old\", \"new\"",
+        ),
+        (
+            "# mine\n\nowner,id\nann,A\nann,B\n",
+            3,
+            "cannot tell whether file names are in \"owner\"",
+        ),
+        ("my files\ncat.jpg,A\n", 1, "there is no blob ID; if this is a header or a title"),
+    ] {
+        let damaged = read(&with_ids(text)).1;
+        assert_eq!(damaged.iter().map(|it| it.line).collect::<Vec<_>>(), [line], "{text}");
+        assert!(damaged[0].problem.starts_with(expected), "{damaged:?}");
+    }
+}
+
+proptest! {
+    #[test]
+    fn no_list_makes_the_reader_panic(text in "[a-z,;\"\t\n#=]{0,200}") {
+        let (rows, damaged) = read(&text);
+        prop_assert!(rows.len() + damaged.len() <= text.len());
+    }
+}
