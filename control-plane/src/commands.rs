@@ -9,6 +9,7 @@ use std::{
 
 use wcdn_proto::{Position, Scopes};
 
+pub use crate::store::transfer::{MigrationError, MigrationReport};
 use crate::{
     config,
     model::{
@@ -16,7 +17,8 @@ use crate::{
         author::Author,
         key::{is_legible, unfit_name},
     },
-    store::{Location, Store, StoreError, backup as copies, create_folder},
+    spool,
+    store::{Location, Store, StoreError, backup as copies, create_folder, transfer},
 };
 
 /// Why a command failed.
@@ -137,6 +139,31 @@ pub async fn restore_from(
     store: &config::Store,
 ) -> Result<Option<PathBuf>, CommandError> {
     Ok(copies::restore_from(input, Location::of(store)?.file()?).await?)
+}
+
+/// Copies the SQLite store at `store.path`, with its spool, to an empty PostgreSQL database. Safe to cancel and to repeat.
+///
+/// # Errors
+/// [`MigrationError`]. The SQLite store remains usable.
+pub async fn migrate(
+    store: &config::Store,
+    to: &config::StoreUrl,
+    password_file: Option<&Path>,
+) -> Result<MigrationReport, MigrationError> {
+    // An operator may have put the target into the configuration already.
+    if let Some(other) = store.url.as_ref().filter(|url| url.to_string() != to.to_string()) {
+        return Err(MigrationError::NotSqlite(other.to_string()));
+    }
+    if to.has_password() && password_file.is_some() {
+        return Err(MigrationError::TwoPasswords);
+    }
+    let url = store.url.as_ref().filter(|_| !to.has_password() && password_file.is_none());
+    let target = Location::of(&config::Store {
+        url: Some(url.unwrap_or(to).clone()),
+        password_file: password_file.or(store.password_file.as_deref()).map(Path::to_owned),
+        ..store.clone()
+    })?;
+    Box::pin(transfer::to_postgres(&store.path, &spool::directory_of(&store.path), &target)).await
 }
 
 /// Begins a new log in a store that is an older one, since it was copied back by other means than

@@ -66,6 +66,20 @@ enum Command {
         /// The backup file, or - for standard input.
         file: PathBuf,
     },
+    /// Copy the SQLite store, with its pending uploads and audit log, to an empty PostgreSQL database.
+    ///
+    /// Stop the control plane first. Edges keep their caches. If the command fails or is interrupted, the SQLite store
+    /// still works and you can run it again.
+    Migrate {
+        /// The database, such as `postgres://wcdn@db.example.com/wcdn`. To include the password, use the
+        /// environment variable.
+        // Not a `StoreUrl`, because clap would print an invalid value with its password.
+        #[arg(long, value_name = "URL", env = "WCDN_MIGRATE_TO", hide_env_values = true)]
+        to: String,
+        /// The file that contains the database password.
+        #[arg(long, value_name = "FILE")]
+        password_file: Option<PathBuf>,
+    },
     /// Begin a new epoch, once a PostgreSQL database was brought back with pg_restore, or a standby
     /// that lagged was promoted: edges take all they hold as unproven. Control planes that run on it follow.
     RaiseEpoch {
@@ -162,12 +176,58 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
                 println!("the previous store was moved to {}", replaced.display());
             }
         }
+        Command::Migrate { to, password_file } => {
+            let invalid = |error| Failure::other(io::Error::other(format!("--to {error}")));
+            let to = to.parse::<settings::StoreUrl>().map_err(invalid)?;
+            let migrating = commands::migrate(store, &to, password_file.as_deref());
+            let report = interruptible(migrating, &signals).await?;
+            show_migration(&report, config, &to, password_file.as_deref());
+        }
         Command::RaiseEpoch { least } => {
             let head = commands::raise_epoch(store, least).await.map_err(Failure::other)?;
             println!("a new log begins, of epoch {}", head.epoch);
         }
     }
     Ok(())
+}
+
+/// Prints the result of a migration and the next steps.
+fn show_migration(
+    report: &commands::MigrationReport,
+    config: &Config,
+    to: &settings::StoreUrl,
+    password_file: Option<&Path>,
+) {
+    let commands::MigrationReport { tables, rows, uploads, upload_bytes, adjusted, .. } = report;
+    let source = config.store.path.display();
+    println!(
+        "copied {rows} rows of {tables} tables and {uploads} uploads ({upload_bytes} bytes) from {source} to {to}"
+    );
+    if *adjusted > 0 {
+        println!(
+            "adjusted {adjusted} values that PostgreSQL cannot store; the warnings name the columns"
+        );
+    }
+    let password = password_file.map_or_else(
+        || "if the database needs a password, set store.password_file".to_owned(),
+        |file| format!("password_file = {:?}", file.display().to_string()),
+    );
+    let caches = match report.keeps_epoch {
+        true => "Edges keep their caches.",
+        false => "Edges will refetch their cached content, because this store was migrated before.",
+    };
+    println!(
+        "\nNext steps:\n\
+         1. Add the database to [store] in the configuration (Helm: controlPlane.postgres):\n     \
+         url = \"{to}\"\n     {password}\n\
+         2. Keep these key files, and copy them to every control plane. They are not in the database:\n     \
+         {}\n     {}\n   \
+         Do the same for other files that the configuration names, such as certificates and publisher tokens.\n\
+         3. Start the control plane and run `wcdn status`. {caches}\n\
+         4. When you no longer need to roll back, delete {source} and {source}.spool.",
+        config.cluster.key_file.display(),
+        config.cluster.signing_key_file.display(),
+    );
 }
 
 /// Fails if a stream is a terminal, which would corrupt binary data.
@@ -182,8 +242,8 @@ fn refuse_terminal(stream: &impl IsTerminal, name: &str, example: &str) -> Resul
 }
 
 /// Runs a transfer until SIGINT or SIGTERM. Cancelling it deletes its temporary files.
-async fn interruptible<T>(
-    transfer: impl Future<Output = Result<T, commands::CommandError>>,
+async fn interruptible<T, E: std::error::Error + Send + Sync + 'static>(
+    transfer: impl Future<Output = Result<T, E>>,
     signals: &Signals,
 ) -> Result<T, Failure> {
     match signals.shutdown.run_until_cancelled(Box::pin(transfer)).await {

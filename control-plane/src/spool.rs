@@ -11,6 +11,7 @@ use std::{fs::File, io, ops::Range, sync::Arc};
 use bytes::Bytes;
 use tokio::task::spawn_blocking;
 
+pub(crate) use self::folder::directory_of;
 use self::{folder::Folder, rows::Rows};
 use crate::{
     base32,

@@ -42,6 +42,7 @@ mod statement;
 mod tagged;
 pub(crate) mod traffic;
 pub(crate) mod transaction;
+pub(crate) mod transfer;
 pub(crate) mod uploaded;
 pub(crate) mod uploads;
 pub(crate) mod vaults;
@@ -186,6 +187,7 @@ impl Store {
     pub(crate) async fn open(location: &Location) -> Result<Self, StoreError> {
         let Pools { writer, readers } = location.open().await?;
         let (teller, traffic) = (rand::random(), Arc::default());
+        transfer::reject_incomplete(location, &writer).await?;
         let head_queries = HeadQueries::probe(location, &writer).await?;
         let store =
             Self { location: location.clone(), teller, writer, readers, traffic, head_queries };
@@ -216,6 +218,7 @@ impl Store {
         audit::begin(&mut tx).await?;
         hooks::begin(&mut tx).await?;
         tx.commit().await?;
+        self.accept_failover(Position::ORIGIN).await?;
         match self.write_log().await {
             Err(StoreError::Replaced) => {
                 let head = self.raise_if_replaced(Position::ORIGIN).await?;

@@ -4,6 +4,8 @@
 
 #[path = "program/backup.rs"]
 mod backup;
+#[path = "program/migrate.rs"]
+mod migrate;
 #[path = "program/postgres.rs"]
 mod postgres;
 

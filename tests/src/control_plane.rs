@@ -32,6 +32,8 @@ pub struct Seat {
     data: PathBuf,
     /// Says to `faketime` what time it is.
     clock: Option<PathBuf>,
+    /// Environment variables that override the defaults.
+    variables: Vec<(String, String)>,
 }
 
 /// The process. It is killed when dropped.
@@ -46,7 +48,12 @@ impl Seat {
         let (grpc, http, admin, gossip) =
             (control_plane.grpc, control_plane.http, control_plane.admin, control_plane.gossip);
         let (key, data) = (control_plane.key.clone(), data.to_owned());
-        Self { grpc, http, admin, gossip, key, data, clock: None }
+        Self { grpc, http, admin, gossip, key, data, clock: None, variables: Vec::new() }
+    }
+
+    /// Sets an environment variable for processes that are started from now on.
+    pub fn set(&mut self, name: &str, value: &str) {
+        self.variables.push((name.to_owned(), value.to_owned()));
     }
 
     /// The store.
@@ -96,6 +103,7 @@ impl Seat {
             // Nodes that share a machine with whoever compiles may be late.
             .env("WCDN_RECEIPTS__LEASE", "30s")
             .env("WCDN_RECEIPTS__LOST_AFTER", "60s")
+            .envs(self.variables.iter().cloned())
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(log)

@@ -26,6 +26,8 @@ pub struct Store {
     pub acquire_timeout: Span,
     /// How long a statement may take there.
     pub statement_timeout: Span,
+    /// Whether edges keep their caches when a PostgreSQL standby is promoted. Only safe if a failover loses no commits.
+    pub keep_epoch_on_failover: bool,
 }
 
 /// A PostgreSQL database: `postgres://user@host:port/database?sslmode=verify-full`. Of several hosts,
@@ -71,6 +73,7 @@ impl Default for Store {
             max_connections: 16,
             acquire_timeout: Span::secs(5),
             statement_timeout: Span::secs(10),
+            keep_epoch_on_failover: false,
         }
     }
 }
@@ -101,6 +104,11 @@ impl Store {
 }
 
 impl StoreUrl {
+    /// Returns whether the URL contains a password.
+    pub(crate) fn has_password(&self) -> bool {
+        self.password.is_some()
+    }
+
     /// Where it may be.
     pub(crate) fn hosts(&self) -> impl Iterator<Item = &str> {
         self.host.split(',')

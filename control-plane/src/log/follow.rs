@@ -69,6 +69,9 @@ impl Writer {
                 Ok(Following::More(part)) => self.take(*part, None)?,
                 Ok(Following::Anew) => return self.fold().await,
                 Err(StoreError::Replaced) => {
+                    if self.store.in_time(self.store.accept_failover(known)).await? {
+                        continue;
+                    }
                     let head = self.store.in_time(self.store.raise_if_replaced(known)).await?;
                     tracing::error!(
                         epoch = head.epoch,

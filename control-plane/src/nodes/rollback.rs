@@ -3,14 +3,20 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::{sync::Mutex, time::Instant};
+use tokio::{
+    sync::Mutex,
+    time::{Instant, timeout},
+};
 use wcdn_gossip::frame::{Frame, IssuerKeys};
 use wcdn_proto::Position;
 
-use crate::{records::Records, refusal::Refusal};
+use crate::{records::Records, refusal::Refusal, store::Store};
 
 /// Between two logs that are begun because of what edges say.
 const BETWEEN_EPOCHS: Duration = Duration::from_secs(10);
+
+/// How long a registration waits for the store to compare the edge's frame. Edges must be able to register while it is down.
+const COMPARE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Finds out whether the store is an older one than edges know.
 #[derive(Debug)]
@@ -43,7 +49,11 @@ impl RollbackCheck {
         proof: Bytes,
     ) -> Result<(), Refusal> {
         let Records { store, log, .. } = records;
-        let proven = self.proven(proof, log.head());
+        let proven = match self.conflict(store, &proof).await {
+            // No position of this epoch can be trusted any more.
+            Some(at) => Position { seq: u64::MAX, ..at },
+            None => self.proven(proof, log.head()),
+        };
         if log.catch_up(applied.max(proven)).await {
             return Ok(());
         }
@@ -80,6 +90,25 @@ impl RollbackCheck {
             true => Ok(()),
             false => Err(Refusal::Unproven { applied, head: begun }),
         }
+    }
+
+    /// Returns the position of a signed frame if the log has other events there. That happens when a failover that kept the
+    /// epoch lost commits, and new events have taken their positions.
+    async fn conflict(&self, store: &Store, frame: &Bytes) -> Option<Position> {
+        if !store.keeps_epoch() || frame.is_empty() {
+            return None;
+        }
+        let last = Frame::open(frame.clone(), &self.issuers).ok()?.last();
+        let comparing = store.in_time(store.conflicts_with(frame, last));
+        if !timeout(COMPARE_TIMEOUT, comparing).await.ok()?.ok()? {
+            return None;
+        }
+        tracing::error!(
+            epoch = last.epoch,
+            seq = last.seq,
+            "an edge holds an event that the log has lost; check that PostgreSQL replicates synchronously"
+        );
+        Some(last)
     }
 
     /// How far a log reached that was written by us, by a frame of it. Most frames are old ones, and

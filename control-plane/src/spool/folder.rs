@@ -32,12 +32,17 @@ pub(super) fn unnamed(folder: &Path) -> io::Result<File> {
     Ok(file)
 }
 
+/// Returns the spool directory of a SQLite store.
+pub(crate) fn directory_of(store: &Path) -> PathBuf {
+    let mut path = store.as_os_str().to_owned();
+    path.push(".spool");
+    path.into()
+}
+
 impl Folder {
     /// The folder beside the file of a store.
     pub(super) fn open(store: &Path, most: u64) -> io::Result<Self> {
-        let mut path = store.as_os_str().to_owned();
-        path.push(".spool");
-        let path = PathBuf::from(path);
+        let path = directory_of(store);
         DirBuilder::new().recursive(true).mode(0o700).create(&path)?;
         let folder = Self { path, used: AtomicU64::new(0), most };
         let used = folder.files()?.iter().map(|(_, length)| length).sum();

@@ -1,7 +1,9 @@
 //! Lineage markers, which detect that a PostgreSQL database was restored or failed over.
 //!
 //! The log head stores the marker under which it was written. If the server computes a different marker, acknowledged changes may
-//! be missing and a new epoch must begin.
+//! be missing and a new epoch must begin, unless the operator has declared failovers to be lossless.
+
+mod failover;
 
 use std::sync::Arc;
 
@@ -73,8 +75,8 @@ async fn choose_marker(pool: &AnyPool) -> Result<String, sqlx::Error> {
         (Err(error), Ok(())) => {
             tracing::warn!(
                 %error,
-                "cannot read the PostgreSQL timeline, so every database restart will begin a new epoch and edges will refetch \
-                 their content; to avoid this, let the role execute pg_current_wal_lsn, pg_walfile_name and pg_control_system \
+                "cannot read the PostgreSQL timeline, so a database restart counts as a failover, after which edges refetch \
+                 their content unless store.keep_epoch_on_failover is set; to avoid this, let the role execute pg_current_wal_lsn, pg_walfile_name and pg_control_system \
                  (on Aurora, set rds.logical_replication = 1)"
             );
             Ok(START_TIME.to_owned())

@@ -10,6 +10,10 @@ use crate::{
 
 const SETTINGS: [(&str, &str); 1] = [("fsync", "off")];
 
+/// Recreates a table with its old rows, as `pg_restore --clean` does.
+const RESTORE: &str = "SET ROLE app; CREATE TABLE restored (LIKE head INCLUDING ALL); \
+    INSERT INTO restored TABLE head; DROP TABLE head; ALTER TABLE restored RENAME TO head";
+
 /// Starts a server with a database that belongs to a role without superuser rights.
 async fn server() -> Postgres {
     let mut server = Postgres::temporary().await.unwrap();
@@ -21,8 +25,17 @@ async fn server() -> Postgres {
 }
 
 async fn open(server: &Postgres) -> Result<Store, StoreError> {
+    open_with(server, false).await
+}
+
+async fn open_with(server: &Postgres, keep_epoch_on_failover: bool) -> Result<Store, StoreError> {
     let url = format!("postgres://app@127.0.0.1:{}/app", server.port()).parse().unwrap();
-    let config = config::Store { url: Some(url), max_connections: 4, ..Default::default() };
+    let config = config::Store {
+        url: Some(url),
+        max_connections: 4,
+        keep_epoch_on_failover,
+        ..Default::default()
+    };
     Store::open(&Location::of(&config).unwrap()).await
 }
 
@@ -95,11 +108,28 @@ async fn without_wal_functions_a_failover_a_restart_and_a_restore_begin_an_epoch
     let running = open(&server).await.unwrap();
     assert!(running.head().await.unwrap().epoch > first);
 
-    // `pg_restore --clean` recreates each table with its old rows.
-    let restore = "SET ROLE app; CREATE TABLE restored (LIKE head INCLUDING ALL); \
-        INSERT INTO restored TABLE head; DROP TABLE head; ALTER TABLE restored RENAME TO head";
-    server.execute("app", restore).await.unwrap();
+    server.execute("app", RESTORE).await.unwrap();
     assert!(matches!(running.head().await, Err(StoreError::Replaced)));
+}
+
+#[tokio::test]
+async fn a_kept_epoch_survives_a_failover_but_not_a_restore_with_either_marker() {
+    for has_wal_functions in [true, false] {
+        let server = server().await;
+        if !has_wal_functions {
+            break_wal_function(&server, "object_not_in_prerequisite_state").await;
+        }
+        let first = epoch(&server).await;
+        let mut standby = promoted_standby(&server).await;
+        let head = open_with(&standby, true).await.unwrap().head().await.unwrap();
+        assert_eq!(head.epoch, first);
+        restart(&mut standby).await;
+        let store = open_with(&standby, true).await.unwrap();
+        assert_eq!(store.head().await.unwrap(), head);
+        assert!(!store.accept_failover(Position { seq: 1, ..head }).await.unwrap());
+        standby.execute("app", RESTORE).await.unwrap();
+        assert!(open_with(&standby, true).await.unwrap().head().await.unwrap().epoch > first);
+    }
 }
 
 #[tokio::test]

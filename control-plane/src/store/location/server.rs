@@ -17,10 +17,6 @@ use wcdn_daemon::secret::Secret;
 use super::Pools;
 use crate::config;
 
-/// Whatever the server's default is, what was acknowledged is on its disk; what is stricter stays.
-const DURABLE: &str = "SELECT set_config('synchronous_commit', 'on', false) \
-    WHERE current_setting('synchronous_commit') = 'off'";
-
 /// How long a server may take to say that it is there.
 const PING: Duration = Duration::from_secs(1);
 
@@ -31,11 +27,17 @@ pub(crate) struct Server {
     max_connections: u32,
     acquire_timeout: Duration,
     statement_timeout: Duration,
+    /// `store.keep_epoch_on_failover`.
+    pub(in crate::store) keeps_epoch: bool,
     /// Which of the URL's hosts is the primary, and since when.
     primary: watch::Sender<(usize, Instant)>,
 }
 
 impl Server {
+    /// Turns on `synchronous_commit` for a session where it is off. Other values stay.
+    pub(in crate::store) const DURABLE: &str = "SELECT set_config('synchronous_commit', 'on', false) \
+        WHERE current_setting('synchronous_commit') = 'off'";
+
     pub(super) fn new(
         config: &config::Store,
         url: config::StoreUrl,
@@ -47,6 +49,7 @@ impl Server {
             max_connections: config.max_connections,
             acquire_timeout: config.acquire_timeout.duration(),
             statement_timeout: config.statement_timeout.duration(),
+            keeps_epoch: config.keep_epoch_on_failover,
             primary: watch::Sender::new((0, Instant::now())),
         }
     }
@@ -57,7 +60,7 @@ impl Server {
     }
 
     /// Connects to the primary, without a limit for statements.
-    pub(super) async fn seek(&self) -> Result<AnyConnection, sqlx::Error> {
+    pub(in crate::store) async fn seek(&self) -> Result<AnyConnection, sqlx::Error> {
         let (present, _) = *self.primary.borrow();
         let count = self.url.hosts().count();
         let mut failed = None;
@@ -182,7 +185,7 @@ async fn begin(connection: &mut AnyConnection) -> Result<(), sqlx::Error> {
     if standby != 0 {
         return Err(sqlx::Error::Configuration("it is a standby, which cannot be written".into()));
     }
-    connection.execute(DURABLE).await.map(drop)
+    connection.execute(Server::DURABLE).await.map(drop)
 }
 
 async fn answers(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
