@@ -163,7 +163,7 @@ controlPlane:
   enabled: true
   # -- Number of control planes. More than one requires `postgres.url`.
   replicas: 1
-  # -- Keep the pods and their volume, but stop the control plane, so that you can restore a backup.
+  # -- Keep the pods and their volume, but stop the control plane, so that you can restore a backup or migrate to PostgreSQL.
   maintenance: false
   # -- gRPC URLs of other regions' control planes, such as `https://control-eu-west.example.com:4501`.
   endpoints: []
@@ -182,6 +182,8 @@ controlPlane:
     existingSecret: ""
     # -- Key of the password in that Secret.
     existingSecretKey: password
+    # -- Keep the edges' caches when a standby is promoted. Only safe with synchronous replication.
+    keepEpochOnFailover: false
   tls:
     # -- Serve gRPC and REST over TLS. Required if edges of other regions connect over the internet.
     enabled: false

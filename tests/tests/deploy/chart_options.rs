@@ -68,12 +68,35 @@ fn values_that_an_older_release_lacks_are_optional() {
     let absent = "global=null,serviceAccount=null,configCheck=null,podLabels=null,logLevel=null,\
                   podSecurityContext=null,securityContext=null,image.repository=null,\
                   edge.podLabels=null,edge.podDisruptionBudget=null,edge.podSecurityContext=null,\
+                  controlPlane.postgres.keepEpochOnFailover=null,\
                   controlPlane.maintenance=null,controlPlane.podDisruptionBudget=null";
     let without_keys = ["--set=region=us-west,keys.existingSecret=keys", "--set", absent];
     for major in MAJORS {
         let defaults = helm::template(major, &without_keys[..1]).unwrap();
         assert_eq!(helm::template(major, &without_keys).unwrap(), defaults);
     }
+}
+
+#[test]
+fn the_epoch_is_kept_on_failover_only_if_enabled() {
+    for is_enabled in [false, true] {
+        let postgres = "controlPlane.postgres";
+        let release = with(&format!(
+            "{postgres}.url=postgres://a@db/a,{postgres}.keepEpochOnFailover={is_enabled}"
+        ));
+        let config = release.find("ConfigMap", "wcdn-control-plane").unwrap().to_string();
+        assert_eq!(config.contains("keep_epoch_on_failover = true"), is_enabled, "{config}");
+    }
+}
+
+#[test]
+fn the_migration_runbook_mounts_the_volume_and_the_password_together() {
+    let release = with("controlPlane.maintenance=true,controlPlane.postgres.existingSecret=db");
+    let pod = spec(&release, "wcdn-control-plane").to_string();
+    assert!(
+        pod.contains("persistentVolumeClaim") && pod.contains("/run/secrets/postgres"),
+        "{pod}"
+    );
 }
 
 #[test]

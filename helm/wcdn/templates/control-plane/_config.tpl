@@ -44,6 +44,7 @@
 {{- $store := dict "path" "/var/lib/wcdn/control-plane.db" -}}
 {{- if $values.postgres.url -}}
 {{- $store = dict "url" $values.postgres.url -}}
+{{- if $values.postgres.keepEpochOnFailover }}{{ $_ := set $store "keep_epoch_on_failover" true }}{{ end -}}
 {{- if $values.postgres.existingSecret -}}
 {{- $_ := set $store "password_file" (printf "/run/secrets/postgres/%s" $values.postgres.existingSecretKey) -}}
 {{- end -}}
