@@ -28,7 +28,7 @@ use self::{
     ahead::{Ahead, Paused},
     identity::Arrived,
     inlet::{Inlet, next},
-    media::MediaRules,
+    media::{Detected, MediaRules},
     scanner::{MAX_SCANNABLE, Scanner},
     writers::Writers,
 };
@@ -256,13 +256,15 @@ impl Intake {
     }
 
     /// The media type of a file that begins so, if such are taken in its vault, and under its name.
-    fn kind(&self, head: &Head, beginning: &[u8]) -> Result<String, Refusal> {
+    fn kind(&self, head: &Head, beginning: &[u8]) -> Result<Detected, Refusal> {
         if head.vault.settings.is_encrypted && !is_sealed(beginning) {
             return Err(Refusal::NotEncrypted { vault: head.vault.name.clone() });
         }
-        let media = self.0.media.admit(beginning, &head.media_type)?;
-        self.may_be_called(&head.vault, &media, &head.name)?;
-        Ok(media)
+        match head.vault.settings.is_encrypted {
+            // The name and the declared type describe the plaintext, not these bytes.
+            true => self.0.media.admit(beginning, "", ""),
+            false => self.0.media.admit(beginning, &head.media_type, head.name.as_str()),
+        }
     }
 
     /// Whether a file in a vault may have this name, which is `media` by its content.

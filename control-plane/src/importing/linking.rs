@@ -1,6 +1,7 @@
 //! Versions of what Walrus has: none of their bytes is moved.
 
 use wcdn_proto::ContentId;
+use wcdn_site::media_type::MediaType;
 
 use super::{Importing, Shared, presence::Presence};
 use crate::{
@@ -8,6 +9,7 @@ use crate::{
     model::{
         file::{File, FileId, NewVersion, ReceivedBlob},
         import::Link,
+        media_type,
         vault::Vault,
     },
     refusal::Refusal,
@@ -110,7 +112,7 @@ impl Shared {
             name: head.name.clone(),
             tags: head.tags.clone(),
             metadata: head.metadata.clone(),
-            media_type: head.media_type.clone(),
+            media_type: stored_type(head),
             blob: ReceivedBlob {
                 id: link.id(),
                 length: bytes,
@@ -131,5 +133,19 @@ fn admits(vault: &Vault) -> Result<(), Refusal> {
     match vault.settings.is_encrypted {
         true => Err(Refusal::NotEncrypted { vault: vault.name.clone() }),
         false => Ok(()),
+    }
+}
+
+/// Returns the type to store for linked content, whose bytes were not seen: the declared one, unless it is generic.
+fn stored_type(head: &Head) -> String {
+    let name = head.name.as_str();
+    match MediaType::declared(&head.media_type) {
+        Some(media) if media.is_generic() => MediaType::OCTET_STREAM.as_str().to_owned(),
+        // Edges remove the default charset if the bytes contradict it.
+        Some(media) if media_type::named(media.as_str(), name).starts_with(media.as_str()) => {
+            media.as_str().to_owned()
+        }
+        Some(media) => media_type::exact(media.as_str(), name),
+        None => String::new(),
     }
 }

@@ -1,6 +1,7 @@
 //! What is looked at once a file is there as a whole, and its way into a vault.
 
 use bytes::BytesMut;
+use wcdn_site::media_type::{EncodingScan, TextEncoding};
 
 use super::{
     Head, Intake,
@@ -12,6 +13,9 @@ use crate::{
     refusal::Refusal,
     store::{files::Added, uploads::Turn},
 };
+
+/// Bytes read at once to check the encoding of a text file.
+const SCAN_CHUNK: usize = 1 << 20;
 
 impl Intake {
     /// Adds the file whose bytes are kept under this name to its vault, if such are taken. The bytes stay only as
@@ -29,7 +33,7 @@ impl Intake {
         turn: Option<&Turn>,
     ) -> Result<File, Refusal> {
         self.fits(&head.vault, head.max_file, length)?;
-        let media_type = self.kind(head, &self.beginning(name).await?)?;
+        let media_type = Box::pin(self.media_type(head, name, length)).await?;
         let identifying = Box::pin(self.0.identifier.go_on(&self.0.spool, name, length, following));
         let ((), Identity { id, digest, cid }) = tokio::try_join!(self.scan(name), identifying)?;
         let new = NewVersion {
@@ -68,6 +72,39 @@ impl Intake {
             Some(scanner) => scanner.admit(&self.0.spool, name).await,
             None => Ok(()),
         }
+    }
+
+    /// Checks the type of the spooled file, and returns the value to store.
+    async fn media_type(&self, head: &Head, name: &str, length: u64) -> Result<String, Refusal> {
+        let beginning = self.beginning(name).await?;
+        let detected = self.kind(head, &beginning)?;
+        let encoding = match detected.needs_encoding() {
+            true => self.text_encoding(name, &beginning, length).await?,
+            false => TextEncoding::Other,
+        };
+        let file_name = if head.vault.settings.is_encrypted { "" } else { head.name.as_str() };
+        Ok(detected.stored(&beginning, encoding, file_name))
+    }
+
+    /// Reads the spooled file after `beginning`, up to its first byte that is not UTF-8.
+    async fn text_encoding(
+        &self,
+        name: &str,
+        beginning: &[u8],
+        length: u64,
+    ) -> Result<TextEncoding, Refusal> {
+        let (mut scan, mut at) = (EncodingScan::default(), beginning.len() as u64);
+        scan.update(beginning);
+        while at < length && !scan.is_settled() {
+            let most = usize::try_from(length - at).unwrap_or(usize::MAX).min(SCAN_CHUNK);
+            let chunk = self.0.spool.read(name, at, most).await?;
+            if chunk.is_empty() {
+                break;
+            }
+            scan.update(&chunk);
+            at += chunk.len() as u64;
+        }
+        Ok(scan.finish())
     }
 
     /// As much as tells what a file is.

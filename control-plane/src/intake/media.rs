@@ -1,4 +1,8 @@
-//! What a file is, by its content, and whether such are taken.
+//! The media type of an upload, and whether `uploads.allow` and `uploads.deny` accept it.
+
+use wcdn_site::media_type::{
+    MediaType, TextEncoding, is_misdeclared_text, is_text, of_extension, of_signature,
+};
 
 use crate::{
     config::{MediaRange, Uploads},
@@ -16,8 +20,13 @@ pub(super) struct MediaRules {
 /// Bytes at the beginning of a file that decide: licences and comments stand before the first tag of many pictures.
 pub(super) const BEGINNING: usize = 4 << 10;
 
-/// The same where numbers decide.
-const NUMBERS: usize = 512;
+/// The type of an accepted upload, before its charset is checked against all of its bytes.
+#[derive(Debug)]
+pub(super) struct Detected {
+    media: MediaType,
+    /// The type that the first bytes indicate. `None` if `media` must not follow a rename.
+    sniffed: Option<MediaType>,
+}
 
 const UNKNOWN: &str = "application/octet-stream";
 const TEXT: &str = "text/plain; charset=utf-8";
@@ -34,21 +43,56 @@ impl MediaRules {
         Self { allow: config.allow.clone(), deny: config.deny.clone() }
     }
 
-    /// The media type of a file that begins so. Texts look alike: of them `declared`, what the uploader takes it for, says
-    /// which kind it is.
+    /// Chooses the type of a file: the declared one, else that of its extension, else that of its first bytes.
+    ///
+    /// The rules always apply to the bytes. A declared type or an extension cannot make them pass, and is skipped if
+    /// the rules exclude it.
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
-    pub(super) fn admit(&self, beginning: &[u8], declared: &str) -> Result<String, Refusal> {
-        let found = sniff(beginning);
-        let media = match declared_text(declared) {
-            Some(declared) if beginning.is_empty() || [TEXT, JSON].contains(&found) => declared,
-            _ => found.to_owned(),
+    pub(super) fn admit(
+        &self,
+        beginning: &[u8],
+        declared: &str,
+        name: &str,
+    ) -> Result<Detected, Refusal> {
+        let beginning = &beginning[..beginning.len().min(BEGINNING)];
+        let (found, is_text) = (sniff(beginning), is_text(beginning));
+        let declared = MediaType::declared(declared).filter(|media| {
+            !(media.is_generic() || is_text && is_misdeclared_text(name, media.essence()))
+        });
+        let by_name = of_extension(name, is_text).and_then(MediaType::declared);
+        // The bytes of plain text do not show which kind of text it is.
+        let is_plain = beginning.is_empty() || [TEXT, JSON].contains(&found);
+        let kind = |media: &&MediaType| is_plain && is_kind_of_text(media.essence());
+        let allowed_by_name = by_name.as_ref().filter(|it| self.permits(it.as_str()));
+        let checked = declared.as_ref().filter(kind).or(allowed_by_name.filter(kind));
+        let checked = checked.map_or(found, MediaType::as_str);
+        if self.denies(found) || !self.permits(checked) {
+            let media = if self.denies(found) { found } else { checked };
+            return Err(Refusal::MediaRefused { media: media.to_owned() });
+        }
+        self.admit_name(if declared.is_some() { checked } else { found }, name)?;
+        if let Some(media) = declared.clone().filter(|media| self.permits(media.as_str())) {
+            return Ok(Detected { media, sniffed: None });
+        }
+        let parse = |text: &str| {
+            MediaType::declared(text).unwrap_or(MediaType::OCTET_STREAM).without_charset()
         };
-        let is_among = |ranges: &[MediaRange], media: &str| ranges.iter().any(|it| it.has(media));
-        let is_denied = is_among(&self.deny, found) || is_among(&self.deny, &media);
-        let is_allowed = self.allow.is_empty() || is_among(&self.allow, &media);
-        if is_allowed && !is_denied { Ok(media) } else { Err(Refusal::MediaRefused { media }) }
+        let media = allowed_by_name.cloned();
+        let media = media.unwrap_or_else(|| parse(&media_type::named(found, name)));
+        // A rename must not turn a file into a kind of text that the rules exclude.
+        let sniffed = (!is_text || self.permits(TEXT)).then(|| parse(found));
+        Ok(Detected { media, sniffed })
+    }
+
+    fn denies(&self, media: &str) -> bool {
+        self.deny.iter().any(|range| range.has(media))
+    }
+
+    fn permits(&self, media: &str) -> bool {
+        let is_allowed = self.allow.is_empty() || self.allow.iter().any(|range| range.has(media));
+        is_allowed && !self.denies(media)
     }
 
     /// Whether what is `media` by its content may be called so: to whoever gets it by its name it may be something else.
@@ -57,23 +101,35 @@ impl MediaRules {
     /// [`Refusal::MediaRefused`].
     pub(super) fn admit_name(&self, media: &str, name: &str) -> Result<(), Refusal> {
         let media = media_type::named(media, name);
-        let is_denied = self.deny.iter().any(|it| it.has(&media));
-        if is_denied { Err(Refusal::MediaRefused { media }) } else { Ok(()) }
+        if self.denies(&media) { Err(Refusal::MediaRefused { media }) } else { Ok(()) }
     }
 }
 
-/// The media type of a text, as an uploader says it, written anew.
-fn declared_text(declared: &str) -> Option<String> {
-    let essence = declared.split(';').next()?.trim().to_ascii_lowercase();
-    // It is one that could be allowed, not all of a kind.
-    essence.parse::<MediaRange>().ok().filter(|_| !essence.ends_with("/*"))?;
-    let is_json = essence == JSON || essence.ends_with("+json");
-    let is_text = essence.starts_with("text/") || essence == "application/javascript";
-    match (is_text, is_json) {
-        (true, _) => Some(format!("{essence}; charset=utf-8")),
-        (false, true) => Some(essence),
-        (false, false) => None,
+impl Detected {
+    /// Whether [`Self::stored`] depends on the encoding of the whole file.
+    pub(super) fn needs_encoding(&self) -> bool {
+        let is_text = |media: &MediaType| is_kind_of_text(media.essence());
+        self.media.takes_charset() || self.sniffed.as_ref().is_some_and(is_text)
     }
+
+    /// Returns the value to store for a version called `name`. See [`media_type::named`].
+    pub(super) fn stored(&self, beginning: &[u8], encoding: TextEncoding, name: &str) -> String {
+        let media = self.media.with_charset_for(beginning, encoding);
+        // A type that comes from the extension is not stored if possible, so that it follows a rename.
+        let from_bytes = self.sniffed.iter().flat_map(|sniffed| {
+            let plain = media.as_str().replacen(media.essence(), "text/plain", 1);
+            let sniffed = sniffed.with_charset_for(beginning, encoding).as_str().to_owned();
+            [sniffed].into_iter().chain(is_text(beginning).then_some(plain))
+        });
+        let mut fitting = from_bytes.filter(|it| media_type::named(it, name) == media.as_str());
+        fitting.next().unwrap_or_else(|| media_type::exact(media.as_str(), name))
+    }
+}
+
+fn is_kind_of_text(essence: &str) -> bool {
+    essence.starts_with("text/")
+        || essence.ends_with("+json")
+        || [JSON, "application/javascript"].contains(&essence)
 }
 
 /// What bytes that begin so are: markup first, for that is what must not be missed.
@@ -82,8 +138,8 @@ fn sniff(beginning: &[u8]) -> &'static str {
     if let Some(found) = markup(beginning) {
         return found;
     }
-    if let Some(found) = infer::get(&beginning[..beginning.len().min(NUMBERS)]) {
-        return found.mime_type();
+    if let Some(found) = of_signature(beginning) {
+        return found;
     }
     let text = match std::str::from_utf8(beginning) {
         Ok(text) => text,
@@ -142,76 +198,4 @@ fn behind<'a>(text: &'a [u8], end: &[u8]) -> Option<&'a [u8]> {
 }
 
 #[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    #[test]
-    fn a_file_is_what_its_content_says() {
-        let samples: [(&[u8], &str); 12] = [
-            (b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", "image/png"),
-            (b"%PDF-1.7\n", "application/pdf"),
-            (b"<!DOCTYPE html><p>", "text/html; charset=utf-8"),
-            (b"\xEF\xBB\xBF <script>", "text/html; charset=utf-8"),
-            (b"<!-- a --><svg/>", "image/svg+xml"),
-            (b"<?xml version='1.0'?><!DOCTYPE svg PUBLIC \"a\"><svg/>", "image/svg+xml"),
-            (b"<svg:svg>", "image/svg+xml"),
-            (b"<?xml version='1.0'?><a/>", "text/xml; charset=utf-8"),
-            (b"{\"a\": 1}", JSON),
-            (b"words, and half of one: \xc3", TEXT),
-            (b"\x00\x01\x02", UNKNOWN),
-            (b"", UNKNOWN),
-        ];
-        for (bytes, expected) in samples {
-            assert_eq!(sniff(bytes), expected, "{}", String::from_utf8_lossy(bytes));
-        }
-    }
-
-    fn rules(allow: &[&str], deny: &[&str]) -> MediaRules {
-        let ranges = |texts: &[&str]| texts.iter().map(|text| text.parse().unwrap()).collect();
-        MediaRules { allow: ranges(allow), deny: ranges(deny) }
-    }
-
-    #[test]
-    fn only_of_texts_the_uploader_says_the_kind() {
-        let media = |bytes: &[u8], said: &str| rules(&[], &[]).admit(bytes, said).unwrap();
-        assert_eq!(media(b"p {}", "text/css"), "text/css; charset=utf-8");
-        assert_eq!(media(b"{}", "application/geo+json"), "application/geo+json");
-        assert_eq!(media(b"\x89PNG\r\n\x1a\n", "text/css"), "image/png");
-        assert_eq!(media(b"p {}", "image/png"), TEXT);
-        assert_eq!(media(b"p {}", "text/\r\nx: y"), TEXT);
-    }
-
-    #[test]
-    fn what_is_denied_is_refused_however_it_is_called() {
-        let pictures = rules(&["image/*"], &["image/svg+xml"]);
-        assert!(pictures.admit(b"GIF89a\x01\0\x01\0", "").is_ok());
-        assert!(pictures.admit(b"<svg/>", "image/png").is_err());
-        assert!(pictures.admit(b"words", "image/png").is_err());
-        let no_pages = rules(&[], &["text/html"]);
-        assert!(no_pages.admit(b"<html>", "text/plain").is_err());
-        assert!(no_pages.admit(b"no tag", "text/html").is_err());
-        assert!(no_pages.admit(b"no tag", "text/plain").is_ok());
-    }
-
-    #[test]
-    fn no_name_makes_a_file_what_is_denied() {
-        let no_pages = rules(&[], &["text/html"]);
-        for (media, name, is_taken) in [
-            (TEXT, "a.txt", true),
-            (TEXT, "a.HTML", false),
-            (UNKNOWN, "2026/a.htm", false),
-            ("image/png", "a.html", true),
-        ] {
-            assert_eq!(no_pages.admit_name(media, name).is_ok(), is_taken, "{media} {name}");
-        }
-    }
-
-    proptest! {
-        #[test]
-        fn no_bytes_make_the_sniffer_panic(bytes: Vec<u8>, markup in "<[!a-z?-]{0,9}.{0,20}") {
-            prop_assert!(sniff(&bytes).contains('/') && sniff(markup.as_bytes()).contains('/'));
-        }
-    }
-}
+mod tests;

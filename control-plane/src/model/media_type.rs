@@ -1,34 +1,39 @@
-//! What a file is said to be to whoever gets it by its name.
+//! The media type that a version is served with, from the stored type and the name of the file.
 
-/// What names say that have a better word by now, or another one than the table has.
-const CORRECTED: [(&str, &str); 3] = [
-    ("application/javascript", "text/javascript"),
-    ("audio/x-mpegurl", "application/vnd.apple.mpegurl"),
-    ("video/vnd.dlna.mpeg-tts", "video/mp2t"),
-];
+use wcdn_site::media_type::of_extension;
 
-/// The media type of a file of this name, whose content was found to be `stored`. Pictures and markup are what their content is.
-/// Texts look alike, and many formats begin like nothing that is known: there the name decides.
+/// Parameter of a stored type that the file's name must not override. Only [`exact`] writes it.
+const EXACT: &str = "; exact=1";
+
+/// Returns the media type that a version is served with under `name`.
+///
+/// A stored type is normally final. If it only tells text from binary, the extension decides, so that the type follows
+/// a rename.
 pub(crate) fn named(stored: &str, name: &str) -> String {
-    let essence = stored.split(';').next().unwrap_or_default().trim();
-    let is_text = matches!(essence, "text/plain" | "application/json");
-    let is_unknown = matches!(essence, "" | "application/octet-stream");
-    let by_name = if is_text || is_unknown { of_name(name) } else { None };
+    if let Some(exact) = stored.strip_suffix(EXACT) {
+        return exact.to_owned();
+    }
+    let (essence, parameters) = stored.split_at(stored.find(';').unwrap_or(stored.len()));
+    let is_text = matches!(essence.trim(), "text/plain" | "application/json");
+    let is_unknown = matches!(essence.trim(), "" | "application/octet-stream");
+    let by_name = if is_text || is_unknown { of_extension(name, is_text) } else { None };
+    let parameters = if parameters.contains("charset=") { parameters } else { "; charset=utf-8" };
     match by_name {
-        // A script may be called `film.ts`, and is no film.
         Some(named) if is_text && is_binary(named) => stored.to_owned(),
-        Some(named) if is_text && named.starts_with("text/") => format!("{named}; charset=utf-8"),
+        Some(named) if is_text && named.starts_with("text/") => format!("{named}{parameters}"),
         Some(named) => named.to_owned(),
         None => stored.to_owned(),
     }
 }
 
-/// What the end of a name says, if it says anything.
-fn of_name(name: &str) -> Option<&'static str> {
-    let named = mime_guess::from_path(name).first_raw()?;
-    let corrected = CORRECTED.into_iter().find(|(former, _)| *former == named);
-    let named = corrected.map_or(named, |(_, better)| better);
-    (named != "application/octet-stream").then_some(named)
+/// Like [`named`], except that the name of an encrypted file reveals nothing about its bytes.
+pub(crate) fn served(stored: &str, name: &[u8], is_encrypted: bool) -> String {
+    named(stored, &if is_encrypted { "".into() } else { String::from_utf8_lossy(name) })
+}
+
+/// Returns the value to store so that a version called `name` is served as exactly `media`.
+pub(crate) fn exact(media: &str, name: &str) -> String {
+    if named(media, name) == media { media.to_owned() } else { format!("{media}{EXACT}") }
 }
 
 /// Whether no text is of this type.

@@ -23,7 +23,10 @@ pub(crate) use self::{
     list::{FileQuery, Last},
 };
 use super::{Store, StoreError, Tx, number, row::from_row, sql, tagged};
-use crate::model::file::{File, FileId, FileName, StoredState, Version};
+use crate::model::{
+    file::{File, FileId, FileName, StoredState, Version},
+    media_type,
+};
 
 /// Why something is not done with a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,6 +68,7 @@ from_row! {
         digest: Vec<u8>,
         cid: String,
         media_type: String,
+        encrypted: i64,
         version_at_ms: i64,
         version_by: String,
         state: i64,
@@ -84,7 +88,7 @@ from_row! {
 macro_rules! select {
     ($rest:literal) => {
         concat!(
-            "SELECT f.id, f.vault, v.name AS vault_name, f.name, f.tags, f.metadata, f.latest, \
+            "SELECT f.id, f.vault, v.name AS vault_name, v.encrypted, f.name, f.tags, f.metadata, f.latest, \
              f.created_at_ms, f.changed_at_ms, f.trashed_at_ms, f.revision, r.number, r.blob, \
              b.length, r.media_type, r.created_at_ms AS version_at_ms, r.created_by AS version_by, \
              b.state, b.digest, b.cid, b.content, b.problem, b.publisher, b.end_epoch, b.cost_frost, \
@@ -115,7 +119,7 @@ impl Row {
             size: number(self.length),
             digest: self.digest[..].try_into().ok(),
             cid: cid(&self.cid)?,
-            media_type: self.media_type.clone(),
+            media_type: media_type::served(&self.media_type, &self.name, self.encrypted != 0),
             created_at_ms: number(self.version_at_ms),
             created_by: self.version_by.clone(),
             stored: StoredState {

@@ -3,11 +3,17 @@
 //! Never from what a viewer asks for: an aggregator copies `Accept` into `Content-Type`, and a
 //! cache that passed it on could be made to call a picture a page, for everybody.
 
+mod charset;
+mod extension;
 mod markup;
 
 use http::HeaderValue;
 
 use self::markup::markup;
+pub use self::{
+    charset::{EncodingScan, TextEncoding},
+    extension::{MPEG_TS, is_misdeclared_text, of_extension},
+};
 
 /// A media type, ready to be sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,6 +56,19 @@ const INERT: [&str; 13] = [
 /// What is of an inert kind and yet may carry script.
 const ACTIVE: [&str; 1] = ["image/svg+xml"];
 
+/// Types that clients send when they do not know the type of a file.
+const GENERIC: [&str; 9] = [
+    "application/octet-stream",
+    "application/offset+octet-stream",
+    "binary/octet-stream",
+    "application/binary",
+    "application/unknown",
+    "unknown/unknown",
+    "application/x-download",
+    "application/force-download",
+    "application/x-www-form-urlencoded",
+];
+
 impl MediaType {
     /// Bytes of no known kind.
     pub const OCTET_STREAM: Self =
@@ -90,6 +109,54 @@ impl MediaType {
     /// The type as text.
     pub fn as_str(&self) -> &str {
         self.value.to_str().unwrap_or("application/octet-stream")
+    }
+
+    /// Returns the type without parameters, such as `text/html`.
+    pub fn essence(&self) -> &str {
+        self.as_str().split(';').next().unwrap_or_default()
+    }
+
+    /// Returns the `charset` parameter.
+    pub fn charset(&self) -> Option<&str> {
+        self.as_str().split_once("; charset=").map(|(_, charset)| charset)
+    }
+
+    /// Whether the type carries no information about a file, such as `application/octet-stream`.
+    pub fn is_generic(&self) -> bool {
+        GENERIC.contains(&self.essence()) || self.essence().starts_with("multipart/")
+    }
+
+    /// Whether a charset applies to the type: it is text, or a charset was declared.
+    pub fn takes_charset(&self) -> bool {
+        let essence = self.essence();
+        essence.starts_with("text/")
+            || essence == "application/javascript"
+            || self.charset().is_some()
+    }
+
+    /// Returns the type with the charset that fits a file, or with none. `encoding` describes the whole file.
+    pub fn with_charset_for(&self, beginning: &[u8], encoding: TextEncoding) -> Self {
+        if !self.takes_charset() {
+            return self.clone();
+        }
+        let beginning = &beginning[..beginning.len().min(MARKUP)];
+        let essence = self.essence();
+        charset::choose(essence, self.charset(), beginning, encoding)
+            .and_then(|charset| Self::declared(&format!("{essence}; charset={charset}")))
+            .unwrap_or_else(|| self.without_charset())
+    }
+
+    /// Whether the type has the charset UTF-8.
+    pub fn asserts_utf8(&self) -> bool {
+        self.charset().is_some_and(|charset| charset.eq_ignore_ascii_case("utf-8"))
+    }
+
+    /// Returns the type without a charset.
+    pub fn without_charset(&self) -> Self {
+        match self.charset() {
+            Some(_) => Self::declared(self.essence()).unwrap_or(Self::OCTET_STREAM),
+            None => self.clone(),
+        }
     }
 
     /// The type as it is sent.
@@ -137,21 +204,32 @@ pub fn sniff(beginning: &[u8], declared: Option<&str>) -> MediaType {
     let beginning = &beginning[..beginning.len().min(MARKUP)];
     // Markup first: it is what must not be missed.
     if let Some(name) = markup(beginning) {
-        return MediaType::known(name);
+        return MediaType::known(name)
+            .with_charset_for(beginning, TextEncoding::of_beginning(beginning));
     }
     let beginning = &beginning[..beginning.len().min(SNIFFED)];
-    if let Some(found) = infer::get(beginning) {
-        return MediaType::known(match found.mime_type() {
-            // Registered since (RFC 8081); the library has one name for both.
-            "application/font-woff" if beginning.starts_with(b"wOF2") => "font/woff2",
-            "application/font-woff" => "font/woff",
-            other => other,
-        });
+    of_signature(beginning)
+        .or_else(|| text(beginning))
+        .map_or(MediaType::OCTET_STREAM, MediaType::known)
+}
+
+/// Returns the type that the magic number at the start of a file indicates.
+pub fn of_signature(beginning: &[u8]) -> Option<&'static str> {
+    let beginning = &beginning[..beginning.len().min(SNIFFED)];
+    match infer::get(beginning)?.mime_type() {
+        // Registered since (RFC 8081); the library has one name for both.
+        "application/font-woff" if beginning.starts_with(b"wOF2") => Some("font/woff2"),
+        "application/font-woff" => Some("font/woff"),
+        // The signature is just "BM", and a real header has zero bytes.
+        "image/bmp" if is_text(beginning) => None,
+        other => Some(other),
     }
-    match text(beginning) {
-        Some(name) => MediaType::known(name),
-        None => MediaType::OCTET_STREAM,
-    }
+}
+
+/// Whether the beginning of a file is text in any encoding: it has a byte order mark, or no binary control bytes.
+pub fn is_text(beginning: &[u8]) -> bool {
+    let is_binary = |byte: &u8| *byte < 0x20 && !b"\t\n\r\x0C\x1B".contains(byte);
+    matches!(beginning, [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..]) || !beginning.iter().any(is_binary)
 }
 
 /// What a file of a quilt is: as is said of it, else by its name, which is checked with its bytes, else by how it
@@ -164,25 +242,26 @@ pub fn of_file(name: &str, beginning: &[u8], declared: Option<&str>) -> MediaTyp
 /// The same for a file that is packed, whose bytes tell nothing but that.
 pub fn of_packed_file(name: &str, declared: Option<&str>) -> MediaType {
     let declared = declared.and_then(MediaType::declared);
-    declared.or_else(|| named(name, b"")).unwrap_or(MediaType::OCTET_STREAM)
+    declared
+        .or_else(|| of_extension(name, false).map(MediaType::known))
+        .unwrap_or(MediaType::OCTET_STREAM)
 }
 
 /// The same for a file whose beginning was looked at before, and seemed to be this.
 pub fn of_seen_file(name: &str, seen: &MediaType) -> MediaType {
-    let is_text = seen.as_str().starts_with("text/") || seen.as_str() == "application/json";
-    named(name, if is_text { &b"text"[..] } else { b"" }).unwrap_or_else(|| seen.clone())
+    let is_text = seen.takes_charset() || seen.essence() == "application/json";
+    match of_extension(name, is_text).map(MediaType::known) {
+        Some(media) if seen.asserts_utf8() => media.with_charset_for(b"", TextEncoding::Utf8),
+        Some(media) => media,
+        None => seen.clone(),
+    }
 }
 
 /// The type that goes with the ending of a name.
 fn named(name: &str, beginning: &[u8]) -> Option<MediaType> {
-    let media = match mime_guess::from_path(name).first_raw()? {
-        // Its name since RFC 9239.
-        "application/javascript" => "text/javascript",
-        media => media,
-    };
-    let is_text =
-        media.starts_with("text/") && text(&beginning[..beginning.len().min(SNIFFED)]).is_some();
-    MediaType::declared(&if is_text { format!("{media}; charset=utf-8") } else { media.to_owned() })
+    let beginning = &beginning[..beginning.len().min(MARKUP)];
+    let media = MediaType::known(of_extension(name, is_text(beginning))?);
+    Some(media.with_charset_for(beginning, TextEncoding::of_beginning(beginning)))
 }
 
 /// JSON and plain text; `None` for bytes that are no UTF-8 or have control characters.
@@ -211,136 +290,4 @@ fn text(beginning: &[u8]) -> Option<&'static str> {
 }
 
 #[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    #[test]
-    fn well_known_files_are_told_by_how_they_begin() {
-        let mp4 = b"\0\0\0\x20ftypisom\0\0\x02\0isomiso2avc1mp41";
-        let webp = b"RIFF\x24\0\0\0WEBPVP8 ";
-        let samples: [(&[u8], &str); 16] = [
-            (b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", "image/png"),
-            (b"\xFF\xD8\xFF\xE0\0\x10JFIF\0", "image/jpeg"),
-            (b"GIF89a\x01\0\x01\0", "image/gif"),
-            (webp, "image/webp"),
-            (mp4, "video/mp4"),
-            (b"ID3\x03\0\0\0\0\0\0", "audio/mpeg"),
-            (b"%PDF-1.7\n", "application/pdf"),
-            (b"\x1f\x8b\x08\0\0\0\0\0", "application/gzip"),
-            (b"PK\x03\x04\x14\0\0\0", "application/zip"),
-            (b"wOF2\0\x01\0\0", "font/woff2"),
-            (b"\0asm\x01\0\0\0", "application/wasm"),
-            (b"{\"a\": 1}", "application/json"),
-            (b"[1, 2]", "application/json"),
-            (b"plain words", "text/plain; charset=utf-8"),
-            (b"\x00\x01\x02\x03\x04\x05", "application/octet-stream"),
-            (b"", "application/octet-stream"),
-        ];
-        for (bytes, expected) in samples {
-            assert_eq!(sniff(bytes, None).as_str(), expected);
-        }
-    }
-
-    #[test]
-    fn whatever_a_browser_would_run_is_active() {
-        for page in [
-            "<!DOCTYPE html><p>",
-            " \n<html>",
-            "\u{feff}<script>alert(1)</script>",
-            "<svg onload=x>",
-            "<?xml version='1.0'?><svg/>",
-            "<!-- x --><b>",
-            "<?xml version='1.0'?><a/>",
-            "%PDF-1.7",
-            "<a href=x>",
-            "<BODY onload=x>",
-        ] {
-            assert!(sniff(page.as_bytes(), None).is_active(), "{page}");
-        }
-        for text in ["<apple>", "< html>", "a <script>", "<pre", "GIF89a<script>"] {
-            assert!(!sniff(text.as_bytes(), None).is_active(), "{text}");
-        }
-        for declared in [
-            "text/html; charset=utf-8",
-            "Image/SVG+xml",
-            "application/atom+xml",
-            "text/xsl",
-            "text/rdf",
-            "application/unheard-of",
-        ] {
-            assert!(sniff(b"x", Some(declared)).is_active(), "{declared}");
-        }
-    }
-
-    #[test]
-    fn a_declared_type_is_taken_only_if_it_is_one() {
-        assert_eq!(sniff(b"{}", Some("text/css")).as_str(), "text/css");
-        let charset = sniff(b"{}", Some("Text/Plain;x=y; Charset=\"utf-8\""));
-        assert_eq!(charset.as_str(), "text/plain; charset=utf-8");
-        let long = format!("text/{}", "x".repeat(200));
-        for declared in ["", "css", "/", "text/", "text/c ss", "text/css\r\nx: y", "text/ä", &long]
-        {
-            assert_eq!(sniff(b"{}", Some(declared)).as_str(), "application/json", "{declared}");
-        }
-    }
-
-    #[test]
-    fn a_file_is_what_its_name_says_where_nobody_said_more() {
-        let media = |name: &str, text: &str, declared| {
-            of_file(name, text.as_bytes(), declared).as_str().to_owned()
-        };
-        assert_eq!(media("a/style.css", "p {}", None), "text/css; charset=utf-8");
-        assert_eq!(media("app.JS", "let x", None), "text/javascript; charset=utf-8");
-        assert_eq!(media("mod.mjs", "let x", None), "text/javascript; charset=utf-8");
-        assert_eq!(media("data.json", "{}", None), "application/json");
-        assert_eq!(media("style.css", "p {}", Some("text/plain")), "text/plain");
-        assert_eq!(media("style.css", "p {}", Some("nonsense")), "text/css; charset=utf-8");
-        assert_eq!(media("README", "# Hello", None), "text/plain; charset=utf-8");
-        assert!(of_file("page.xhtml", b"<a/>", None).is_active());
-        let seen = |name, text: &str| {
-            of_seen_file(name, &sniff(text.as_bytes(), None)).as_str().to_owned()
-        };
-        assert_eq!(seen("a/style.css", "p {}"), "text/css; charset=utf-8");
-        assert_eq!(seen("style.css", "\0"), "text/css");
-        assert_eq!(seen("README", "# Hello"), "text/plain; charset=utf-8");
-        let packed = |name, declared| of_packed_file(name, declared).as_str().to_owned();
-        assert_eq!(packed("a/app.js", None), "text/javascript");
-        assert_eq!(packed("app", None), "application/octet-stream");
-        assert_eq!(packed("app.js", Some("text/css")), "text/css");
-    }
-
-    #[test]
-    fn what_was_believed_once_is_believed_again() {
-        for length in MAX_DECLARED - 2..MAX_DECLARED + 2 {
-            let declared = format!("text/{};charset=utf-8", "x".repeat(length - 19));
-            let media = sniff(b"{}", Some(&declared));
-            assert_eq!(sniff(b"{}", Some(media.as_str())), media, "{length}");
-        }
-    }
-
-    #[test]
-    fn nothing_of_a_declared_type_passes_that_was_not_looked_at() {
-        for declared in ["text/plain; x=x, text/html", "text/plain;charset=a,text/html"] {
-            let media = sniff(b"<script>", Some(declared));
-            assert_eq!(media.as_str(), "text/plain", "{declared}");
-        }
-        assert!(sniff(b"<script>", Some("text/plain, text/html")).is_active());
-    }
-
-    #[test]
-    fn text_that_is_cut_within_a_character_is_text() {
-        let text = "grüße".as_bytes();
-        assert_eq!(sniff(&text[..3], None).as_str(), "text/plain; charset=utf-8");
-        assert_eq!(sniff(b"gr\xfc\xdfe", None).as_str(), "application/octet-stream");
-    }
-
-    proptest! {
-        #[test]
-        fn no_bytes_make_the_sniffer_panic(bytes: Vec<u8>, declared in "\\PC{0,40}") {
-            prop_assert!(sniff(&bytes, Some(&declared)).as_str().contains('/'));
-            prop_assert!(sniff(&bytes, None).as_str().contains('/'));
-        }
-    }
-}
+mod tests;

@@ -65,7 +65,7 @@ pub(in crate::rest) struct Version {
     #[schema(required = false)]
     needs_operator: bool,
     size: u64,
-    /// By its content.
+    /// The declared type, else that of the file extension, else that of the first bytes.
     #[schema(example = "image/jpeg")]
     content_type: String,
     /// What IPFS calls the same bytes; null if it was uploaded before that was noted, or elsewhere.

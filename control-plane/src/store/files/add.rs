@@ -11,6 +11,7 @@ use crate::{
         audit::{Class, Draft},
         file::{File, FileId, NewVersion},
         import::Link,
+        media_type,
         turn::Fence,
         vault::Vault,
     },
@@ -110,9 +111,13 @@ impl Store {
         if most > 0 && more > 0 && vault.bytes.saturating_add(more) > most {
             return Ok(Err(FileRefused::VaultFull { most }));
         }
+        // A quilt or Tusky stores the type with the bytes, where no file name completes it.
+        let name = new.name.as_str().as_bytes();
+        let media_type = media_type::served(&new.media_type, name, vault.settings.is_encrypted);
+        let of_blob = &NewVersion { media_type, ..new.clone() };
         let is_kept = match way {
-            Way::Linked(link) => linked(&mut tx, &vault, new, link).await.map(|()| false)?,
-            Way::AtOnce | Way::InParts(_) => uploaded::receive(&mut tx, &vault, new).await?,
+            Way::Linked(link) => linked(&mut tx, &vault, of_blob, link).await.map(|()| false)?,
+            Way::AtOnce | Way::InParts(_) => uploaded::receive(&mut tx, &vault, of_blob).await?,
         };
         // Nobody fetches links unasked, so nobody waits for that.
         let served_at_ms = if matches!(way, Way::Linked(_)) { -1 } else { 0 };
@@ -122,6 +127,7 @@ impl Store {
             Some(known) => again(&mut tx, known, new, is_same, served_at_ms).await?,
             None => first(&mut tx, new, served_at_ms).await?,
         };
+        let is_retyped = is_same && retype(&mut tx, &id, &new.media_type).await?;
         vaults::count(&mut tx, vault.id.as_str(), i64::from(is_first), sql(more)).await?;
         let file = present(&mut tx, &id).await?;
         if let Way::InParts(turn) = way
@@ -136,7 +142,7 @@ impl Store {
         }
         // Until Walrus has it, the name leads to the latest version before it: one that was put aside may be that.
         let is_there = file.current.stored.state == VersionState::Certified;
-        if !is_same && (is_there || !was_latest) {
+        if is_retyped || !is_same && (is_there || !was_latest) {
             names::moved(&mut tx, vault.id.as_str(), file.name.as_str().as_bytes()).await?;
         }
         if !is_same && !matches!(way, Way::Linked(_)) {
@@ -239,6 +245,16 @@ async fn again(
     }
     touch(tx, &id, now_ms()).await?;
     Ok(id)
+}
+
+/// Gives the current version the type of a repeated upload, if that has one. Returns whether the type changed.
+async fn retype(tx: &mut Tx, file: &FileId, media_type: &str) -> Result<bool, StoreError> {
+    let update = sqlx::query(
+        "UPDATE versions SET media_type = $1 WHERE file = $2 AND media_type <> $1 AND $1 <> '' \
+         AND number = (SELECT f.current FROM files f WHERE f.id = $2)",
+    );
+    let updated = update.bind(media_type).bind(file.as_str()).execute(&mut **tx).await?;
+    Ok(updated.rows_affected() > 0)
 }
 
 async fn insert(

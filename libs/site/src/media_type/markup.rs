@@ -30,9 +30,9 @@ pub(crate) fn markup(beginning: &[u8]) -> Option<&'static str> {
     if root(trimmed).is_some_and(is_svg) {
         Some("image/svg+xml")
     } else if begins(b"<?xml") {
-        Some("text/xml; charset=utf-8")
+        Some("text/xml")
     } else if PAGE.into_iter().any(|tag| begins(tag) && (tag == b"<!--" || ends_there(tag))) {
-        Some("text/html; charset=utf-8")
+        Some("text/html")
     } else {
         None
     }

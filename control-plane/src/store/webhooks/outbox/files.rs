@@ -7,7 +7,7 @@ use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
 use super::Told;
 use crate::{
-    model::{audit::Draft, webhook::Involved},
+    model::{audit::Draft, media_type::served, webhook::Involved},
     store::{ROWS, StoreError, Tx, row::from_row, statement::Statement},
 };
 
@@ -20,6 +20,7 @@ from_row! {
         owner: String,
         number: i64,
         media_type: String,
+        encrypted: i64,
         length: i64,
         content: Vec<u8>,
         state: i64,
@@ -36,7 +37,7 @@ pub(super) struct FileFacts(Row);
 macro_rules! select {
     ($rest:literal) => {
         concat!(
-            "SELECT f.id, f.name, f.vault, v.name AS vault_name, v.owner, r.number, r.media_type, \
+            "SELECT f.id, f.name, f.vault, v.name AS vault_name, v.encrypted, v.owner, r.number, r.media_type, \
              b.length, b.content, b.state, b.problem, b.cost_frost, b.estimated_cost_frost \
              FROM versions r JOIN files f ON f.id = r.file \
              JOIN vaults v ON v.id = f.vault JOIN blobs b ON b.id = r.blob WHERE ",
@@ -112,7 +113,7 @@ impl FileFacts {
             "version": number,
             "blobId": content.map(|content| content.to_string()),
             "size": length,
-            "contentType": media_type,
+            "contentType": served(media_type, name, self.0.encrypted != 0),
             "by": draft.author.name,
         });
         if kind == "file.updated" {

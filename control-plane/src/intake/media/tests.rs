@@ -1,0 +1,133 @@
+use proptest::prelude::*;
+
+use super::*;
+
+#[test]
+fn a_file_is_what_its_content_says() {
+    let samples: [(&[u8], &str); 12] = [
+        (b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", "image/png"),
+        (b"%PDF-1.7\n", "application/pdf"),
+        (b"<!DOCTYPE html><p>", "text/html; charset=utf-8"),
+        (b"\xEF\xBB\xBF <script>", "text/html; charset=utf-8"),
+        (b"<!-- a --><svg/>", "image/svg+xml"),
+        (b"<?xml version='1.0'?><!DOCTYPE svg PUBLIC \"a\"><svg/>", "image/svg+xml"),
+        (b"<svg:svg>", "image/svg+xml"),
+        (b"<?xml version='1.0'?><a/>", "text/xml; charset=utf-8"),
+        (b"{\"a\": 1}", JSON),
+        (b"words, and half of one: \xc3", TEXT),
+        (b"\x00\x01\x02", UNKNOWN),
+        (b"", UNKNOWN),
+    ];
+    for (bytes, expected) in samples {
+        assert_eq!(sniff(bytes), expected, "{}", String::from_utf8_lossy(bytes));
+    }
+}
+
+fn rules(allow: &[&str], deny: &[&str]) -> MediaRules {
+    let ranges = |texts: &[&str]| texts.iter().map(|text| text.parse().unwrap()).collect();
+    MediaRules { allow: ranges(allow), deny: ranges(deny) }
+}
+
+impl MediaRules {
+    fn stored(&self, bytes: &[u8], declared: &str, name: &str) -> Result<String, Refusal> {
+        Ok(self.admit(bytes, declared, name)?.stored(bytes, TextEncoding::of([bytes]), name))
+    }
+
+    fn served(&self, bytes: &[u8], declared: &str, name: &str) -> String {
+        media_type::named(&self.stored(bytes, declared, name).unwrap(), name)
+    }
+}
+
+const PNG: &[u8] = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR";
+
+#[test]
+fn the_type_is_the_declared_one_then_that_of_the_extension_then_that_of_the_bytes() {
+    let (script, html) = ("text/javascript; charset=utf-8", "text/html; charset=utf-8");
+    let cases: [(&[u8], &str, &str, &str); 26] = [
+        (b"p {}", "text/css", "a", "text/css; charset=utf-8"),
+        (b"{}", "application/geo+json", "a.json", "application/geo+json"),
+        (b"{}", JSON, "a.txt", JSON),
+        (b"<html>", "text/plain", "a.html", TEXT),
+        (PNG, "image/x-icon", "a.png", "image/x-icon"),
+        (b"caf\xE9", "text/html; charset=iso-8859-1", "a", "text/html; charset=iso-8859-1"),
+        (b"p {}", "text/\r\nx: y", "a", TEXT),
+        (b"BMI,age", "", "a.csv", "text/csv; charset=utf-8"),
+        (b"a,b", "application/vnd.ms-excel", "a.csv", "text/csv; charset=utf-8"),
+        (b"\xFF\xFEa\0", "", "a.csv", "text/csv; charset=utf-16"),
+        (b"#!/usr/bin/env node\n", UNKNOWN, "a.mjs", script),
+        (b"let a", "binary/octet-stream", "a.cjs", script),
+        (b"<?xml version='1.0'?><!DOCTYPE html>", "", "a.html", html),
+        (b"<html>caf\xE9", "", "a.html", "text/html"),
+        (b"<p align=center>", "", "README.md", "text/markdown; charset=utf-8"),
+        (b"PK\x03\x04\x14\0", "", "a.apk", "application/vnd.android.package-archive"),
+        (b"<?xml version='1.0'?><MPD/>", "", "a.mpd", "application/dash+xml"),
+        (b"\0\0\0\x18stypmsdh", "", "a.m4s", "video/iso.segment"),
+        (b"wOF2\0\x01\0\0", "", "a.woff2", "font/woff2"),
+        (b"let a: number", "", "a.ts", TEXT),
+        (b"#!/usr/bin/env node\n", "video/mp2t", "a.TS", TEXT),
+        (b"// caf\xE9", "video/mp2t", "a.ts", "text/plain"),
+        (b"G@\0\x10", "", "a.ts", "video/mp2t"),
+        (PNG, UNKNOWN, "a.bin", "image/png"),
+        (b"<html>", "", "a", html),
+        (b"", "", "a", UNKNOWN),
+    ];
+    for (bytes, declared, name, expected) in cases {
+        assert_eq!(rules(&[], &[]).served(bytes, declared, name), expected, "{declared} {name}");
+    }
+}
+
+#[test]
+fn the_type_of_a_text_follows_a_rename_unless_it_was_declared() {
+    let renamed = |declared| {
+        let stored = rules(&[], &[]).stored(b"a {}", declared, "a.css").unwrap();
+        media_type::named(&stored, "a.js")
+    };
+    assert_eq!(renamed(""), "text/javascript; charset=utf-8");
+    assert_eq!(renamed("text/css"), "text/css; charset=utf-8");
+    assert_eq!(renamed("text/plain"), TEXT);
+}
+
+#[test]
+fn a_declared_type_or_an_extension_never_gets_around_the_rules() {
+    for rules in [rules(&["image/*"], &[]), rules(&[], &["text/html"])] {
+        assert_eq!(rules.served(PNG, "text/html", "a.html"), "image/png");
+        assert!(rules.admit(b"<html>", "image/png", "a.png").is_err());
+    }
+    assert!(rules(&[], &["image/*"]).admit(PNG, "text/plain", "a.txt").is_err());
+    let tables = rules(&["text/csv"], &[]);
+    assert_eq!(tables.served(b"BMI,age", "", "a.csv"), "text/csv; charset=utf-8");
+    assert_eq!(tables.stored(b"a,b", "", "a.csv").unwrap(), "text/csv; charset=utf-8");
+    assert!(tables.admit(PNG, "text/csv", "a.csv").is_err());
+}
+
+#[test]
+fn what_is_denied_is_refused_however_it_is_called() {
+    let pictures = rules(&["image/*"], &["image/svg+xml"]);
+    assert!(pictures.admit(b"GIF89a\x01\0\x01\0", "", "a").is_ok());
+    assert!(pictures.admit(b"<svg/>", "image/png", "a").is_err());
+    assert!(pictures.admit(b"words", "image/png", "a").is_err());
+    let no_pages = rules(&[], &["text/html"]);
+    assert!(no_pages.admit(b"<html>", "text/plain", "a").is_err());
+    assert!(no_pages.admit(b"no tag", "text/html", "a").is_err());
+    assert!(no_pages.admit(b"no tag", "text/plain", "a").is_ok());
+}
+
+#[test]
+fn no_name_makes_a_file_what_is_denied() {
+    let no_pages = rules(&[], &["text/html"]);
+    for (media, name, is_taken) in [
+        (TEXT, "a.txt", true),
+        (TEXT, "a.HTML", false),
+        (UNKNOWN, "2026/a.htm", false),
+        ("image/png", "a.html", true),
+    ] {
+        assert_eq!(no_pages.admit_name(media, name).is_ok(), is_taken, "{media} {name}");
+    }
+}
+
+proptest! {
+    #[test]
+    fn no_bytes_make_the_sniffer_panic(bytes: Vec<u8>, markup in "<[!a-z?-]{0,9}.{0,20}") {
+        prop_assert!(sniff(&bytes).contains('/') && sniff(markup.as_bytes()).contains('/'));
+    }
+}

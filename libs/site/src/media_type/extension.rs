@@ -1,0 +1,60 @@
+//! Media types by file extension.
+
+/// Extensions that `mime_guess` lacks, or maps to an outdated type.
+const EXTENSIONS: [(&str, &str); 19] = [
+    ("cjs", "text/javascript"),
+    ("cmfa", "audio/mp4"),
+    ("cmfv", "video/mp4"),
+    ("jsonl", "application/x-ndjson"),
+    ("m2ts", MPEG_TS),
+    ("m3u", HLS_PLAYLIST),
+    ("m3u8", HLS_PLAYLIST),
+    ("m4a", "audio/mp4"),
+    ("m4s", "video/iso.segment"),
+    ("map", "application/json"),
+    ("mjs", "text/javascript"),
+    ("mts", MPEG_TS),
+    ("ndjson", "application/x-ndjson"),
+    ("otf", "font/otf"),
+    ("ts", MPEG_TS),
+    ("usdz", "model/vnd.usdz+zip"),
+    ("woff", "font/woff"),
+    ("woff2", "font/woff2"),
+    ("zst", "application/zstd"),
+];
+
+/// The type of an MPEG transport stream, which shares its extension with TypeScript.
+pub const MPEG_TS: &str = "video/mp2t";
+
+const HLS_PLAYLIST: &str = "application/vnd.apple.mpegurl";
+
+/// Extensions that both source code and a video format use: TypeScript, and `go.mod`.
+const SOURCE_OR_VIDEO: [&str; 3] = ["ts", "mts", "mod"];
+
+/// Returns the media type for the extension of `name`, if it has a known one.
+///
+/// `is_text` tells whether the content is text. Source code whose extension also denotes video is `text/plain`.
+pub fn of_extension(name: &str, is_text: bool) -> Option<&'static str> {
+    let extension = extension(name)?;
+    if is_text && SOURCE_OR_VIDEO.contains(&extension.as_str()) {
+        return Some("text/plain");
+    }
+    let listed = EXTENSIONS.into_iter().find(|(known, _)| *known == extension);
+    let media = listed.map(|(_, media)| media);
+    let media = media.or_else(|| mime_guess::from_ext(&extension).first_raw())?;
+    (media != "application/octet-stream").then_some(media)
+}
+
+/// Whether `declared` is the wrong type that browsers derive from the extension of a text file called `name`.
+pub fn is_misdeclared_text(name: &str, declared: &str) -> bool {
+    match extension(name).as_deref() {
+        // Windows, where Excel is installed.
+        Some("csv") => declared == "application/vnd.ms-excel",
+        Some(extension) => SOURCE_OR_VIDEO.contains(&extension) && declared.starts_with("video/"),
+        None => false,
+    }
+}
+
+fn extension(name: &str) -> Option<String> {
+    Some(std::path::Path::new(name).extension()?.to_str()?.to_ascii_lowercase())
+}
