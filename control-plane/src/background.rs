@@ -268,6 +268,7 @@ async fn forget_changes(
 /// A few at a time, and whole days: each time is an entry.
 async fn forget_audit(store: &Store, before_ms: u64, fence: Fence) -> Result<(), StoreError> {
     let before_ms = before_ms - before_ms % DAY_MS;
+    store.in_time(store.reserve_freed_names()).await?;
     while store.in_time(store.prune_audit(before_ms, fence)).await? {}
     Ok(())
 }

@@ -24,6 +24,7 @@ pub(crate) mod parse;
 pub(crate) mod pins;
 pub(crate) mod preloads;
 pub(crate) mod receipts;
+pub(crate) mod reserved_names;
 pub(crate) mod streams;
 pub(crate) mod uploads;
 pub(crate) mod vaults;

@@ -117,6 +117,8 @@ refusals! {
     LogTruncated { after: Position, oldest: Position } => OutOfRange, "LOG_TRUNCATED",
     /// There is no room for more of it now.
     Full { what: &'static str } => ResourceExhausted, "OVERLOADED",
+    /// A fixed limit on the number of objects is reached. Retrying does not help.
+    LimitReached { what: &'static str, most: i64 } => ResourceExhausted, "LIMIT_REACHED",
     /// More ids would be withheld than may be.
     BlocksFull { most: usize } => ResourceExhausted, "TOO_MANY_BLOCKS",
     /// More blobs would be pinned than may be.
@@ -145,6 +147,14 @@ refusals! {
     NoVault { vault: String } => NotFound, "VAULT_UNKNOWN",
     /// There is a vault of this name.
     VaultNameTaken { name: String } => AlreadyExists, "VAULT_NAME_TAKEN",
+    /// The name belonged to another owner's vault.
+    VaultNameReserved { name: String } => AlreadyExists, "VAULT_NAME_TAKEN",
+    /// The name to release is not reserved.
+    NameNotReserved { name: String } => NotFound, "VAULT_NAME_NOT_RESERVED",
+    /// The owner has too many reserved vault names to take a new one.
+    TooManyReserved { most: i64 } => ResourceExhausted, "LIMIT_REACHED",
+    /// A tenant tried to raise or remove the size limit that an operator set.
+    OperatorLimit { most: u64 } => PermissionDenied, "OPERATOR_LIMIT",
     /// There are files in the vault.
     VaultNotEmpty { files: u64 } => FailedPrecondition, "VAULT_NOT_EMPTY",
     /// The vault to change is another one by now.

@@ -36,6 +36,7 @@ mod pins;
 mod preloads;
 mod read;
 mod request;
+mod reserved_names;
 mod serve;
 mod stalls;
 mod system;
@@ -141,6 +142,8 @@ fn api() -> OpenApiRouter<Arc<Services>> {
         .routes(routes!(vaults::update))
         .routes(routes!(vaults::delete))
         .routes(routes!(vaults::empty))
+        .routes(routes!(reserved_names::list))
+        .routes(routes!(reserved_names::release))
         .routes(routes!(members::list))
         .routes(routes!(members::set))
         .routes(routes!(members::remove))

@@ -40,11 +40,30 @@ pub(crate) use self::{
 #[derive(Debug)]
 pub(crate) struct Counters {
     contents: Contents<ContentId>,
-    /// Files that were asked for by their names, by their ids.
-    names: Contents<Box<str>>,
+    /// Requests whose URL names a vault. They are not in `contents`.
+    names: Contents<NamedKey>,
     keys: Counts<KeyId>,
     samples: Samples,
     viewers: Viewers,
+}
+
+/// The IDs under which requests by name are counted.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct NamedKey {
+    vault: Box<str>,
+    file: Box<str>,
+    content: ContentId,
+}
+
+/// The target of a request by name, website path or signed URL.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Named<'a> {
+    /// The ID of the vault in the URL, which is billed for the request.
+    pub(crate) vault: &'a str,
+    pub(crate) file: &'a str,
+    pub(crate) content: ContentId,
+    /// The file's own counter.
+    pub(crate) tally: &'a Tally<NamedKey>,
 }
 
 /// Who asks, as far as the connection and its proxy say.
@@ -81,15 +100,16 @@ impl Counters {
     pub(crate) fn sent(
         &self,
         content: Option<Counted<'_, ContentId>>,
-        file: Option<Counted<'_, Box<str>>>,
+        named: Option<Named<'_>>,
         key: Option<&KeyId>,
         count: Count,
     ) {
-        if let Some(content) = content {
+        if let Some(Named { vault, file, content, tally }) = named {
+            let id = || NamedKey { vault: vault.into(), file: file.into(), content };
+            // A cached version keeps its counter when its file moves to another vault.
+            self.names.add_lazily(tally, id, |known| *known.vault == *vault, count);
+        } else if let Some(content) = content {
             self.contents.add(content, count);
-        }
-        if let Some(file) = file {
-            self.names.add(file, count);
         }
         if let Some(key) = key {
             self.keys.add(key, count);
@@ -98,20 +118,25 @@ impl Counters {
 
     /// Adds all that was counted since the last time to what metrics tell of it.
     pub(crate) fn take(&self, told: &mut Traffic) {
-        let contents = self.contents.take().map(|(content, Count { requests, bytes })| {
-            ContentTraffic { content: content.to_vec().into(), requests, bytes }
-        });
-        let names = self.names.take().map(|(file, Count { requests, bytes })| NameTraffic {
-            file: file.into(),
+        let entry = |content: ContentId, vault, Count { requests, bytes }| ContentTraffic {
+            content: content.to_vec().into(),
             requests,
             bytes,
-        });
+            vault,
+        };
+        let by_id = self.contents.take().map(|(id, count)| entry(id, String::new(), count));
+        (told.contents, told.names) = (by_id.collect(), Vec::new());
+        for (NamedKey { vault, file, content }, count) in self.names.take() {
+            let Count { requests, bytes } = count;
+            told.contents.push(entry(content, vault.into(), count));
+            told.names.push(NameTraffic { file: file.into(), requests, bytes });
+        }
+        told.has_vaults = !told.names.is_empty();
         let keys = self.keys.take().map(|(key, Count { requests, bytes })| KeyTraffic {
             id: key.to_string(),
             requests,
             bytes,
         });
-        (told.contents, told.names) = (contents.collect(), names.collect());
         told.keys = keys.collect();
         told.viewers = self.viewers.take().pack();
         self.samples.take(told);
@@ -147,16 +172,22 @@ mod tests {
     }
 
     #[test]
-    fn what_a_name_led_to_counts_for_its_content_and_for_the_file() {
+    fn a_request_by_name_counts_once_for_its_vault_and_its_file() {
         let counters = Counters::new(None, &[7; 32]);
         let content = ContentId::Blob(BlobId::from_bytes([1; 32]));
-        let (id, tally, count) =
-            ("fil_1".into(), Tally::default(), Count { requests: 1, bytes: 5 });
-        counters.sent(Some((&content, None)), Some((&id, Some(&tally))), None, count);
+        let (tally, count) = (Tally::default(), Count { requests: 1, bytes: 5 });
+        // The file moves to another vault after two requests.
+        for vault in ["vlt_1", "vlt_1", "vlt_2"] {
+            let named = Named { vault, file: "fil_1", content, tally: &tally };
+            counters.sent(Some((&content, None)), Some(named), None, count);
+        }
         counters.sent(Some((&content, None)), None, None, count);
         let mut told = Traffic::default();
         counters.take(&mut told);
-        assert_eq!(told.names, [NameTraffic { file: "fil_1".to_owned(), requests: 1, bytes: 5 }]);
-        assert_eq!((told.contents.len(), told.contents[0].requests), (1, 2));
+        let by_vault = told.contents.iter().map(|it| (it.vault.as_str(), it.requests, it.bytes));
+        assert_eq!(by_vault.collect::<Vec<_>>(), [("", 1, 5), ("vlt_1", 2, 10), ("vlt_2", 1, 5)]);
+        let by_file = told.names.iter().map(|it| (it.file.as_str(), it.requests));
+        assert_eq!(by_file.collect::<Vec<_>>(), [("fil_1", 2), ("fil_1", 1)]);
+        assert!(told.has_vaults);
     }
 }

@@ -80,7 +80,7 @@ pub(crate) async fn set_rule(
     }
     let (rule, by) = (rule.to_wire(false), caller.author());
     let set = store.in_time(store.set_alert_rule(&rule, &by)).await?;
-    set.map_err(|Full| Refusal::Full { what: "alert rules" })?;
+    set.map_err(|Full(most)| Refusal::LimitReached { what: "alert rules", most })?;
     Ok(admin::SetRuleResponse { rule: Some(rule) })
 }
 
@@ -131,7 +131,7 @@ pub(crate) async fn create_silence(
     };
     let (store, by) = (&records.store, caller.author());
     let added = store.in_time(store.add_silence(&silence, &by)).await?;
-    added.map_err(|Full| Refusal::Full { what: "silences" })?;
+    added.map_err(|Full(most)| Refusal::LimitReached { what: "silences", most })?;
     Ok(admin::CreateSilenceResponse { silence: Some(silence) })
 }
 

@@ -71,7 +71,9 @@ pub(crate) async fn create(
     match records.store.in_time(adding).await? {
         Ok(()) => {}
         Err(HookRefused::NameTaken) => return Err(Refusal::HookNameTaken { name: hook.name }),
-        Err(HookRefused::Full) => return Err(Refusal::Full { what: "hooks" }),
+        Err(HookRefused::Full { most }) => {
+            return Err(Refusal::LimitReached { what: "hooks", most });
+        }
     }
     let secret = access.hook_root.secret(&hook.id).expose();
     let path = format!("/hooks/{}", token.expose());

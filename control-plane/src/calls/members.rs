@@ -4,7 +4,7 @@ mod secrets;
 
 use std::time::Duration;
 
-use wcdn_proto::{KeyId, pb::admin::v1 as admin};
+use wcdn_proto::{KeyId, Scope, pb::admin::v1 as admin};
 
 pub(crate) use self::secrets::{add_secret, seal_secrets, secrets};
 use super::{
@@ -53,7 +53,7 @@ pub(crate) async fn list(
 ) -> Result<admin::ListMembersResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let members = records.store.in_time(records.store.members(&vault.id)).await?;
-    Ok(admin::ListMembersResponse { members: members.iter().map(Member::to_wire).collect() })
+    Ok(admin::ListMembersResponse { members: visible(records, caller, &vault, &members).await? })
 }
 
 pub(crate) async fn set(
@@ -66,7 +66,7 @@ pub(crate) async fn set(
     let recipient = secrets::recipient_or_none(request.recipient)?;
     let key = key(records, caller, &request.key).await?;
     if key.revoked_at_ms > 0 {
-        return Err(Refusal::KeyEnded { key: key.name });
+        return Err(Refusal::KeyEnded { key: request.key });
     }
     let until_ms = until(records, caller, &vault, Some(&key.id), request.until_ms).await?;
     let member = Member {
@@ -82,7 +82,9 @@ pub(crate) async fn set(
     let member = records.store.in_time(records.store.set_member(&vault.id, &member, &by)).await??;
     // Whether a member may read the vault, edges know, too.
     tell(records, caller).await;
-    Ok(admin::SetMemberResponse { member: Some(member.to_wire()) })
+    Ok(admin::SetMemberResponse {
+        member: visible(records, caller, &vault, &[member]).await?.pop(),
+    })
 }
 
 pub(crate) async fn remove(
@@ -90,12 +92,18 @@ pub(crate) async fn remove(
     caller: &Caller,
     request: admin::RemoveMemberRequest,
 ) -> Result<admin::RemoveMemberResponse, Refusal> {
-    let vault = find(records, caller, &request.vault).await?;
-    let key = key(records, caller, &request.key).await?;
+    let (vault, key) = match vault_to_leave(records, caller, &request).await? {
+        Some(vault) => (vault, caller.key.id.clone()),
+        None => {
+            caller.needs(Scope::FilesWrite)?;
+            let vault = find(records, caller, &request.vault).await?;
+            (vault, key(records, caller, &request.key).await?.id)
+        }
+    };
     let by = caller.author();
-    let removing = records.store.remove_member(&vault.id, &key.id, &by);
+    let removing = records.store.remove_member(&vault.id, &key, &by);
     if !records.store.in_time(removing).await? {
-        return Err(Refusal::NoMember { key: key.name });
+        return Err(Refusal::NoMember { key: request.key });
     }
     tell(records, caller).await;
     Ok(admin::RemoveMemberResponse {})
@@ -177,6 +185,43 @@ pub(crate) async fn accept(
         vault: vault.name,
         member: Some(member.to_wire()),
     })
+}
+
+/// Returns the vault if the request names the caller's own membership. Leaving needs no particular role.
+async fn vault_to_leave(
+    records: &Records,
+    caller: &Caller,
+    request: &admin::RemoveMemberRequest,
+) -> Result<Option<Vault>, Refusal> {
+    let is_own = request.key == caller.key.id.as_str() || request.key == caller.key.name;
+    if !is_own || request.vault.contains('\0') {
+        return Ok(None);
+    }
+    let store = &records.store;
+    let Some(vault) = store.in_time(store.vault(&request.vault)).await? else { return Ok(None) };
+    Ok(caller.membership(store, &vault).await?.map(|_| vault))
+}
+
+/// Returns members as the caller may see them. For a tenant, the ID replaces the name of a key that has not consented.
+async fn visible(
+    records: &Records,
+    caller: &Caller,
+    vault: &Vault,
+    members: &[Member],
+) -> Result<Vec<admin::Member>, Refusal> {
+    let mut members: Vec<admin::Member> = members.iter().map(Member::to_wire).collect();
+    if caller.key.settings.is_bound() {
+        let hidden =
+            records.store.in_time(records.store.members_without_consent(&vault.id)).await?;
+        for member in &mut members {
+            if member.key_id != caller.key.id.as_str() && hidden.contains(&member.key_id) {
+                member.key.clone_from(&member.key_id);
+            }
+        }
+        // The order must not depend on hidden names.
+        members.sort_by(|one, other| one.key.cmp(&other.key));
+    }
+    Ok(members)
 }
 
 /// A key that is to be a member, or is one. Whoever is bound to some vaults names it by its id: names are those of other

@@ -93,7 +93,7 @@ pub(crate) async fn create(
         files: 0,
         bytes: 0,
     };
-    records.store.in_time(records.store.add_vault(&vault, &caller.author())).await??;
+    let vault = records.store.in_time(records.store.add_vault(&vault, &caller.author())).await??;
     // Edges may have been asked for its name before.
     tell(records, caller).await;
     Ok(admin::CreateVaultResponse { vault: Some(vault.to_wire()) })

@@ -16,9 +16,9 @@ use crate::{
         audit::{Class, Draft},
         vault::VaultId,
         webhook::{
-            Event, Url, Webhook, WebhookId,
+            Event, Origin, Url, Webhook, WebhookId,
             events::{self, Pattern},
-            message,
+            message_from,
         },
     },
     records::Records,
@@ -180,7 +180,13 @@ pub(crate) async fn send_event(
         "" => None,
         name => Some(vaults::find(records, caller, name).await?),
     };
-    let body = message(&kind, now_ms(), &data);
+    let origin = Origin {
+        vault: vault.as_ref().map(|vault| vault.name.as_str()),
+        vault_id: vault.as_ref().map(|vault| vault.id.as_str()),
+        sender: &caller.key.name,
+        sender_id: caller.key.id.as_str(),
+    };
+    let body = message_from(Some(origin), &kind, now_ms(), &data);
     let draft = Draft::done(Class::Operation, "event.send", caller.author());
     records.audit.note_often(Draft { target: kind.clone(), ..draft }, Instant::now());
     let mut event = Event { kind, body, ..Event::default() };
@@ -211,7 +217,7 @@ fn refuse(refused: WebhookRefused, webhook: &Webhook) -> Refusal {
     match refused {
         WebhookRefused::Unknown => unknown(webhook.id.as_str()),
         WebhookRefused::NameTaken => Refusal::WebhookNameTaken { name: webhook.name.clone() },
-        WebhookRefused::Full => Refusal::Full { what: "webhooks" },
+        WebhookRefused::Full { what, most } => Refusal::LimitReached { what, most },
         WebhookRefused::MakerEnded => {
             let problem = format!(
                 "cannot be true: the key {:?}, which made it, has ended; make another webhook",

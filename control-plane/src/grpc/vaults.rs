@@ -6,7 +6,10 @@ use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, vault_service_server::VaultService};
 
 use super::response::{Answer, answer};
-use crate::{calls::vaults, services::Services};
+use crate::{
+    calls::{reserved_names, vaults},
+    services::Services,
+};
 
 /// The service.
 #[derive(Debug)]
@@ -54,5 +57,19 @@ impl VaultService for Vaults {
         request: Request<admin::DeleteVaultRequest>,
     ) -> Answer<admin::DeleteVaultResponse> {
         answer!(self, request, vaults::delete, records)
+    }
+
+    async fn list_reserved_names(
+        &self,
+        request: Request<admin::ListReservedNamesRequest>,
+    ) -> Answer<admin::ListReservedNamesResponse> {
+        answer!(self, request, reserved_names::list, records)
+    }
+
+    async fn release_reserved_name(
+        &self,
+        request: Request<admin::ReleaseReservedNameRequest>,
+    ) -> Answer<admin::ReleaseReservedNameResponse> {
+        answer!(self, request, reserved_names::release, records)
     }
 }

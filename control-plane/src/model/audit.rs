@@ -44,7 +44,7 @@ pub(crate) enum Outcome {
 }
 
 /// What is written down, for whoever looks for it. A later version may have written something else.
-pub(crate) const ACTIONS: [&str; 82] = [
+pub(crate) const ACTIONS: [&str; 83] = [
     "alert.begin",
     "alert.end",
     "alert_channel.delete",
@@ -119,6 +119,7 @@ pub(crate) const ACTIONS: [&str; 82] = [
     "vault.create",
     "vault.delete",
     "vault.expiring",
+    "vault.release_name",
     "vault.rotate",
     "vault.seal",
     "vault.update",

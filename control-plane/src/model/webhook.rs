@@ -134,7 +134,20 @@ struct Message<'a> {
     #[serde(rename = "type")]
     kind: &'a str,
     timestamp: String,
+    #[serde(flatten)]
+    origin: Option<Origin<'a>>,
     data: &'a RawValue,
+}
+
+/// The vault and sender of a custom event. They are outside `data`, which the sender controls.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Origin<'a> {
+    pub(crate) vault: Option<&'a str>,
+    pub(crate) vault_id: Option<&'a str>,
+    /// The name of the API key.
+    pub(crate) sender: &'a str,
+    pub(crate) sender_id: &'a str,
 }
 
 /// Bytes of a URL.
@@ -198,9 +211,19 @@ impl std::fmt::Debug for Url {
 
 /// The text that webhooks are sent of something that happened then. What is said of it goes out as it is written.
 pub(crate) fn message(kind: &str, at_ms: u64, data: &RawValue) -> String {
+    message_from(None, kind, at_ms, data)
+}
+
+/// Like [`message`], with the origin of a custom event.
+pub(crate) fn message_from(
+    origin: Option<Origin<'_>>,
+    kind: &str,
+    at_ms: u64,
+    data: &RawValue,
+) -> String {
     let at = i64::try_from(at_ms).ok().and_then(|at| jiff::Timestamp::from_millisecond(at).ok());
     let timestamp = format!("{:.3}", at.unwrap_or_default());
-    serde_json::to_string(&Message { kind, timestamp, data }).expect("texts are JSON")
+    serde_json::to_string(&Message { kind, timestamp, origin, data }).expect("texts are JSON")
 }
 
 impl DeliveryState {

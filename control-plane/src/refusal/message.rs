@@ -115,6 +115,9 @@ impl Refusal {
                 after.epoch, after.seq, oldest.epoch, oldest.seq
             ),
             Self::Full { what } => format!("there are too many {what}; try again"),
+            Self::LimitReached { what, most } => {
+                format!("the limit of {most} {what} is reached; delete one first")
+            }
             Self::BlocksFull { most } => {
                 format!("more than {most} ids would be withheld (limits.max_blocks)")
             }
@@ -145,6 +148,20 @@ impl Refusal {
                     "there is no vault {vault:?} that this key may touch; `wcdn vaults` lists them"
                 )
             }
+            Self::VaultNameReserved { name } => format!(
+                "the vault name {name:?} is reserved for its previous owner; choose another name, or have an operator \
+                run `wcdn vaults release`"
+            ),
+            Self::NameNotReserved { name } => {
+                format!("the vault name {name:?} is not reserved; `wcdn vaults reserved` lists the reserved names")
+            }
+            Self::TooManyReserved { most } => format!(
+                "the limit of {most} reserved vault names per owner is reached; reuse a former name, or have an operator \
+                run `wcdn vaults release`"
+            ),
+            Self::OperatorLimit { most } => format!(
+                "an operator limited this vault to {most} bytes; set a limit from 1 to {most}, or have the operator raise it"
+            ),
             Self::VaultNameTaken { name } => {
                 format!(
                     "there is a vault {name:?} already, yours or another's; choose another name"

@@ -50,6 +50,9 @@ impl From<VaultRefused> for Refusal {
     fn from(refused: VaultRefused) -> Self {
         match refused {
             VaultRefused::NameTaken(name) => Self::VaultNameTaken { name },
+            VaultRefused::NameReserved(name) => Self::VaultNameReserved { name },
+            VaultRefused::TooManyReserved { most } => Self::TooManyReserved { most },
+            VaultRefused::OperatorLimit { most } => Self::OperatorLimit { most },
             // It was there a moment ago.
             VaultRefused::Unknown => Self::NoVault { vault: String::new() },
             VaultRefused::Changed { revision } => Self::VaultChanged { revision },

@@ -65,6 +65,8 @@ pub(super) struct MemberQuery {
 ///
 /// It counts at once, and ends invitations that the key made or accepted. What the member has got until then it has; of an encrypted
 /// vault the keys, too: give that new ones.
+///
+/// A member of any role can leave by naming its own key, which only requires `files:read`. Removing another key requires `files:write`.
 #[utoipa::path(delete, path = "/vaults/{id}/members", tag = "vaults", operation_id = "removeMember",
     params(("id" = String, Path, description = "the id or the name of the vault"), MemberQuery),
     responses((status = 204)))]

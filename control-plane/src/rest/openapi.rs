@@ -59,7 +59,7 @@ const ALL: [&str; 3] = ["400", "503", "504"];
 const KEYED: [&str; 3] = ["401", "403", "429"];
 
 /// What else, by the name of the call. Whatever has a body has 413 and 415, too.
-const MORE: [(&str, &[&str]); 76] = [
+const MORE: [(&str, &[&str]); 79] = [
     ("purge", &["404", "409"]),
     ("purgeOne", &["409"]),
     ("getPurge", &["404"]),
@@ -101,6 +101,7 @@ const MORE: [(&str, &[&str]); 76] = [
     ("updateVault", &["404", "409", "412", "428"]),
     ("deleteVault", &["404", "409", "412"]),
     ("emptyVault", &["404"]),
+    ("releaseReservedName", &["404"]),
     ("listMembers", &["404"]),
     ("setMember", &["404", "409"]),
     ("removeMember", &["404"]),
@@ -128,10 +129,12 @@ const MORE: [(&str, &[&str]); 76] = [
     ("stopImport", &["404"]),
     ("listImportFiles", &["404"]),
     ("importFiles", &["404"]),
+    ("setRule", &["409"]),
+    ("setChannel", &["409"]),
     ("deleteRule", &["404"]),
     ("deleteChannel", &["404"]),
     ("testChannel", &["404"]),
-    ("createSilence", &["404"]),
+    ("createSilence", &["404", "409"]),
     ("deleteSilence", &["404"]),
     ("cordonNode", &["404"]),
     ("uncordonNode", &["404"]),

@@ -23,7 +23,7 @@ const MAX_SILENCES: i64 = 1_000;
 
 /// Why something is not stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Full;
+pub(crate) struct Full(pub(crate) i64);
 
 from_row! {
     struct AlertRow {
@@ -91,7 +91,7 @@ impl Store {
         let count: i64 =
             sqlx::query_scalar("SELECT COUNT(*) FROM alert_rules").fetch_one(&mut *tx).await?;
         if count > MAX_RULES {
-            return Ok(Err(Full));
+            return Ok(Err(Full(MAX_RULES)));
         }
         let detail = json!({
             "kind": rule.kind().as_str_name(), "figure": rule.figure, "by": rule.by, "below": rule.below,
@@ -156,7 +156,7 @@ impl Store {
         let count: i64 =
             sqlx::query_scalar("SELECT COUNT(*) FROM alert_silences").fetch_one(&mut *tx).await?;
         if count >= MAX_SILENCES {
-            return Ok(Err(Full));
+            return Ok(Err(Full(MAX_SILENCES)));
         }
         sqlx::query(
             "INSERT INTO alert_silences (id, rule, subject, until_ms, reason, created_by) \

@@ -21,7 +21,7 @@ pub(crate) enum HookRefused {
     /// There is one of this name.
     NameTaken,
     /// There are as many as may be.
-    Full,
+    Full { most: i64 },
 }
 
 from_row! {
@@ -130,7 +130,7 @@ impl Store {
         let count: i64 =
             sqlx::query_scalar("SELECT COUNT(*) FROM hooks").fetch_one(&mut *tx).await?;
         if count >= MAX_HOOKS {
-            return Ok(Err(HookRefused::Full));
+            return Ok(Err(HookRefused::Full { most: MAX_HOOKS }));
         }
         let done = sqlx::query(
             "INSERT INTO hooks (id, name, token_hash, everything, force, created_at_ms, created_by, \

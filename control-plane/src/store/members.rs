@@ -1,8 +1,10 @@
 //! Who vaults are shared with.
 //!
+//! - `consent`: whether a member agreed to be one
 //! - `invitations`: by which keys become members themselves
 //! - `secrets`: keys of encrypted vaults, sealed to those who may have them
 
+pub(super) mod consent;
 mod invitations;
 mod secrets;
 
@@ -91,8 +93,13 @@ async fn present(tx: &mut Tx, vault: &VaultId, key: &KeyId) -> Result<Option<Mem
 }
 
 /// Adds a member to a vault that is locked, or changes it. A public key that is known stays where none is given. False if
-/// there are too many.
-async fn put(tx: &mut Tx, vault: &VaultId, member: &Member) -> Result<bool, StoreError> {
+/// there are too many. Consent that was given earlier stays.
+async fn put(
+    tx: &mut Tx,
+    vault: &VaultId,
+    member: &Member,
+    consents: bool,
+) -> Result<bool, StoreError> {
     sqlx::query("DELETE FROM members WHERE vault = $1 AND until_ms > 0 AND until_ms <= $2")
         .bind(vault.as_str())
         .bind(sql(now_ms()))
@@ -110,8 +117,9 @@ async fn put(tx: &mut Tx, vault: &VaultId, member: &Member) -> Result<bool, Stor
         return Ok(false);
     }
     sqlx::query(
-        "INSERT INTO members (vault, member, role, until_ms, recipient, created_at_ms, created_by) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (vault, member) DO UPDATE SET \
+        "INSERT INTO members (vault, member, role, until_ms, recipient, created_at_ms, created_by, consent) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (vault, member) DO UPDATE SET \
+         consent = CASE WHEN excluded.consent = 1 THEN 1 ELSE members.consent END, \
          role = excluded.role, until_ms = excluded.until_ms, \
          recipient = CASE WHEN excluded.recipient = '' THEN members.recipient ELSE excluded.recipient END",
     )
@@ -122,6 +130,7 @@ async fn put(tx: &mut Tx, vault: &VaultId, member: &Member) -> Result<bool, Stor
     .bind(&member.recipient)
     .bind(sql(member.created_at_ms))
     .bind(&member.created_by)
+    .bind(i64::from(consents))
     .execute(&mut **tx)
     .await?;
     vaults::shared(tx, vault).await?;
@@ -186,7 +195,8 @@ impl Store {
         if locked(&mut tx, vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
-        if !put(&mut tx, vault, member).await? {
+        let consents = consent::is_implied(&mut tx, &by.key_id, member.key.as_str()).await?;
+        if !put(&mut tx, vault, member, consents).await? {
             return Ok(Err(MemberRefused::Full { what: "members", most: MAX_MEMBERS }));
         }
         let set = present(&mut tx, vault, &member.key).await?.ok_or(DAMAGED)?;

@@ -26,6 +26,7 @@
 //! - `rows`: figures written, and asked for
 //! - `told`: what nodes tell
 //! - `owners`: whose contents are, and where files are
+//! - `vaults`: the vault that a request by name is billed to
 //! - `contents`: what was asked for most, by contents and by names
 //! - `news`: what control planes did
 //! - `usage`: months of vaults
@@ -41,6 +42,7 @@ mod tally;
 mod told;
 mod tops;
 mod usage;
+mod vaults;
 mod viewers;
 
 pub(in crate::store) use self::news::{called, paid, stored, uploaded};

@@ -1,8 +1,12 @@
 //! Vaults: made, found and listed.
 //!
 //! - `change`: what they are to be, and their end
+//! - `reserved`: former names, which only their owner can reuse
+//! - `size_limit`: the operator's bound on a vault's size limit
 
 mod change;
+mod reserved;
+mod size_limit;
 
 use serde_json::{Value, json};
 use sqlx::AnyConnection;
@@ -23,6 +27,12 @@ use crate::model::{
 pub(crate) enum VaultRefused {
     /// There is one of this name.
     NameTaken(String),
+    /// The name belonged to another owner's vault.
+    NameReserved(String),
+    /// The owner has too many reserved names to take a new one.
+    TooManyReserved { most: i64 },
+    /// The size limit would exceed the operator's.
+    OperatorLimit { most: u64 },
     /// There is none.
     Unknown,
     /// It is another revision by now.
@@ -182,10 +192,15 @@ pub(super) async fn shared(tx: &mut Tx, id: &VaultId) -> Result<(), StoreError> 
     names::moved_vault(tx, &[id.as_str(), &name.unwrap_or_default()]).await
 }
 
-/// Adds a vault, unless its name is taken. Whether it did.
-pub(super) async fn add(tx: &mut Tx, vault: &Vault, by: &Author) -> Result<bool, StoreError> {
+/// Adds a vault and returns it as stored. After a refusal the transaction must be rolled back.
+pub(super) async fn add(
+    tx: &mut Tx,
+    vault: &Vault,
+    by: &Author,
+) -> Result<Result<Vault, VaultRefused>, StoreError> {
+    let taken = || Ok(Err(VaultRefused::NameTaken(vault.name.clone())));
     if alike(tx, &vault.name, vault.id.as_str()).await?.is_some() {
-        return Ok(false);
+        return taken();
     }
     let VaultSettings {
         owner,
@@ -226,14 +241,22 @@ pub(super) async fn add(tx: &mut Tx, vault: &Vault, by: &Author) -> Result<bool,
     .execute(&mut **tx)
     .await?;
     if done.rows_affected() == 0 {
-        return Ok(false);
+        return taken();
     }
+    let caller = size_limit::reach_of(tx, &by.key_id).await?;
+    let inherited = match reserved::claim(tx, vault, &caller).await? {
+        Ok(limit) => limit,
+        Err(refused) => return Ok(Err(refused)),
+    };
+    let mut vault = vault.clone();
+    vault.settings.max_bytes = size_limit::stricter(*max_bytes, inherited);
+    size_limit::save(tx, &vault, if caller == Reach::All { *max_bytes } else { inherited }).await?;
     tagged::set(tx, vault.id.as_str(), tags).await?;
     // Somebody may have asked for its name before.
     names::moved_vault(tx, &[vault.id.as_str(), &vault.name]).await?;
     let detail = json!({"name": vault.name, "after": told(&vault.settings)});
     audit::append(tx, &[draft("vault.create", &vault.id, detail, by)]).await?;
-    Ok(true)
+    Ok(Ok(vault))
 }
 
 impl Store {
@@ -278,18 +301,19 @@ impl Store {
         rows.into_iter().map(Row::vault).collect()
     }
 
-    /// Adds a vault, unless its name is taken.
+    /// Adds a vault, unless its name is taken or reserved, and returns it as stored.
     pub(crate) async fn add_vault(
         &self,
         vault: &Vault,
         by: &Author,
-    ) -> Result<Result<(), VaultRefused>, StoreError> {
+    ) -> Result<Result<Vault, VaultRefused>, StoreError> {
+        self.reserve_freed_names().await?;
         let mut tx = self.write().await?;
-        if !add(&mut tx, vault, by).await? {
-            return Ok(Err(VaultRefused::NameTaken(vault.name.clone())));
+        let added = add(&mut tx, vault, by).await?;
+        if added.is_ok() {
+            tx.commit().await?;
         }
-        tx.commit().await?;
-        Ok(Ok(()))
+        Ok(added)
     }
 }
 

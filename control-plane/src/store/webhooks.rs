@@ -40,7 +40,7 @@ pub(crate) enum WebhookRefused {
     /// There is one of this name.
     NameTaken,
     /// There are as many as there may be, or as one key may have.
-    Full,
+    Full { what: &'static str, most: i64 },
     /// The key that made it has ended.
     MakerEnded,
 }
@@ -177,8 +177,12 @@ impl Store {
         .bind(&webhook.created_by)
         .fetch_one(&mut *tx)
         .await?;
-        if all >= MAX_WEBHOOKS || own >= MAX_OF_KEY {
-            return Ok(Err(WebhookRefused::Full));
+        for (count, what, most) in
+            [(own, "webhooks per key", MAX_OF_KEY), (all, "webhooks in total", MAX_WEBHOOKS)]
+        {
+            if count >= most {
+                return Ok(Err(WebhookRefused::Full { what, most }));
+            }
         }
         let done = sqlx::query(
             "INSERT INTO webhooks (id, name, url, events, vaults, enabled, enabled_at_ms, created_at_ms, \

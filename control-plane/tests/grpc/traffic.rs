@@ -42,6 +42,7 @@ fn record(number: u64, from_ms: u64) -> Traffic {
         contents: vec![ContentTraffic {
             content: vec![7_u8; 32].into(),
             requests: 10,
+            vault: String::new(),
             bytes: 5_000,
         }],
         ..Traffic::default()

@@ -32,7 +32,12 @@ async fn stage() -> (Stage, String) {
         let file = upload(&stage, &stage.key, vault, "a.txt", vault).await;
         let id: BlobId = file["blobId"].as_str().unwrap().parse().unwrap();
         let content = id.as_bytes().to_vec().into();
-        contents.push(ContentTraffic { content, requests, bytes: 100 * requests });
+        contents.push(ContentTraffic {
+            content,
+            requests,
+            bytes: 100 * requests,
+            vault: String::new(),
+        });
         let (file, requests) = (file["id"].as_str().unwrap().to_owned(), requests - 1);
         names.push(NameTraffic { file, requests, bytes: 100 * requests });
     }

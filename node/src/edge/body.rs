@@ -20,8 +20,8 @@ use crate::{
         payload::{self, Content},
     },
     event_log::guard::Guard,
-    names::File as NamedFile,
-    traffic::{Count, Tally},
+    names::{File as NamedFile, Vault},
+    traffic::{Count, Named, Tally},
 };
 
 /// A body of known length.
@@ -80,8 +80,8 @@ pub(super) struct End {
     /// What may come to be withheld while it is sent.
     pub(super) guard: Option<Guard>,
     pub(super) log: Option<Box<Pending>>,
-    /// The file whose name was asked for.
-    pub(super) file: Option<Arc<NamedFile>>,
+    /// The vault and the file that the URL names.
+    pub(super) file: Option<(Arc<Vault>, Arc<NamedFile>)>,
     /// The API key that the request showed, where it is counted.
     pub(super) key: Option<KeyId>,
     pub(super) sent: Sent,
@@ -106,7 +106,12 @@ impl End {
         *counted = *bytes;
         if count != Count::default() {
             let content = self.guard.as_ref().map(|guard| (guard.content(), tally));
-            let file = self.file.as_ref().map(|file| (&file.id, Some(&file.tally)));
+            let file = self.file.as_ref().map(|(vault, file)| Named {
+                vault: vault.id(),
+                file: &file.id,
+                content: file.content,
+                tally: &file.tally,
+            });
             self.connection.metrics.sent(content, file, self.key.as_ref(), count);
         }
     }

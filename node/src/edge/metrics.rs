@@ -14,7 +14,7 @@ use crate::{
     content::Source,
     histogram::Latencies,
     overload::{Overload, ShedReason},
-    traffic::{Asker, Count, Counted, Counters, STATUS_CLASSES, Totals},
+    traffic::{Asker, Count, Counted, Counters, Named, STATUS_CLASSES, Totals},
 };
 
 /// The numbers of viewers and responses. Cheap to count on: no lock on the path of a hit.
@@ -144,7 +144,7 @@ impl EdgeMetrics {
     pub(crate) fn sent(
         &self,
         content: Option<Counted<'_, ContentId>>,
-        file: Option<Counted<'_, Box<str>>>,
+        file: Option<Named<'_>>,
         key: Option<&KeyId>,
         count: Count,
     ) {

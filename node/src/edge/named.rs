@@ -82,7 +82,7 @@ const MOST_STEPS: usize = 16;
 pub(super) fn quickly(edge: &Edge, asked: &Asked) -> Option<Result<Reply, ServeError>> {
     match Visit::new(edge, asked).and_then(|visit| visit.decide()) {
         Ok(Decision::Serve(lead)) => {
-            let file = Arc::clone(&lead.file);
+            let file = (Arc::clone(&lead.vault), Arc::clone(&lead.file));
             Some(at_hand(edge, asked, lead)?.map(|reply| reply.by_name_of(file)))
         }
         Ok(Decision::Redirect { to, status, cache_control }) => {
@@ -119,7 +119,7 @@ pub(super) async fn fetched(edge: &Edge, asked: &Asked) -> Result<Reply, ServeEr
             }
             Decision::Serve(lead) => match had.take() {
                 Some(found) if found.content == lead.file.content => {
-                    let file = Arc::clone(&lead.file);
+                    let file = (Arc::clone(&lead.vault), Arc::clone(&lead.file));
                     let reply = respond(edge, asked, found.led_by(edge, lead));
                     return reply.map(|reply| reply.by_name_of(file));
                 }
@@ -248,8 +248,11 @@ impl Open<'_> {
 
     /// Leads to another path of the vault, or to another site. A path of the vault keeps what stood before it, a link as well.
     fn redirect(&self, to: &str, status: StatusCode) -> Result<Decision, ServeError> {
-        let Visit { edge, path, .. } = self.visit;
-        let base = if to.starts_with('/') { path.base } else { "" };
+        let edge = self.visit.edge;
+        let base = match to.starts_with('/') {
+            true => access::redirect_base(self.visit, &self.vault, to),
+            false => "".into(),
+        };
         let to =
             HeaderValue::try_from(format!("{base}{to}")).map_err(|_| ServeError::nameless())?;
         let cache_control = self.admitted.cache_control(&self.vault, &edge.names, true);

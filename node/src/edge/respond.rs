@@ -33,7 +33,7 @@ use crate::{
     },
     entry::Entry,
     event_log::guard::Guard,
-    names::File,
+    names::{File, Vault},
     quilt::LargeFile,
 };
 
@@ -46,8 +46,8 @@ pub(super) struct Reply {
     pub(super) result: Option<CacheResult>,
     /// What it is of, if that may come to be withheld; it counts for that.
     pub(super) guard: Option<Guard>,
-    /// The file whose name was asked for; it counts for that, too.
-    pub(super) file: Option<Arc<File>>,
+    /// The vault and the file that the URL names. The response is counted for them.
+    pub(super) file: Option<(Arc<Vault>, Arc<File>)>,
 }
 
 impl Reply {
@@ -65,7 +65,7 @@ impl Reply {
     }
 
     /// The same for whom the name of this file led to it.
-    pub(super) fn by_name_of(self, file: Arc<File>) -> Self {
+    pub(super) fn by_name_of(self, file: (Arc<Vault>, Arc<File>)) -> Self {
         Self { file: Some(file), ..self }
     }
 }

@@ -11,7 +11,10 @@ use moka::sync::Cache;
 use parking_lot::Mutex;
 use wcdn_proto::{ContentId, LeadsTo, Name, NameKey, NamedFile, Position};
 
-use crate::{content::media_type::MediaType, traffic::Tally};
+use crate::{
+    content::media_type::MediaType,
+    traffic::{NamedKey, Tally},
+};
 
 /// A file behind a name.
 #[derive(Debug, PartialEq, Eq)]
@@ -25,7 +28,7 @@ pub(crate) struct File {
     /// What is said that it is; `None` where its bytes tell.
     pub(crate) media: Option<MediaType>,
     /// Where it is counted how often it is sent by its name.
-    pub(crate) tally: Tally<Box<str>>,
+    pub(crate) tally: Tally<NamedKey>,
 }
 
 /// What is known of a name.
@@ -59,8 +62,8 @@ const OVERHEAD: usize = 300;
 /// Bytes of an allocation that is shared, beside what is in it.
 const SHARED: usize = 32;
 
-/// Bytes that it takes to count how often a file is sent, its id included.
-const COUNTED: usize = 96;
+/// Bytes that it takes to count how often a file is sent, its IDs included.
+const COUNTED: usize = 176;
 
 impl File {
     /// As it travels.

@@ -74,11 +74,22 @@ impl<K: Clone + Eq + Hash> Contents<K> {
         }
     }
 
-    fn add_to(&self, Tally(sums): &Tally<K>, id: &K, count: Count) {
-        let sums = sums.get_or_init(|| {
-            let (requests, bytes) = (AtomicU64::new(0), AtomicU64::new(0));
-            Arc::new(Sums { of: id.clone(), requests, bytes })
-        });
+    /// Counts a response without building its ID, which would allocate. `matches` checks that the tally belongs to that ID.
+    pub(super) fn add_lazily(
+        &self,
+        tally: &Tally<K>,
+        id: impl Fn() -> K,
+        matches: impl Fn(&K) -> bool,
+        count: Count,
+    ) {
+        match &tally.sums(&id).of {
+            known if matches(known) => self.add((known, Some(tally)), count),
+            _ => self.others.add(&id(), count),
+        }
+    }
+
+    fn add_to(&self, tally: &Tally<K>, id: &K, count: Count) {
+        let sums = tally.sums(|| id.clone());
         debug_assert!(sums.of == *id, "an entry is of one id");
         // The bytes first: whoever takes the request finds them, too.
         sums.bytes.fetch_add(count.bytes, Relaxed);
@@ -91,6 +102,14 @@ impl<K: Clone + Eq + Hash> Contents<K> {
     pub(super) fn take(&self) -> impl Iterator<Item = (K, Count)> {
         let touched = self.touched.iter().flat_map(|part| std::mem::take(&mut *part.lock()));
         touched.map(|sums| (sums.of.clone(), sums.take())).chain(self.others.take())
+    }
+}
+
+impl<K> Tally<K> {
+    fn sums(&self, id: impl FnOnce() -> K) -> &Arc<Sums<K>> {
+        self.0.get_or_init(|| {
+            Arc::new(Sums { of: id(), requests: AtomicU64::new(0), bytes: AtomicU64::new(0) })
+        })
     }
 }
 

@@ -20,8 +20,9 @@ pub(super) struct Sum {
     origin_bytes: u64,
     cut: u64,
     heads: BTreeMap<u32, u64>,
-    /// Under none what found no place of its own.
-    contents: HashMap<Option<ContentId>, Count, RandomState>,
+    /// By content and vault ID. Contents beyond the limit have no ID but keep their vault, so that usage stays exact.
+    contents: HashMap<(Option<ContentId>, String), Count, RandomState>,
+    has_vaults: bool,
     names: HashMap<String, Count, RandomState>,
     keys: BTreeMap<String, Count>,
     sampled: u32,
@@ -36,7 +37,7 @@ const MOST_CONTENTS: usize = 200_000;
 
 /// Contents and keys in one record: it must fit into a message of 1 MiB, with a thousand hosts of 253 characters. Names of files, which
 /// are told by shorter ids, have the room that contents leave.
-const CONTENTS: usize = 8_000;
+const CONTENTS: usize = 5_000;
 const KEYS: usize = 4_000;
 
 impl Sum {
@@ -54,9 +55,10 @@ impl Sum {
         for (class, count) in more.head_classes.into_iter().zip(more.heads) {
             add(self.heads.entry(class).or_default(), count);
         }
-        for ContentTraffic { content, requests, bytes } in more.contents {
-            self.add_content(ContentId::try_from(&*content).ok(), Count { requests, bytes });
+        for ContentTraffic { content, requests, bytes, vault } in more.contents {
+            self.add_content(ContentId::try_from(&*content).ok(), vault, Count { requests, bytes });
         }
+        self.has_vaults |= more.has_vaults;
         for NameTraffic { file, requests, bytes } in more.names {
             // Of the others nobody asks how often all were sent together.
             if self.names.len() < MOST_CONTENTS || self.names.contains_key(&file) {
@@ -77,20 +79,25 @@ impl Sum {
         self.viewers.join(Sketch::unpack(&more.viewers));
     }
 
-    fn add_content(&mut self, content: Option<ContentId>, count: Count) {
-        let has_place = self.contents.len() < MOST_CONTENTS || self.contents.contains_key(&content);
-        *self.contents.entry(content.filter(|_| has_place)).or_default() += count;
+    fn add_content(&mut self, content: Option<ContentId>, vault: String, count: Count) {
+        let mut key = (content, vault);
+        if self.contents.len() >= MOST_CONTENTS && !self.contents.contains_key(&key) {
+            key.0 = None;
+        }
+        *self.contents.entry(key).or_default() += count;
     }
 
     /// As they travel: the first one has all but the contents, names and keys that find no room in it; those are in others of the same
     /// time.
     pub(super) fn into_records(self) -> Vec<Traffic> {
         let (from_ms, until_ms) = (self.from_ms.unwrap_or_default(), self.until_ms);
-        let mut contents = self.contents.into_iter().map(|(content, count)| ContentTraffic {
-            content: content.map(|content| content.to_vec().into()).unwrap_or_default(),
-            requests: count.requests,
-            bytes: count.bytes,
-        });
+        let mut contents =
+            self.contents.into_iter().map(|((content, vault), count)| ContentTraffic {
+                content: content.map(|content| content.to_vec().into()).unwrap_or_default(),
+                requests: count.requests,
+                vault,
+                bytes: count.bytes,
+            });
         let mut names = self.names.into_iter().map(|(file, count)| NameTraffic {
             file,
             requests: count.requests,
@@ -105,7 +112,8 @@ impl Sum {
             let contents: Vec<_> = contents.by_ref().take(CONTENTS).collect();
             let names = names.by_ref().take(CONTENTS - contents.len()).collect();
             let keys = keys.by_ref().take(KEYS).collect();
-            Traffic { from_ms, until_ms, contents, names, keys, ..Traffic::default() }
+            let has_vaults = self.has_vaults;
+            Traffic { from_ms, until_ms, contents, names, keys, has_vaults, ..Traffic::default() }
         };
         let (head_classes, heads) = self.heads.into_iter().unzip();
         let sources = self.sources.into_iter();
@@ -149,7 +157,12 @@ mod tests {
     fn content(n: u32, requests: u64) -> ContentTraffic {
         let mut id = [0; 32];
         id[..4].copy_from_slice(&n.to_le_bytes());
-        ContentTraffic { content: id.to_vec().into(), requests, bytes: 10 * requests }
+        ContentTraffic {
+            content: id.to_vec().into(),
+            requests,
+            bytes: 10 * requests,
+            vault: String::new(),
+        }
     }
 
     fn name(n: u32, requests: u64) -> NameTraffic {
@@ -194,9 +207,15 @@ mod tests {
         let mut sum = Sum::default();
         let long = |n: u32| Sampled { name: format!("{n:0>253}"), requests: u64::MAX };
         let key = |n: u32| KeyTraffic { id: format!("{n:0>10}"), requests: 1, bytes: u64::MAX };
-        let contents = (0..20_000).map(|n| ContentTraffic { bytes: u64::MAX, ..content(n, 1) });
+        let contents = (0..20_000).map(|n| ContentTraffic {
+            bytes: u64::MAX,
+            requests: u64::MAX,
+            vault: format!("vlt_{n:0>24}"),
+            ..content(n, 1)
+        });
         sum.add(Traffic {
             bytes: 7,
+            has_vaults: true,
             contents: contents.collect(),
             names: (0..20_000).map(|n| NameTraffic { bytes: u64::MAX, ..name(n, 1) }).collect(),
             keys: (0..9_000).map(key).collect(),
@@ -209,7 +228,8 @@ mod tests {
         assert_eq!(told(|record| record.contents.len()), 20_000);
         assert_eq!(told(|record| record.names.len()), 20_000);
         assert_eq!(told(|record| record.keys.len()), 9_000);
-        assert_eq!((records.len(), records[0].bytes, records[1].bytes), (5, 7, 0));
+        assert_eq!((records.len(), records[0].bytes, records[1].bytes), (8, 7, 0));
+        assert!(records.iter().all(|record| record.has_vaults));
     }
 
     #[test]
@@ -217,8 +237,11 @@ mod tests {
         let (most, mut sum) = (u32::try_from(MOST_CONTENTS).unwrap(), Sum::default());
         let contents = (0..most + 10).map(|n| content(n, 1)).collect();
         sum.add(Traffic { contents, ..Traffic::default() });
-        sum.add(Traffic { contents: vec![content(0, 1)], ..Traffic::default() });
-        let contents: Vec<_> = sum.into_records().into_iter().flat_map(|it| it.contents).collect();
+        let named = ContentTraffic { vault: "vlt_1".to_owned(), ..content(0, 3) };
+        sum.add(Traffic { contents: vec![content(0, 1), named], ..Traffic::default() });
+        let all = sum.into_records().into_iter().flat_map(|it| it.contents);
+        let (contents, named): (Vec<_>, Vec<_>) = all.partition(|it| it.vault.is_empty());
+        assert_eq!((named.len(), named[0].content.len(), named[0].requests), (1, 0, 3));
         let others = contents.iter().find(|it| it.content.is_empty()).unwrap();
         assert_eq!((contents.len(), others.requests), (MOST_CONTENTS + 1, 10));
         assert_eq!(contents.iter().map(|it| it.requests).sum::<u64>(), u64::from(most) + 11);

@@ -3,9 +3,10 @@
 use tonic::{Request, Response, Status};
 use wcdn_proto::pb::admin::v1::{
     CreateVaultRequest, CreateVaultResponse, DeleteVaultRequest, DeleteVaultResponse,
-    EmptyVaultRequest, EmptyVaultResponse, GetVaultRequest, GetVaultResponse, ListVaultsRequest,
-    ListVaultsResponse, UpdateVaultRequest, UpdateVaultResponse, Vault, VaultAccess,
-    vault_service_server::VaultService,
+    EmptyVaultRequest, EmptyVaultResponse, GetVaultRequest, GetVaultResponse,
+    ListReservedNamesRequest, ListReservedNamesResponse, ListVaultsRequest, ListVaultsResponse,
+    ReleaseReservedNameRequest, ReleaseReservedNameResponse, ReservedName, UpdateVaultRequest,
+    UpdateVaultResponse, Vault, VaultAccess, vault_service_server::VaultService,
 };
 
 use super::{COMMITTED_AT_MS, Service};
@@ -135,5 +136,32 @@ impl VaultService for Service {
         };
         self.state().vaults.remove(at);
         Ok(Response::new(DeleteVaultResponse { files, changes }))
+    }
+
+    async fn list_reserved_names(
+        &self,
+        asked: Request<ListReservedNamesRequest>,
+    ) -> Result<Response<ListReservedNamesResponse>, Status> {
+        self.note(&asked)?;
+        let (name, next) =
+            if asked.get_ref().page_token.is_empty() { ("old", "more") } else { ("older", "") };
+        let names = vec![ReservedName {
+            name: name.to_owned(),
+            owner: "shop".to_owned(),
+            vault_id: "vlt_1".to_owned(),
+            reserved_at_ms: COMMITTED_AT_MS,
+        }];
+        Ok(Response::new(ListReservedNamesResponse { names, next_page_token: next.to_owned() }))
+    }
+
+    async fn release_reserved_name(
+        &self,
+        asked: Request<ReleaseReservedNameRequest>,
+    ) -> Result<Response<ReleaseReservedNameResponse>, Status> {
+        self.note(&asked)?;
+        match asked.get_ref().name.as_str() {
+            "old" | "older" => Ok(Response::new(ReleaseReservedNameResponse {})),
+            name => Err(Status::not_found(format!("the vault name {name:?} is not reserved"))),
+        }
     }
 }

@@ -57,7 +57,7 @@ pub(crate) async fn set(
         Channel { name, kind, settings, least, enabled, failing_since_ms, problem, created_by };
     let by = caller.author();
     let set = records.store.in_time(records.store.set_channel(&channel, &by)).await?;
-    set.map_err(|Full| Refusal::Full { what: "channels" })?;
+    set.map_err(|Full(most)| Refusal::LimitReached { what: "alert channels", most })?;
     Ok(admin::SetChannelResponse { channel: Some(to_wire(alerting, &channel)) })
 }
 

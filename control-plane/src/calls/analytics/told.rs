@@ -7,7 +7,7 @@ use wcdn_proto::{
 };
 
 use crate::{
-    model::file::FileId,
+    model::{file::FileId, vault::VaultId},
     records::Records,
     refusal::Refusal,
     store::{
@@ -94,19 +94,30 @@ fn record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Record, Re
     };
     let tally = tally(&traffic, &possible)?;
     let mut contents = Vec::with_capacity(traffic.contents.len());
-    for edge::ContentTraffic { content, requests, bytes } in &traffic.contents {
+    for edge::ContentTraffic { content, requests, bytes, vault } in &traffic.contents {
         possible("contents", &[*requests, *bytes])?;
-        // Without an id they are of many, which nobody can tell apart any more.
-        if content.is_empty() {
+        if !vault.is_empty() && vault.parse::<VaultId>().is_err() {
+            let problem = "has a vault that is not a vault ID";
+            return Err(Refusal::invalid(format!("{field}.contents"), problem));
+        }
+        // An entry without an ID stands for many contents, and can only be billed by its vault.
+        if content.is_empty() && vault.is_empty() {
             continue;
         }
-        if let Err(error) = ContentId::try_from(&content[..]) {
+        if !content.is_empty()
+            && let Err(error) = ContentId::try_from(&content[..])
+        {
             return Err(Refusal::invalid(
                 format!("{field}.contents"),
                 format!("has something else: {error}"),
             ));
         }
-        contents.push(Taken { content: content.to_vec(), requests: *requests, bytes: *bytes });
+        contents.push(Taken {
+            content: content.to_vec(),
+            requests: *requests,
+            bytes: *bytes,
+            vault: vault.clone(),
+        });
     }
     let mut names = Vec::with_capacity(traffic.names.len());
     for edge::NameTraffic { file, requests, bytes } in traffic.names {
@@ -115,7 +126,7 @@ fn record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Record, Re
             let problem = format!("has {file:?}, which is no id of a file");
             return Err(Refusal::invalid(format!("{field}.names"), problem));
         }
-        names.push(Taken { content: file.into_bytes(), requests, bytes });
+        names.push(Taken { content: file.into_bytes(), requests, bytes, vault: String::new() });
     }
     let mut keys = Vec::with_capacity(traffic.keys.len());
     for edge::KeyTraffic { id, requests, bytes } in traffic.keys {
@@ -135,6 +146,7 @@ fn record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Record, Re
         is_off,
         tally,
         contents,
+        has_vaults: traffic.has_vaults,
         names,
         keys,
     })

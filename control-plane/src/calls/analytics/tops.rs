@@ -146,7 +146,7 @@ fn sampled(lines: Vec<Line<Tally>>, kind: TopKind) -> Vec<Sum> {
     sums.into_iter().collect()
 }
 
-/// With a file that has each, if the caller may see it.
+/// With a file that has each, if the caller may see it. The file is from the vault that served the content most.
 async fn with_files(
     records: &Records,
     taken: Vec<Taken>,
@@ -154,12 +154,19 @@ async fn with_files(
 ) -> Result<Vec<admin::Top>, Refusal> {
     let contents: Vec<Vec<u8>> = taken.iter().map(|taken| taken.content.clone()).collect();
     let whose = records.store.in_time(records.store.whose(&contents)).await?;
-    let top = |Taken { content, requests, bytes }: Taken| {
-        let file = whose.get(&content).and_then(|of| name_within(reach, of)).unwrap_or_default();
+    let mut top = Vec::with_capacity(taken.len());
+    for Taken { content, requests, bytes, vault } in taken {
+        let of = match whose.get(&content) {
+            Some(of) if !vault.is_empty() && of.vault != vault => {
+                records.store.in_time(records.store.file_with_content(&vault, &content)).await?
+            }
+            of => of.cloned(),
+        };
+        let file = of.and_then(|of| name_within(reach, &of)).unwrap_or_default();
         let name = ContentId::try_from(&content[..]).map(|id| id.to_string()).unwrap_or_default();
-        admin::Top { name, requests, bytes, file }
-    };
-    Ok(taken.into_iter().map(top).collect())
+        top.push(admin::Top { name, requests, bytes, file });
+    }
+    Ok(top)
 }
 
 /// Files by what they are called now, as far as the caller may see them. One that was deleted has no name any more.
@@ -167,7 +174,7 @@ async fn by_name(records: &Records, taken: Vec<Taken>, reach: &Reach) -> Result<
     let files: Vec<Vec<u8>> = taken.iter().map(|taken| taken.content.clone()).collect();
     let places = records.store.in_time(records.store.places_of(&files)).await?;
     let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
-    for Taken { content, requests, bytes } in taken {
+    for Taken { content, requests, bytes, .. } in taken {
         // It may be in the vault of somebody else by now.
         if let Some(name) = places.get(&content).and_then(|of| name_within(reach, of)) {
             let sum = sums.entry(name).or_default();

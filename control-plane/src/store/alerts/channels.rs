@@ -98,7 +98,7 @@ impl Store {
         let count: i64 =
             sqlx::query_scalar("SELECT COUNT(*) FROM alert_channels").fetch_one(&mut *tx).await?;
         if count > MAX_CHANNELS {
-            return Ok(Err(Full));
+            return Ok(Err(Full(MAX_CHANNELS)));
         }
         // Rejections and throttling applied to the old settings.
         sqlx::query("DELETE FROM alert_deliveries WHERE channel = $1 AND outcome <> $2")

@@ -14,10 +14,11 @@ impl Store {
         import: &Import,
         new: &Vault,
     ) -> Result<bool, StoreError> {
+        self.reserve_freed_names().await?;
         if !import.is_dry {
             let mut tx = self.write().await?;
             fence.hold(&mut tx).await?;
-            if vaults::add(&mut tx, new, &import.by).await? {
+            if vaults::add(&mut tx, new, &import.by).await?.is_ok() {
                 tx.commit().await?;
                 return Ok(true);
             }
@@ -26,7 +27,11 @@ impl Store {
             Some(there) if there.settings.owner != import.by.name => {
                 self.has_files_of(&there, &import.publisher).await
             }
-            _ => Ok(true),
+            Some(_) => Ok(true),
+            None => {
+                let reserved_for = self.reserved_for(&new.name).await?;
+                Ok(reserved_for.is_none_or(|owner| owner == new.settings.owner))
+            }
         }
     }
 

@@ -229,7 +229,7 @@ impl Store {
                 created_by: asked.created_by,
             },
         };
-        if !put(&mut tx, &vault.id, &member).await? {
+        if !put(&mut tx, &vault.id, &member, true).await? {
             let most = super::MAX_MEMBERS;
             return Ok(Err(MemberRefused::Full { what: "members", most }));
         }

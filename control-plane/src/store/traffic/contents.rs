@@ -6,11 +6,11 @@
 
 mod packing;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 pub(super) use self::packing::end_day;
 use super::{
-    place::Subject,
+    place::Table,
     rows::{self, Asked, Line},
     tally::Tally,
     tops::{Taken, Tops},
@@ -25,49 +25,52 @@ const LOOKED_AT: i64 = 2_000;
 
 /// What nodes tell of contents, and of names: by hours and regions.
 #[derive(Debug, Default)]
-pub(super) struct Young(BTreeMap<(Subject, u64, String), Hour>);
+pub(super) struct Young(BTreeMap<(Table, u64, String), Hour>);
 
-/// Contents of an hour, and the vaults that they are in.
-type Hour = (Tops, HashMap<Vec<u8>, String>);
+/// Requests and bytes of an hour, by content and vault.
+type Hour = BTreeMap<(Vec<u8>, String), (u64, u64)>;
 
 impl Young {
+    /// Adds to a row. Except in [`Table::VaultContents`], a content must have the same vault in every call.
     pub(super) fn count(
         &mut self,
-        subject: Subject,
+        table: Table,
         (hour, region): (u64, &str),
         taken: &Taken,
         vault: &str,
     ) {
-        let (tops, vaults) = self.0.entry((subject, hour, region.to_owned())).or_default();
-        tops.contents.push(taken.clone());
-        if !vault.is_empty() {
-            vaults.insert(taken.content.clone(), vault.to_owned());
-        }
+        let rows = self.0.entry((table, hour, region.to_owned())).or_default();
+        let sum = rows.entry((taken.content.clone(), vault.to_owned())).or_default();
+        *sum = (sum.0.saturating_add(taken.requests), sum.1.saturating_add(taken.bytes));
     }
 }
 
 /// Adds to the rows of young hours.
 pub(super) async fn add(tx: &mut Tx, Young(hours): Young, open_ms: u64) -> Result<(), StoreError> {
-    for ((subject, hour, region), (mut tops, vaults)) in hours {
-        // Each once: no statement changes a row twice.
-        tops.add([]);
+    for ((table, hour, region), rows) in hours {
+        let taken =
+            |((content, vault), (requests, bytes))| Taken { content, requests, bytes, vault };
+        let mut tops = Tops { contents: rows.into_iter().map(taken).collect() };
         tops.cut(OF_REGION);
         for contents in tops.contents.chunks(ROWS) {
             let mut upsert = Statement::new(tx, "INSERT INTO ");
-            upsert.push(subject.young());
+            upsert.push(table.name());
             upsert.push(" AS young (batch, hour, region, content, vault, requests, bytes) VALUES ");
-            upsert.rows(contents, |row, Taken { content, requests, bytes }| {
+            upsert.rows(contents, |row, Taken { content, requests, bytes, vault }| {
                 row.bind(sql(hour.max(open_ms)))
                     .bind(sql(hour))
                     .bind(&region)
                     .bind(content.clone())
-                    .bind(vaults.get(content).map_or("", String::as_str))
+                    .bind(vault)
                     .bind(sql(*requests))
                     .bind(sql(*bytes));
             });
+            upsert.push(match table {
+                Table::VaultContents => " ON CONFLICT (batch, hour, region, content, vault)",
+                Table::Contents | Table::Names => " ON CONFLICT (batch, hour, region, content)",
+            });
             upsert.push(
-                " ON CONFLICT (batch, hour, region, content) DO UPDATE SET \
-                 vault = excluded.vault, requests = young.requests + excluded.requests, \
+                " DO UPDATE SET vault = excluded.vault, requests = young.requests + excluded.requests, \
                  bytes = young.bytes + excluded.bytes",
             );
             upsert.build().execute(&mut **tx).await?;
@@ -87,15 +90,16 @@ impl Store {
         let packed = rows::range::<Tops>(&mut tx, asked).await?;
         let mut select = Statement::new(
             &tx,
-            "SELECT content, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT) FROM ",
+            "SELECT content, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT), named FROM ",
         );
         young(&mut select, asked);
-        select.push(" GROUP BY content ORDER BY ").push(if by_bytes { "3" } else { "2" });
+        select.push(" GROUP BY content, named ORDER BY ").push(if by_bytes { "3" } else { "2" });
         select.push(" DESC LIMIT ").bind(LOOKED_AT);
-        let young: Vec<(Vec<u8>, i64, i64)> = select.build_as().fetch_all(&mut *tx).await?;
+        let young: Vec<(Vec<u8>, i64, i64, String)> = select.build_as().fetch_all(&mut *tx).await?;
         tx.rollback().await?;
-        let taken = |(content, requests, bytes)| Taken {
+        let taken = |(content, requests, bytes, vault)| Taken {
             content,
+            vault,
             requests: number(requests),
             bytes: number(bytes),
         };
@@ -118,7 +122,7 @@ impl Store {
             "SELECT hour, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT) FROM ",
         );
         young(&mut select, asked);
-        select.push(" AND content = ").bind(content.to_vec()).push(" GROUP BY hour");
+        select.push(" WHERE content = ").bind(content.to_vec()).push(" GROUP BY hour");
         let young: Vec<(i64, i64, i64)> = select.build_as().fetch_all(&mut *tx).await?;
         tx.rollback().await?;
         let of_line = |line: Line<Tops>| {
@@ -138,15 +142,21 @@ impl Store {
     }
 }
 
-/// Those rows that are not packed yet.
+/// Appends a subquery for the rows that are not packed yet. Its column `named` is the vault in the URL, if there was one.
 fn young(select: &mut Statement, asked: &Asked) {
-    select.push(asked.subject.young());
-    select.push(" WHERE batch >= (SELECT packed_ms FROM traffic_head) AND hour >= ");
-    select.bind(sql(asked.from_ms)).push(" AND hour < ").bind(sql(asked.until_ms));
-    if let Some(region) = &asked.name {
-        select.push(" AND region = ").bind(region);
+    for (n, table) in asked.subject.young().iter().enumerate() {
+        select.push(if n == 0 { "(" } else { " UNION ALL " });
+        select.push("SELECT hour, content, requests, bytes, ");
+        select.push(if *table == Table::VaultContents { "vault" } else { "''" });
+        select.push(" AS named FROM ").push(table.name());
+        select.push(" WHERE batch >= (SELECT packed_ms FROM traffic_head) AND hour >= ");
+        select.bind(sql(asked.from_ms)).push(" AND hour < ").bind(sql(asked.until_ms));
+        if let Some(region) = &asked.name {
+            select.push(" AND region = ").bind(region);
+        }
+        if asked.subject.is_first_of_vault() {
+            rows::of_vaults(select, "vault", &asked.reach);
+        }
     }
-    if asked.subject.is_first_of_vault() {
-        rows::of_vaults(select, "vault", &asked.reach);
-    }
+    select.push(") young");
 }

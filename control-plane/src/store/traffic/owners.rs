@@ -1,8 +1,9 @@
 //! Whose contents are: of a vault with a file that has them, and rather of one whose owner brought them first. And where files are.
 
-use std::collections::HashMap;
+use std::{cmp::Reverse, collections::HashMap};
 
 use sqlx::AnyConnection;
+use wcdn_proto::BlobId;
 
 use crate::store::{ROWS, Store, StoreError, row::from_row, statement::Statement};
 
@@ -33,6 +34,19 @@ from_row! {
         vault: String,
         vault_name: String,
         owner: String,
+        blob: Vec<u8>,
+        digest: Vec<u8>,
+        received_at_ms: i64,
+    }
+}
+
+impl Row {
+    /// Orders the rows of one content so that its first holder is the least. A later upload or import never takes its place.
+    fn precedence(&self) -> (bool, usize, i64) {
+        // A patch ID comes from the upload that was batched; an import of it has no digest.
+        let is_imported_patch = self.id.len() > size_of::<BlobId>() && self.digest.is_empty();
+        // The key of every row but the first has a suffix.
+        (is_imported_patch, self.blob.len(), self.received_at_ms)
     }
 }
 
@@ -42,7 +56,8 @@ macro_rules! select {
         concat!(
             "SELECT b.",
             $column,
-            " AS id, f.name AS file, v.id AS vault, v.name AS vault_name, v.owner FROM blobs b \
+            " AS id, f.name AS file, v.id AS vault, v.name AS vault_name, v.owner, \
+             b.id AS blob, b.digest, b.received_at_ms FROM blobs b \
              JOIN files f ON f.id = COALESCE( \
                (SELECT r.file FROM versions r JOIN files g ON g.id = r.file \
                 JOIN vaults w ON w.id = g.vault WHERE r.blob = b.id AND w.owner = b.owner LIMIT 1), \
@@ -101,8 +116,9 @@ pub(super) async fn whose(
         };
         let mut select = Statement::new(on, text);
         select.list(ids.iter().cloned());
-        let rows: Vec<Row> = select.build_as().fetch_all(&mut *on).await?;
-        for Row { id, file, vault, vault_name, owner } in rows {
+        let mut rows: Vec<Row> = select.build_as().fetch_all(&mut *on).await?;
+        rows.sort_by_key(|row| Reverse(row.precedence()));
+        for Row { id, file, vault, vault_name, owner, .. } in rows {
             let file = String::from_utf8_lossy(&file).into_owned();
             found.insert(id, Owned { vault, vault_name, owner, file });
         }

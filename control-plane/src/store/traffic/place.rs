@@ -36,6 +36,37 @@ pub(crate) enum Subject {
     VaultNames = 8,
 }
 
+/// A table with one row for each content or file of a recent hour.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Table {
+    /// Requests by blob ID.
+    Contents,
+    /// Requests whose URL names a vault, with a row for each vault.
+    VaultContents,
+    /// The same requests, by file.
+    Names,
+}
+
+impl Table {
+    pub(super) const ALL: [Self; 3] = [Self::Contents, Self::VaultContents, Self::Names];
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Contents => "traffic_contents",
+            Self::VaultContents => "traffic_vault_contents",
+            Self::Names => "traffic_names",
+        }
+    }
+
+    /// The subject into which its rows are packed.
+    pub(super) fn subject(self) -> Subject {
+        match self {
+            Self::Contents | Self::VaultContents => Subject::RegionContents,
+            Self::Names => Subject::RegionNames,
+        }
+    }
+}
+
 /// Where figures stand.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
@@ -115,11 +146,11 @@ impl Subject {
         matches!(self, Self::VaultContents | Self::VaultNames)
     }
 
-    /// The table of what is counted one by one.
-    pub(super) fn young(self) -> &'static str {
+    /// The tables of what is counted one by one.
+    pub(super) fn young(self) -> &'static [Table] {
         match self {
-            Self::RegionNames | Self::VaultNames => "traffic_names",
-            _ => "traffic_contents",
+            Self::RegionNames | Self::VaultNames => &[Table::Names],
+            _ => &[Table::Contents, Table::VaultContents],
         }
     }
 

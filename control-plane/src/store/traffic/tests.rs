@@ -45,6 +45,7 @@ pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record 
         content: vec![*n; 32],
         requests: *requests,
         bytes: 10 * requests,
+        vault: String::new(),
     };
     let tally = Tally {
         requests,
@@ -58,7 +59,17 @@ pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record 
     let contents = contents.iter().map(taken).collect();
     let until_ms = at_ms + MINUTE;
     let (names, keys) = (Vec::new(), Vec::new());
-    Record { number, at_ms, until_ms, is_off: false, tally, contents, names, keys }
+    Record {
+        number,
+        at_ms,
+        until_ms,
+        is_off: false,
+        tally,
+        contents,
+        has_vaults: true,
+        names,
+        keys,
+    }
 }
 
 pub(crate) fn told(node: &str, series: u64, records: Vec<Record>) -> Told {
@@ -256,7 +267,12 @@ async fn names_are_of_their_vaults_whether_they_are_packed_or_not(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (fence, new) = (turn(&store).await, whole(&store, &upload("one")).await);
     let file = store.add_version(&new).await.unwrap().unwrap().file.id.to_string().into_bytes();
-    let taken = |file: &[u8]| Taken { content: file.to_vec(), requests: 3, bytes: 30 };
+    let taken = |file: &[u8]| Taken {
+        content: file.to_vec(),
+        requests: 3,
+        bytes: 30,
+        vault: String::new(),
+    };
     let names = vec![taken(&file), taken(b"fil_that_was_deleted")];
     let records = vec![Record { names, ..record(1, noon(), &[(1, 9)]) }];
     store.add_traffic(told("a", 1, records), noon()).await.unwrap();

@@ -8,7 +8,7 @@ use wcdn_proto::{KeyId, NodeId, Region};
 use super::{
     contents::{self, Young},
     owners::Owned,
-    place::{Step, Subject},
+    place::{Step, Subject, Table},
     rows::Sums,
     tally::Tally,
     tops::Taken,
@@ -41,7 +41,10 @@ pub(crate) struct Record {
     /// Whether the node told of a time that cannot be.
     pub(crate) is_off: bool,
     pub(crate) tally: Tally,
+    /// An entry without a content stands for many contents of its vault.
     pub(crate) contents: Vec<Taken>,
+    /// Whether `contents` has the vault of each request by name. Older edges do not report it.
+    pub(crate) has_vaults: bool,
     /// What of them was asked for by names of files.
     pub(crate) names: Vec<Taken>,
     /// By the keys that viewers showed.
@@ -98,16 +101,30 @@ impl Store {
         }
     }
 
-    async fn count_told(&self, waiting: Vec<Waiting>, now_ms: u64) -> Result<(), StoreError> {
-        let ids = |of: fn(&Record) -> &Vec<Taken>| {
-            let taken = waiting.iter().flat_map(|it| &it.told.records).flat_map(of);
-            let ids: BTreeSet<&Vec<u8>> = taken.map(|taken| &taken.content).collect();
-            ids.into_iter().cloned().collect::<Vec<_>>()
-        };
-        let (contents, files) = (ids(|record| &record.contents), ids(|record| &record.names));
+    async fn count_told(&self, mut waiting: Vec<Waiting>, now_ms: u64) -> Result<(), StoreError> {
+        let old = distinct(
+            &waiting,
+            |it| &it.names,
+            |record, file| (!record.has_vaults).then_some(&file.content[..]),
+        );
+        let current = self.current_contents(&old).await?;
+        let records = waiting.iter_mut().flat_map(|it| &mut it.told.records);
+        records.filter(|it| !it.has_vaults).for_each(|it| derive_vaults(it, &current));
+        let contents = distinct(
+            &waiting,
+            |it| &it.contents,
+            |_, taken| taken.vault.is_empty().then_some(&taken.content[..]),
+        );
+        let vaults = distinct(
+            &waiting,
+            |it| &it.contents,
+            |_, taken| (!taken.vault.is_empty()).then_some(taken.vault.as_bytes()),
+        );
+        let files = distinct(&waiting, |it| &it.names, |_, file| Some(&file.content[..]));
+        // IDs of contents, files and vaults never collide.
         let mut owned = self.whose(&contents).await?;
-        // No id of a file is that of a content.
         owned.extend(self.places_of(&files).await?);
+        owned.extend(self.vault_owners(&vaults).await?);
         let (mut tx, head) = self.write_figures().await?;
         let (mut counted, mut answers) = (Counted::default(), Vec::with_capacity(waiting.len()));
         for Waiting { told, answer } in waiting {
@@ -131,6 +148,39 @@ impl Store {
                 .await?;
         Ok(rows.into_iter().map(|(node, until)| (node, number(until))).collect())
     }
+}
+
+/// Collects the distinct IDs that `id` selects from one list of every record.
+fn distinct(
+    waiting: &[Waiting],
+    list: fn(&Record) -> &Vec<Taken>,
+    id: for<'a> fn(&Record, &'a Taken) -> Option<&'a [u8]>,
+) -> Vec<Vec<u8>> {
+    let records = waiting.iter().flat_map(|it| &it.told.records);
+    let ids = records.flat_map(|record| list(record).iter().filter_map(move |it| id(record, it)));
+    ids.collect::<BTreeSet<_>>().into_iter().map(<[u8]>::to_vec).collect()
+}
+
+/// Moves an older edge's requests by name to the vaults of their files, as far as the record counts them for the files' current
+/// contents. The rest counts as requested by blob ID. `current` maps a file ID to its content and vault.
+fn derive_vaults(record: &mut Record, current: &HashMap<Vec<u8>, (Vec<u8>, String)>) {
+    let mut totals: HashMap<&[u8], &mut Taken> = HashMap::new();
+    let wanted: BTreeSet<&[u8]> = current.values().map(|(content, _)| &content[..]).collect();
+    for taken in &mut record.contents {
+        if let Some(content) = wanted.get(&taken.content[..]) {
+            totals.insert(content, taken);
+        }
+    }
+    let mut named = Vec::new();
+    for file in &record.names {
+        let Some((content, vault)) = current.get(&file.content) else { continue };
+        let Some(total) = totals.get_mut(&content[..]) else { continue };
+        let (requests, bytes) = (file.requests.min(total.requests), file.bytes.min(total.bytes));
+        (total.requests, total.bytes) = (total.requests - requests, total.bytes - bytes);
+        named.push(Taken { content: content.clone(), requests, bytes, vault: vault.clone() });
+    }
+    record.contents.append(&mut named);
+    record.contents.retain(|taken| taken.requests > 0 || taken.bytes > 0);
 }
 
 /// The next ones that are written together.
@@ -169,13 +219,17 @@ async fn take(
             sums.count(Subject::Vault, (vault, owner), *at_ms, &tally);
         }
         let place = (Step::Hour.begin(*at_ms), region);
-        for taken in contents {
-            let vault = owned.get(&taken.content).map_or("", |owned| &owned.vault);
-            young.count(Subject::RegionContents, place, taken, vault);
+        for taken in contents.iter().filter(|taken| !taken.content.is_empty()) {
+            if taken.vault.is_empty() {
+                let vault = owned.get(&taken.content).map_or("", |owned| &owned.vault);
+                young.count(Table::Contents, place, taken, vault);
+            } else {
+                young.count(Table::VaultContents, place, taken, &taken.vault);
+            }
         }
         // A file that was deleted meanwhile has no name any more.
         for (taken, of) in names.iter().filter_map(|it| Some((it, owned.get(&it.content)?))) {
-            young.count(Subject::RegionNames, place, taken, &of.vault);
+            young.count(Table::Names, place, taken, &of.vault);
         }
     }
     let is_off = new.iter().any(|record| record.is_off);
@@ -189,8 +243,9 @@ fn of_vaults<'a>(
     owned: &'a HashMap<Vec<u8>, Owned>,
 ) -> Vec<(&'a Owned, Tally)> {
     let mut sums: BTreeMap<(&str, &str), (&Owned, Tally)> = BTreeMap::new();
-    for Taken { content, requests, bytes } in contents {
-        let Some(of) = owned.get(content) else { continue };
+    for Taken { content, requests, bytes, vault } in contents {
+        let id = if vault.is_empty() { content } else { vault.as_bytes() };
+        let Some(of) = owned.get(id) else { continue };
         let label = of.vault_name.clone();
         let begin = || (of, Tally { label, ..Tally::default() });
         let (_, sum) = sums.entry((&of.vault, &of.owner)).or_insert_with(begin);
@@ -243,7 +298,7 @@ mod tests {
 
     /// A node that tells of so many contents.
     fn waiting(contents: usize) -> Waiting {
-        let taken = Taken { content: Vec::new(), requests: 1, bytes: 1 };
+        let taken = Taken { requests: 1, bytes: 1, ..Taken::default() };
         let record = Record {
             number: 1,
             at_ms: 0,
@@ -251,6 +306,7 @@ mod tests {
             is_off: false,
             tally: Tally::default(),
             contents: vec![taken; contents],
+            has_vaults: true,
             names: Vec::new(),
             keys: Vec::new(),
         };

@@ -1,6 +1,6 @@
 //! What was asked for most, of a region or a vault: contents, or files by their names, with how often, and how many bytes.
 
-use std::{cmp::Reverse, collections::BTreeMap, mem};
+use std::{cmp::Reverse, mem};
 
 /// Contents of a stretch of time, in no order.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -19,20 +19,26 @@ pub(crate) struct Taken {
     pub(crate) requests: u64,
     #[prost(uint64, tag = "3")]
     pub(crate) bytes: u64,
+    /// The ID of the vault in the URL; empty for requests by blob ID. A sum has the vault of its largest part.
+    #[prost(string, tag = "4")]
+    pub(crate) vault: String,
 }
 
 impl Tops {
     /// Adds what was taken besides; each content stands there once.
     pub(crate) fn add(&mut self, more: impl IntoIterator<Item = Taken>) {
-        let mut sums: BTreeMap<Vec<u8>, (u64, u64)> = BTreeMap::new();
-        for Taken { content, requests, bytes } in
-            mem::take(&mut self.contents).into_iter().chain(more)
-        {
-            let sum = sums.entry(content).or_default();
-            *sum = (sum.0.saturating_add(requests), sum.1.saturating_add(bytes));
-        }
-        let taken = |(content, (requests, bytes))| Taken { content, requests, bytes };
-        self.contents = sums.into_iter().map(taken).collect();
+        let mut parts = mem::take(&mut self.contents);
+        parts.extend(more);
+        parts.sort_by(|a, b| (&a.content, b.requests).cmp(&(&b.content, a.requests)));
+        parts.dedup_by(|part, sum| {
+            let is_same = part.content == sum.content;
+            if is_same {
+                sum.requests = sum.requests.saturating_add(part.requests);
+                sum.bytes = sum.bytes.saturating_add(part.bytes);
+            }
+            is_same
+        });
+        self.contents = parts;
     }
 
     /// Keeps the first so many by requests, and as many of the others by bytes.
@@ -61,6 +67,7 @@ mod tests {
             content: vec![n; 32],
             requests: *requests,
             bytes: *bytes,
+            vault: String::new(),
         };
         Tops { contents: (first..).zip(counts).map(taken).collect() }
     }

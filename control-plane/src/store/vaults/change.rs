@@ -2,11 +2,11 @@
 
 use serde_json::json;
 
-use super::{VaultRefused, alike, draft, folded, locked, told};
+use super::{VaultRefused, alike, composed, draft, folded, locked, reserved, size_limit, told};
 use crate::{
     model::{
         author::Author,
-        vault::{Access, Vault, VaultId, VaultSettings},
+        vault::{Access, Reach, Vault, VaultId, VaultSettings},
     },
     store::{Store, StoreError, Tx, audit, members, names, sql, tagged},
 };
@@ -55,6 +55,9 @@ impl Store {
         mut change: VaultChange,
         by: &Author,
     ) -> Result<Result<Vault, VaultRefused>, StoreError> {
+        if change.name.is_some() {
+            self.reserve_freed_names().await?;
+        }
         let mut tx = self.write().await?;
         let Some(before) = locked(&mut tx, id).await? else {
             return Ok(Err(VaultRefused::Unknown));
@@ -66,27 +69,52 @@ impl Store {
         if name != before.name && alike(&mut tx, &name, id.as_str()).await?.is_some() {
             return Ok(Err(VaultRefused::NameTaken(name)));
         }
+        let caller = size_limit::reach_of(&mut tx, &by.key_id).await?;
+        let former_limit = size_limit::of_operator(&mut tx, &before).await?;
+        let mut operator_limit = former_limit;
+        if let Some(requested) = change.max_bytes {
+            let current = before.settings.max_bytes;
+            if caller == Reach::All {
+                operator_limit = requested;
+            } else if let Err(refused) = size_limit::check(former_limit, current, requested) {
+                return Ok(Err(refused));
+            }
+        }
         let settings = change.applied_to(before.settings.clone());
         if settings.ask_too_much() {
             return Ok(Err(VaultRefused::BeyondBackend));
         }
-        let after = Vault { name, settings, revision: before.revision + 1, ..before.clone() };
+        let mut after = Vault { name, settings, revision: before.revision + 1, ..before.clone() };
         if let Err(error) = write(&mut tx, &after).await {
             // Another one was given the name meanwhile.
             let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
             let refused = || Ok(Err(VaultRefused::NameTaken(after.name.clone())));
             return if is_taken { refused() } else { Err(error.into()) };
         }
+        let is_renamed = composed(&after.name) != composed(&before.name);
+        if is_renamed {
+            let inherited = match reserved::claim(&mut tx, &after, &caller).await? {
+                Ok(limit) => limit,
+                Err(refused) => return Ok(Err(refused)),
+            };
+            operator_limit = size_limit::stricter(operator_limit, inherited);
+            after.settings.max_bytes = size_limit::stricter(after.settings.max_bytes, inherited);
+            reserved::reserve(&mut tx, &before, former_limit).await?;
+        }
+        size_limit::save(&mut tx, &after, operator_limit).await?;
         tagged::set(&mut tx, id.as_str(), &after.settings.tags).await?;
         if after.is_news_to_edges(&before) {
             let called = [id.as_str(), &before.name, &after.name];
             names::moved_vault(&mut tx, &called).await?;
         }
-        let detail = json!({
+        let mut detail = json!({
             "name": after.name,
             "before": told(&before.settings),
             "after": told(&after.settings),
         });
+        if is_renamed {
+            detail[reserved::AUDIT_FIELD] = json!(before.name);
+        }
         audit::append(&mut tx, &[draft("vault.update", id, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(after))
@@ -98,16 +126,20 @@ impl Store {
         id: &VaultId,
         by: &Author,
     ) -> Result<Result<(), VaultRefused>, StoreError> {
+        self.reserve_freed_names().await?;
         let mut tx = self.write().await?;
         let Some(vault) = locked(&mut tx, id).await? else { return Ok(Err(VaultRefused::Unknown)) };
         if vault.files > 0 {
             return Ok(Err(VaultRefused::NotEmpty { files: vault.files }));
         }
+        let operator_limit = size_limit::of_operator(&mut tx, &vault).await?;
+        reserved::reserve(&mut tx, &vault, operator_limit).await?;
         tagged::set(&mut tx, id.as_str(), &[]).await?;
         members::forget(&mut tx, id).await?;
         sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut *tx).await?;
         names::moved_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
-        let detail = json!({"name": vault.name, "owner": vault.settings.owner});
+        let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
+        detail[reserved::AUDIT_FIELD] = json!(vault.name);
         audit::append(&mut tx, &[draft("vault.delete", id, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(()))

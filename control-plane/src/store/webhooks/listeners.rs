@@ -12,7 +12,7 @@ use crate::{
             events::{Pattern, needed},
         },
     },
-    store::{StoreError, Tx, keys, now_ms, sql, statement::Statement},
+    store::{StoreError, Tx, keys, members::consent, now_ms, sql, statement::Statement},
 };
 
 /// A webhook that hears of something.
@@ -42,8 +42,12 @@ pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
         };
         let mut reach = Reach::of(&maker.settings);
         if let Reach::Only { vaults, .. } = &mut reach {
-            for (_, vault) in shared.iter().filter(|(member, _)| member == maker.id.as_str()) {
-                vaults.push(vault.parse().map_err(|()| DAMAGED)?);
+            for (_, vault, consents) in shared.iter().filter(|it| it.0 == maker.id.as_str()) {
+                let vault = vault.parse().map_err(|()| DAMAGED)?;
+                // Naming the vault in a webhook is consent for that webhook.
+                if *consents || webhook.vaults.contains(&vault) {
+                    vaults.push(vault);
+                }
             }
         }
         listeners.push(Listener { webhook, maker: maker.clone(), reach });
@@ -51,17 +55,26 @@ pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
     Ok(listeners)
 }
 
-/// Vaults that are shared with those of these keys that are bound to something.
-async fn shared(tx: &mut Tx, keys: &[Key]) -> Result<Vec<(String, String)>, StoreError> {
+/// Vaults that are shared with those of these keys that are bound to something: key ID, vault ID, and whether the key consented.
+async fn shared(tx: &mut Tx, keys: &[Key]) -> Result<Vec<(String, String, bool)>, StoreError> {
     let bound = keys.iter().filter(|key| key.settings.is_bound());
     let bound: Vec<String> = bound.map(|key| key.id.to_string()).collect();
     if bound.is_empty() {
         return Ok(Vec::new());
     }
-    let mut select =
-        Statement::new(tx, "SELECT member, vault FROM members WHERE (until_ms = 0 OR until_ms > ");
+    let mut select = Statement::new(
+        tx,
+        "SELECT member, vault, consent FROM members WHERE (until_ms = 0 OR until_ms > ",
+    );
     select.bind(sql(now_ms())).push(") AND member IN ").list(bound);
-    Ok(select.build_as().fetch_all(&mut **tx).await?)
+    select.push(" ORDER BY vault, member");
+    let rows: Vec<(String, String, i64)> = select.build_as().fetch_all(&mut **tx).await?;
+    let mut shared = Vec::with_capacity(rows.len());
+    for (member, vault, stored) in rows {
+        let consents = consent::is_given(tx, &vault, &member, stored).await?;
+        shared.push((member, vault, consents));
+    }
+    Ok(shared)
 }
 
 impl Listener {

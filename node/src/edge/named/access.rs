@@ -2,16 +2,16 @@
 //!
 //! It is decided before any name in the vault is looked up, so that nobody is told whether there is a file who may not have it.
 
-use std::ops::ControlFlow;
+use std::{borrow::Cow, ops::ControlFlow};
 
 use http::HeaderValue;
 use wcdn_proto::{
     KeyId,
-    link::{Link, LinkRefused, LinkUse, SignedLink},
+    link::{Link, LinkRefused, LinkSecret, LinkUse, SignedLink},
     pb::edge::v1::Access,
 };
 
-use super::Visit;
+use super::{Visit, path::NamedPath};
 use crate::{
     edge::{api_key, error::ServeError},
     names::{Known, Names, Vault},
@@ -83,10 +83,18 @@ pub(super) fn admit(
     visit: &Visit<'_>,
     vault: &Vault,
 ) -> Result<ControlFlow<KeyId, Admitted>, ServeError> {
+    let Visit { edge, asked, path, view, .. } = visit;
+    // These vaults can admit a request without a valid signed URL, but never one that was signed for another vault.
+    if matches!(vault.access(), Access::Public | Access::Key)
+        && let Err(refused) = check_issuer(visit, vault, path)?
+    {
+        let refused = Refused::Link(refused);
+        edge.names.metrics().refused(refused.shown());
+        return Err(refused.into());
+    }
     if vault.access() == Access::Public {
         return Ok(ControlFlow::Continue(Admitted::Everybody));
     }
-    let Visit { edge, asked, path, view, .. } = visit;
     let link = path.link.as_deref().map(|link| check(visit, vault, link)).transpose()?;
     let key = || {
         let key = api_key::known(edge, &asked.headers)?;
@@ -102,6 +110,41 @@ pub(super) fn admit(
         }
         edge.names.metrics().refused(refused.shown());
         refused.into()
+    })
+}
+
+/// Returns the prefix for a redirect to the path `to` in the same vault. That is the request's own prefix, except where a
+/// signed URL to a public vault does not cover the target: the target is then addressed by name.
+pub(super) fn redirect_base<'a>(visit: &Visit<'a>, vault: &Vault, to: &str) -> Cow<'a, str> {
+    let base = visit.path.base;
+    if visit.path.link.is_none() || vault.access() != Access::Public {
+        return base.into();
+    }
+    let target = format!("{base}{}", to.split(['?', '#']).next().unwrap_or_default());
+    let is_covered = |path| matches!(check_issuer(visit, vault, &path), Ok(Ok(())));
+    match NamedPath::parse(&target).is_ok_and(is_covered) {
+        true => base.into(),
+        false => format!("/cdn/n/{}", base.rsplit('/').next().unwrap_or_default()).into(),
+    }
+}
+
+/// Checks that a signed URL was signed for this vault and path, and not for an earlier vault of the same name. It may have
+/// expired or been revoked. A URL that contains the vault's ID needs no check, because IDs are never reused.
+fn check_issuer(
+    visit: &Visit<'_>,
+    vault: &Vault,
+    path: &NamedPath<'_>,
+) -> Result<Result<(), LinkRefused>, ServeError> {
+    let Some(link) = path.link.as_deref().filter(|_| path.vault != vault.id()) else {
+        return Ok(Ok(()));
+    };
+    let pepper = visit.edge.names.pepper().ok_or_else(ServeError::unresolved)?;
+    let usage = LinkUse { now_s: 0, client: visit.asked.client, is_head: true };
+    let secret = |number| Some(LinkSecret::new(&pepper, vault.id(), number));
+    Ok(match SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)) {
+        Err(refused @ (LinkRefused::Malformed | LinkRefused::Changed)) => Err(refused),
+        // Other conditions are checked after the signature.
+        _ => Ok(()),
     })
 }
 

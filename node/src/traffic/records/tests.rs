@@ -88,7 +88,12 @@ fn bytes_have_a_bound_as_well_and_in_the_end_all_is_one() {
             let mut id = [0; 32];
             id[..4].copy_from_slice(&n.to_le_bytes());
             id[4..8].copy_from_slice(&k.to_le_bytes());
-            ContentTraffic { content: id.to_vec().into(), requests: 1, bytes: 1 }
+            ContentTraffic {
+                content: id.to_vec().into(),
+                requests: 1,
+                bytes: 1,
+                vault: String::new(),
+            }
         };
         let from_ms = u64::from(n) * 86_400_000;
         let part = Traffic {
@@ -112,7 +117,12 @@ fn a_report_is_no_larger_than_control_planes_take() {
     let contents = (0..40_000_u32).map(|n| {
         let mut id = [0; 32];
         id[..4].copy_from_slice(&n.to_le_bytes());
-        ContentTraffic { content: id.to_vec().into(), requests: u64::MAX, bytes: u64::MAX }
+        ContentTraffic {
+            content: id.to_vec().into(),
+            requests: u64::MAX,
+            bytes: u64::MAX,
+            vault: String::new(),
+        }
     });
     let part = Traffic { contents: contents.collect(), ..Traffic::default() };
     records.add(part.encode_to_vec().into());

@@ -90,7 +90,12 @@ async fn of_store(store: &str, control_planes: u16, minutes: u64) -> anyhow::Res
 /// What a node tells of a minute: each of its blobs was asked for once, and hardly any by another node.
 fn told(node: u64, minute: u64, first_ms: u64) -> ReportTrafficRequest {
     let first = (minute * NODES + node) * OF_RECORD;
-    let content = |n| ContentTraffic { content: id(n % BLOBS), requests: 1, bytes: 10_000 };
+    let content = |n| ContentTraffic {
+        content: id(n % BLOBS),
+        requests: 1,
+        bytes: 10_000,
+        vault: String::new(),
+    };
     let from_ms = first_ms + minute * MINUTE_MS;
     let record = Traffic {
         number: minute + 1,

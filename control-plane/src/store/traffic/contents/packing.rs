@@ -11,7 +11,7 @@ use crate::store::{
     statement::{self, Statement},
     traffic::{
         Head,
-        place::{Place, Step, Subject},
+        place::{Place, Step, Subject, Table},
         rows,
         tops::{Taken, Tops},
     },
@@ -64,8 +64,8 @@ impl Store {
             let _turn = self.traffic.turn.lock().await;
             self.in_time(self.pack(gathered, open_ms, fence)).await?;
         }
-        for subject in Subject::ONE_BY_ONE {
-            while self.in_time(self.forget_packed(subject, fence)).await? {}
+        for table in Table::ALL {
+            while self.in_time(self.forget_packed(table, fence)).await? {}
         }
         Ok(())
     }
@@ -74,6 +74,8 @@ impl Store {
     async fn close_batches(&self, now_ms: u64, fence: Fence) -> Result<Head, StoreError> {
         let count: i64 = sqlx::query_scalar(
             "SELECT COUNT(*) FROM (SELECT hour FROM traffic_contents \
+             WHERE batch >= (SELECT open_ms FROM traffic_head) UNION ALL \
+             SELECT hour FROM traffic_vault_contents \
              WHERE batch >= (SELECT open_ms FROM traffic_head) UNION ALL \
              SELECT hour FROM traffic_names \
              WHERE batch >= (SELECT open_ms FROM traffic_head) LIMIT $1) young",
@@ -103,21 +105,28 @@ impl Store {
     /// Reads closed batches, which nobody changes.
     async fn gather(&self, packed_ms: u64, open_ms: u64) -> Result<Gathered, StoreError> {
         let mut gathered = Gathered::default();
-        for subject in Subject::ONE_BY_ONE {
-            let mut last = (sql(packed_ms), -1_i64, String::new(), Vec::<u8>::new());
+        for table in Table::ALL {
+            let mut last = ((sql(packed_ms), -1_i64, String::new(), Vec::new()), String::new());
             loop {
                 let mut readers = self.readers.acquire().await?;
                 let mut select = Statement::new(
                     &readers,
                     "SELECT batch, hour, region, content, vault, requests, bytes FROM ",
                 );
-                select.push(subject.young()).push(" WHERE (batch, hour, region, content) > ");
-                select.rows([last], bind_in_order).push(" AND batch < ").bind(sql(open_ms));
-                select.push(" ORDER BY batch, hour, region, content LIMIT ").bind(READ);
+                select.push(table.name()).push(" WHERE (batch, hour, region, content, vault) > ");
+                select.rows([last], |row, (in_order, vault)| {
+                    bind_in_order(row, in_order);
+                    row.bind(vault);
+                });
+                select.push(" AND batch < ").bind(sql(open_ms));
+                select.push(" ORDER BY batch, hour, region, content, vault LIMIT ").bind(READ);
                 let rows: Vec<Row> = select.build_as().fetch_all(&mut *readers).await?;
                 let Some(row) = rows.last() else { break };
-                last = (row.batch, row.hour, row.region.clone(), row.content.clone());
-                rows.into_iter().for_each(|row| gathered.count(subject, row));
+                last = (
+                    (row.batch, row.hour, row.region.clone(), row.content.clone()),
+                    row.vault.clone(),
+                );
+                rows.into_iter().for_each(|row| gathered.count(table, row));
             }
         }
         gathered.add_days();
@@ -151,19 +160,19 @@ impl Store {
     }
 
     /// Deletes some rows that are packed. Says whether there may be more.
-    async fn forget_packed(&self, subject: Subject, fence: Fence) -> Result<bool, StoreError> {
+    async fn forget_packed(&self, table: Table, fence: Fence) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         let mut select = Statement::new(&tx, "SELECT batch, hour, region, content FROM ");
-        select.push(subject.young()).push(" WHERE batch < (SELECT packed_ms FROM traffic_head)");
+        select.push(table.name()).push(" WHERE batch < (SELECT packed_ms FROM traffic_head)");
         select.push(" ORDER BY batch, hour, region, content LIMIT 1 OFFSET ").bind(DELETED);
         let next: Option<InOrder> = select.build_as().fetch_optional(&mut *tx).await?;
         let is_more = next.is_some();
         let mut delete = Statement::new(&tx, "DELETE FROM ");
-        delete.push(subject.young());
+        delete.push(table.name());
         match next {
             Some(next) => {
-                delete.push(" WHERE (batch, hour, region, content) < ").rows([next], bind_in_order)
+                delete.push(" WHERE (batch, hour, region, content) <= ").rows([next], bind_in_order)
             }
             None => delete.push(" WHERE batch < (SELECT packed_ms FROM traffic_head)"),
         };
@@ -192,10 +201,12 @@ fn bind_in_order(row: &mut statement::Row<'_>, (batch, hour, region, content): I
 }
 
 impl Gathered {
-    fn count(&mut self, subject: Subject, row: Row) {
+    fn count(&mut self, table: Table, row: Row) {
+        let subject = table.subject();
         let Row { hour, region, content, vault, requests, bytes, .. } = row;
         let (hour, requests, bytes) = (number(hour), number(requests), number(bytes));
-        let taken = Taken { content, requests, bytes };
+        let named = if table == Table::VaultContents { vault.clone() } else { String::new() };
+        let taken = Taken { content, requests, bytes, vault: named };
         if !vault.is_empty() {
             self.push(place(Step::Day, subject.of_vault(), hour, vault), taken.clone());
         }

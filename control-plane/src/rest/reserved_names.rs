@@ -1,0 +1,83 @@
+//! Operator routes that list and release the former names of vaults.
+
+use axum::Json;
+use http::StatusCode;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+use wcdn_proto::pb::admin::v1 as admin;
+
+use super::{
+    error::Problem,
+    id::Id,
+    model::{Page, time},
+    read::Limit,
+    request::ApiCall,
+};
+use crate::{auth::Operation, calls::reserved_names};
+
+/// The former name of a renamed or deleted vault. Only its owner can use it again.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct ReservedName {
+    #[schema(example = "photos")]
+    name: String,
+    owner: String,
+    /// The vault that last had the name.
+    #[schema(example = "vlt_01jd8m5x2q9v7k3w4r6t8y0z")]
+    vault_id: String,
+    #[schema(format = DateTime)]
+    reserved_at: Option<String>,
+}
+
+/// Filter and page of the list.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ReservedNamesQuery {
+    /// `next` of the previous page.
+    #[serde(default)]
+    #[param(required = false)]
+    cursor: String,
+    /// Page size: 100 by default, 1,000 at most.
+    #[serde(default)]
+    #[param(required = false, maximum = 1_000, value_type = u32)]
+    limit: Limit,
+    /// Only names that are reserved for this owner.
+    #[serde(default)]
+    #[param(required = false)]
+    owner: String,
+}
+
+/// List reserved vault names
+///
+/// Returns the former names of renamed and deleted vaults, in name order. Requires a key that is not bound to vaults or owners.
+#[utoipa::path(get, path = "/reserved-names", tag = "vaults", operation_id = "listReservedNames",
+    params(ReservedNamesQuery),
+    responses((status = 200, body = Page<ReservedName>)))]
+pub(super) async fn list(call: ApiCall) -> Result<Json<Page<ReservedName>>, Problem> {
+    let (caller, ReservedNamesQuery { cursor, limit, owner }) =
+        call.admit_asking(Operation::ListReservedNames).await?;
+    let request = admin::ListReservedNamesRequest { page_size: limit.0, page_token: cursor, owner };
+    let list = reserved_names::list(&call.services.records, &caller, request).await?;
+    Ok(Json(Page::new(list.names, list.next_page_token)))
+}
+
+/// Release a reserved vault name
+///
+/// Any owner can then take the name and serve files at its URLs. Requires a key that is not bound to vaults or owners.
+#[utoipa::path(delete, path = "/reserved-names/{id}", tag = "vaults", operation_id = "releaseReservedName",
+    params(("id" = String, Path, description = "the reserved name")),
+    responses((status = 204)))]
+pub(super) async fn release(call: ApiCall, name: Id) -> Result<StatusCode, Problem> {
+    let caller = call.admit(Operation::ReleaseReservedName).await?;
+    let request = admin::ReleaseReservedNameRequest { name: name.read()? };
+    reserved_names::release(&call.services.records, &caller, request).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+impl From<admin::ReservedName> for ReservedName {
+    fn from(reserved: admin::ReservedName) -> Self {
+        let admin::ReservedName { name, owner, vault_id, reserved_at_ms } = reserved;
+        Self { name, owner, vault_id, reserved_at: time(reserved_at_ms) }
+    }
+}
