@@ -6,6 +6,7 @@
 //! - `cordon`: nodes that take no viewers
 //! - `sealing`: secrets of others, which nobody reads in a copy of the store
 //! - `vault`, `file`, `file_change`: what was uploaded, whose it is, and what becomes of it
+//! - `blob_key`: the key of one vault's record of a blob
 //! - `media_type`: what a file is said to be to whoever gets it by its name
 //! - `import`: files that come over from elsewhere
 //! - `change`: what may be asked of the log, and what it became there
@@ -22,6 +23,7 @@ pub(crate) mod alert;
 pub(crate) mod api_key;
 pub(crate) mod audit;
 pub(crate) mod author;
+pub(crate) mod blob_key;
 pub(crate) mod change;
 pub(crate) mod cordon;
 pub(crate) mod file;

@@ -44,7 +44,6 @@ use tokio::{
     sync::{Mutex as AsyncMutex, Notify},
     time::sleep,
 };
-use wcdn_proto::BlobId;
 use wcdn_walrus::Encoding;
 
 pub(crate) use self::{
@@ -64,6 +63,7 @@ use crate::{
     health::Monitor,
     intake::Identifier,
     jobs::Jobs,
+    model::blob_key::BlobKey,
     nodes::Nodes,
     records::Records,
     spool::Spool,
@@ -134,7 +134,7 @@ struct Turn {
     /// By [`Storer`]: each has workers of its own.
     queues: [AsyncMutex<Queue>; 2],
     /// What somebody is at: bytes that were uploaded, and quilts.
-    under_way: Mutex<BTreeSet<BlobId>>,
+    under_way: Mutex<BTreeSet<BlobKey>>,
     /// Held by whoever takes a quilt apart: it is in memory several times meanwhile.
     opening: AsyncMutex<()>,
     regions: Regions,

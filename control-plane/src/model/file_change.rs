@@ -5,6 +5,7 @@ use std::fmt;
 use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
 
 use super::{
+    blob_key::BlobKey,
     file::FileId,
     turn::Fence,
     vault::{Reach, VaultId},
@@ -60,6 +61,8 @@ pub(crate) struct Certification {
     /// For how many whoever left that open wants them.
     pub(crate) configured_epochs: u32,
     pub(crate) end_epoch: u32,
+    /// The ID of the vault that ordered the storage. Rows of other vaults get the end epoch at no cost.
+    pub(crate) payer: String,
     /// In FROST, for all of them.
     pub(crate) cost_frost: u64,
     /// The part of `cost_frost` that is an estimate.
@@ -71,8 +74,7 @@ pub(crate) struct Certification {
 /// One of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Certified {
-    /// Of its own bytes.
-    pub(crate) id: BlobId,
+    pub(crate) id: BlobKey,
     /// Where edges have it.
     pub(crate) content: ContentId,
 }

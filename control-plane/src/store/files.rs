@@ -24,6 +24,7 @@ pub(crate) use self::{
 };
 use super::{Store, StoreError, Tx, number, row::from_row, sql, tagged};
 use crate::model::{
+    blob_key::BlobKey,
     file::{File, FileId, FileName, StoredState, Version},
     media_type,
 };
@@ -160,7 +161,7 @@ impl Row {
 }
 
 fn blob(bytes: &[u8]) -> Result<BlobId, StoreError> {
-    BlobId::try_from(bytes).map_err(|_| DAMAGED)
+    BlobKey::parse(bytes).map(BlobKey::blob).ok_or(DAMAGED)
 }
 
 /// What IPFS calls bytes; empty where that is not known.

@@ -42,6 +42,7 @@ const FILES: &[(&str, &str)] = &files! {
     "0025_unconfirmed_purchases"
     "0026_alert_deliveries"
     "0027_node_departures"
+    "0028_vault_blobs"
     "0029_tenants"
 };
 

@@ -111,6 +111,8 @@ impl Store {
             let mut select =
                 Statement::new(&readers, "SELECT spool FROM blobs WHERE spool <> '' AND spool IN ");
             select.list(names.iter().cloned());
+            select.push(" UNION SELECT retained FROM blobs WHERE retained <> '' AND retained IN ");
+            select.list(names.iter().cloned());
             select.push(" UNION SELECT spool FROM uploads WHERE spool <> '' AND spool IN ");
             select.list(names.iter().cloned());
             let found: Vec<String> = select.build_scalar().fetch_all(&mut *readers).await?;
@@ -141,6 +143,17 @@ impl Store {
             update.bind(GONE.to_owned()).push(" END WHERE spool <> '' AND spool IN ");
             update.list(names.iter().cloned());
             update.build().execute(&mut *tx).await?;
+        }
+        let retained = "SELECT retained, length FROM blobs WHERE retained <> ''";
+        for (name, _) in wanted(&mut tx, retained).await?.into_iter().filter(is_gone) {
+            sqlx::query(
+                "UPDATE blobs SET retained = '', problem = CASE WHEN state = 3 THEN '' ELSE $1 END \
+                 WHERE retained <> '' AND retained = $2",
+            )
+            .bind(GONE)
+            .bind(name)
+            .execute(&mut *tx)
+            .await?;
         }
         let uploads = "SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0";
         let uploads = wanted(&mut tx, uploads).await?.into_iter().filter(is_gone);

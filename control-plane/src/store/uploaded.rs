@@ -1,10 +1,12 @@
-//! Bytes that were uploaded, each once however often they come, and what became of them on Walrus.
+//! Uploaded bytes, recorded once for each vault, and their state on Walrus.
 //!
 //! What is kept is to be stored: `spool` is empty as soon as nothing more is to be done with the bytes.
 //!
+//! - `scope`: which vault a row belongs to
 //! - `open`: those that are to be stored
 //! - `attempts`: requests to publishers, and purchases that they did not report
 //! - `remote`: those that lie at Tusky meanwhile
+//! - `retained`: those that could not be stored, and wait for a retry
 //! - `spent`: what a day cost
 //! - `certify`: Walrus has them
 //! - `copies`: where else the same bytes are
@@ -17,6 +19,8 @@ pub(crate) mod copies;
 pub(crate) mod ends;
 pub(crate) mod open;
 pub(crate) mod remote;
+mod retained;
+pub(super) mod scope;
 mod served;
 mod spent;
 
@@ -24,7 +28,7 @@ use wcdn_proto::pb::admin::v1::VersionState;
 
 pub(super) use self::served::behind;
 use super::{StoreError, Tx, now_ms, sql};
-use crate::model::{file::NewVersion, vault::Vault};
+use crate::model::{blob_key::BlobKey, file::NewVersion, vault::Vault};
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "uploaded blob" };
 
@@ -56,6 +60,7 @@ fn stored(state: VersionState) -> i64 {
 /// the same before. If Walrus has them they are kept all the same: it may not have them for long enough.
 pub(super) async fn receive(
     tx: &mut Tx,
+    key: BlobKey,
     vault: &Vault,
     new: &NewVersion,
 ) -> Result<bool, StoreError> {
@@ -65,31 +70,22 @@ pub(super) async fn receive(
     let has_place = !vault.settings.batches && vault.settings.backend.is_empty();
     let now = sql(now_ms());
     let spool: String = sqlx::query_scalar(
-        "INSERT INTO blobs (id, length, digest, owner, media_type, state, spool, epochs, batches, \
-         received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, object, end_epoch, \
-         cost_frost, certified_at_ms, served, cid) \
-         VALUES ($1, $2, $3, $11, $12, $4, $5, $6, $7, $8, $8, 0, '', '', $9, '', '', 0, 0, 0, '', $13) \
-         ON CONFLICT (id) DO UPDATE SET \
-           digest = excluded.digest, length = excluded.length, cid = excluded.cid, \
-           epochs = CASE WHEN ABS(blobs.epochs) < ABS(excluded.epochs) THEN ABS(excluded.epochs) \
-             ELSE ABS(blobs.epochs) END \
-             * CASE WHEN blobs.epochs > 0 AND excluded.epochs > 0 THEN 1 ELSE -1 END, \
-           spool = CASE WHEN blobs.spool = '' THEN excluded.spool ELSE blobs.spool END, \
-           received_at_ms = CASE WHEN blobs.spool = '' THEN excluded.received_at_ms \
-             ELSE blobs.received_at_ms END, \
-           next_at_ms = CASE WHEN blobs.spool = '' THEN excluded.next_at_ms ELSE blobs.next_at_ms END, \
-           attempts = CASE WHEN blobs.spool = '' THEN 0 ELSE blobs.attempts END, \
-           problem = CASE WHEN blobs.state >= $10 THEN '' ELSE blobs.problem END, \
-           owner = CASE WHEN blobs.state >= $10 THEN excluded.owner ELSE blobs.owner END, \
-           media_type = CASE WHEN blobs.state >= $10 THEN excluded.media_type \
-             ELSE blobs.media_type END, \
-           batches = CASE WHEN blobs.state >= $10 THEN excluded.batches ELSE blobs.batches END, \
-           content = CASE WHEN blobs.state >= $10 THEN excluded.content ELSE blobs.content END, \
-           served = CASE WHEN blobs.state >= $10 THEN '' ELSE blobs.served END, \
-           state = CASE WHEN blobs.state >= $10 THEN excluded.state ELSE blobs.state END \
-         RETURNING spool",
+        "UPDATE blobs SET length = $2, digest = $3, cid = $12, retained = '', \
+           epochs = CASE WHEN ABS(epochs) < $6 THEN $6 ELSE ABS(epochs) END \
+             * CASE WHEN epochs > 0 AND $6 > 0 THEN 1 ELSE -1 END, \
+           spool = CASE WHEN spool = '' THEN $5 ELSE spool END, \
+           received_at_ms = CASE WHEN spool = '' THEN $8 ELSE received_at_ms END, \
+           next_at_ms = CASE WHEN spool = '' THEN $8 ELSE next_at_ms END, \
+           attempts = CASE WHEN spool = '' THEN 0 ELSE attempts END, \
+           problem = CASE WHEN spool = '' THEN '' ELSE problem END, \
+           media_type = CASE WHEN state >= $10 THEN $11 ELSE media_type END, \
+           batches = CASE WHEN state >= $10 THEN $7 ELSE batches END, \
+           content = CASE WHEN state >= $10 THEN $9 ELSE content END, \
+           served = CASE WHEN state >= $10 THEN '' ELSE served END, \
+           state = CASE WHEN state >= $10 THEN $4 ELSE state END \
+         WHERE id = $1 RETURNING spool",
     )
-    .bind(&blob.id.as_bytes()[..])
+    .bind(key.to_vec())
     .bind(sql(blob.length))
     .bind(&blob.digest[..])
     .bind(stored(VersionState::Received))
@@ -100,7 +96,6 @@ pub(super) async fn receive(
     .bind(if has_place { blob.id.as_bytes().to_vec() } else { Vec::new() })
     // What failed, or has expired, is stored anew.
     .bind(stored(VersionState::Failed))
-    .bind(&vault.settings.owner)
     .bind(&new.media_type)
     .bind(blob.cid.as_ref().map(ToString::to_string).unwrap_or_default())
     .fetch_one(&mut **tx)

@@ -17,6 +17,7 @@ use super::{
     verdict::{Paid, TOO_LARGE, UNREAD, Verdict},
 };
 use crate::{
+    model::blob_key::BlobKey,
     spool::{Spool, SpoolError},
     store::uploaded::open::Begun,
 };
@@ -30,7 +31,9 @@ pub(super) struct Upload {
     pub(super) epochs: u32,
     pub(super) content: Content,
     /// What is open of what was uploaded, and ends with it.
-    pub(super) of: Vec<BlobId>,
+    pub(super) of: Vec<BlobKey>,
+    /// The ID of the vault that pays.
+    pub(super) payer: String,
     /// How often it was tried, and whom with last.
     pub(super) attempts: u32,
     pub(super) asked: String,
@@ -99,7 +102,7 @@ impl Turn {
         let shared = &*self.shared;
         // By their names: so it is the same problem for as long as they say the same, whoever is asked first.
         let (mut said, mut asked, mut failures) = (BTreeMap::new(), 0, 0);
-        let earlier = self.purchases(&upload.blob).await;
+        let earlier = self.purchases(upload).await;
         // Attempts made by an older control plane have recorded only their publisher.
         let is_recent = (1..=STICKY_RETRIES).contains(&upload.attempts) && !upload.asked.is_empty();
         let last = earlier.sticky_publisher().or(is_recent.then_some(upload.asked.as_str()));
@@ -118,7 +121,7 @@ impl Turn {
             let is_again = upload.attempts + asked > 0 || earlier.includes(&publisher.name);
             match self.ask_one(publisher, upload, is_again).await {
                 Ok(mut certificate) => {
-                    self.add_estimates(&upload.blob, &earlier, &mut certificate).await;
+                    self.add_estimates(upload, &earlier, &mut certificate).await;
                     return Ok(certificate);
                 }
                 Err(verdict) => {

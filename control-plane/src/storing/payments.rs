@@ -51,8 +51,9 @@ impl Purchases {
 }
 
 impl Turn {
-    pub(super) async fn purchases(&self, blob: &BlobId) -> Purchases {
-        Purchases(self.surely("list purchases", || self.store().unconfirmed_purchases(blob)).await)
+    pub(super) async fn purchases(&self, upload: &Upload) -> Purchases {
+        let listing = || self.store().unconfirmed_purchases(&upload.blob, &upload.payer);
+        Purchases(self.surely("list purchases", listing).await)
     }
 
     /// Describes the next request to a publisher, with its expected cost.
@@ -66,6 +67,7 @@ impl Turn {
         Attempt {
             blob: upload.blob,
             of: &upload.of,
+            payer: &upload.payer,
             attempt: upload.attempts.saturating_add(1),
             publisher: publisher.as_str(),
             until_ms: now_ms().saturating_add(limit),
@@ -105,13 +107,13 @@ impl Turn {
     /// Adds the estimated cost of unconfirmed purchases to the cost that a publisher reported.
     pub(super) async fn add_estimates(
         &self,
-        blob: &BlobId,
+        upload: &Upload,
         earlier: &Purchases,
         certificate: &mut Certificate,
     ) {
         let publisher = certificate.publisher.as_str();
         let reused = earlier.at(publisher).filter(|it| is_reuse(certificate.cost_frost, it.frost));
-        let all = self.purchases(blob).await;
+        let all = self.purchases(upload).await;
         let others = all.0.iter().filter(|purchase| purchase.publisher != publisher);
         for purchase in others.chain(reused) {
             self.shared.metrics.paid(&purchase.publisher, purchase.frost);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wcdn_proto::BlobId;
 use wcdn_walrus::Encoding;
 
-use crate::store::uploaded::open::OpenBlob;
+use crate::{model::blob_key::BlobKey, store::uploaded::open::OpenBlob};
 
 /// One thing to do.
 #[derive(Debug, PartialEq, Eq)]
@@ -45,13 +45,15 @@ struct Group {
 
 impl Job {
     /// Names by which it is known that somebody is at it.
-    pub(super) fn names(&self) -> Vec<BlobId> {
+    pub(super) fn names(&self) -> Vec<BlobKey> {
         match self {
             Self::Alone(blob) | Self::AtTusky(blob) => {
-                [blob.id].into_iter().chain(blob.quilt).collect()
+                // With the blob itself, so that two vaults do not buy it at the same time.
+                let target = blob.quilt.unwrap_or(blob.id.blob()).into();
+                [blob.id].into_iter().chain(Some(target).filter(|it| *it != blob.id)).collect()
             }
             Self::Together(blobs) => blobs.iter().map(|blob| blob.id).collect(),
-            Self::Quilt(quilt) => vec![*quilt],
+            Self::Quilt(quilt) => vec![(*quilt).into()],
         }
     }
 }
@@ -61,14 +63,16 @@ impl Batching {
     pub(super) fn plan(
         &self,
         due: Vec<OpenBlob>,
-        under_way: &BTreeSet<BlobId>,
+        under_way: &BTreeSet<BlobKey>,
         now_ms: u64,
     ) -> Vec<Job> {
         let (mut jobs, mut quilts) = (Vec::new(), BTreeSet::new());
         let mut groups: BTreeMap<(String, u32), Group> = BTreeMap::new();
         for blob in due {
-            let is_free = |id: &BlobId| !under_way.contains(id);
-            if !is_free(&blob.id) || !blob.quilt.as_ref().is_none_or(is_free) {
+            let is_quilted = blob.backend.is_empty() && self.is_small(&blob);
+            let target = blob.quilt.or((!is_quilted).then_some(blob.id.blob()));
+            let is_busy = |target: BlobId| under_way.contains(&target.into());
+            if under_way.contains(&blob.id) || target.is_some_and(is_busy) {
                 continue;
             }
             if !blob.backend.is_empty() {
@@ -82,14 +86,17 @@ impl Batching {
                 }
                 continue;
             }
-            if !self.is_small(&blob) {
+            if !is_quilted {
                 jobs.push(Job::Alone(blob));
                 continue;
             }
-            // Whoever pays for longer than another needs not pay for that one; and a quilt is removed from edges as a
-            // whole, so nobody shares one with strangers.
-            let key = (blob.owner.clone(), blob.epochs.or(self.epochs));
+            // A patch ID opens its whole quilt, so a quilt holds files of one vault only.
+            let key = (blob.vault.clone(), blob.epochs.or(self.epochs));
             let group = groups.entry(key).or_default();
+            // A move can bring a second row of the same bytes into a vault. Identifiers in a quilt must differ.
+            if group.files.iter().any(|file| file.id.blob() == blob.id.blob()) {
+                continue;
+            }
             if !self.has_room(group, &blob) {
                 jobs.push(Job::Together(std::mem::take(group).files));
             }
@@ -150,10 +157,11 @@ mod tests {
     fn blob(n: u32, length: u64, batches: bool) -> OpenBlob {
         let id = BlobId::from_bytes(*blake3::hash(&n.to_le_bytes()).as_bytes());
         OpenBlob {
-            id,
+            id: id.into(),
             length,
             digest: [0; 32],
-            owner: "ann".to_owned(),
+            vault: "public".to_owned(),
+            is_legacy: false,
             media_type: String::new(),
             spool: "place".to_owned(),
             epochs: Epochs::exactly(5),
@@ -181,7 +189,7 @@ mod tests {
         assert_eq!(plan(small(12), 1), [Job::Together(small(10))], "ten need not wait");
         let long = OpenBlob { epochs: Epochs::exactly(6), ..blob(9, 50, true) };
         assert_eq!(plan([small(2), vec![long]].concat(), 5_000).len(), 2);
-        let of_another = OpenBlob { owner: "ben".to_owned(), ..blob(9, 50, true) };
+        let of_another = OpenBlob { vault: "private".to_owned(), ..blob(9, 50, true) };
         assert_eq!(plan([small(2), vec![of_another]].concat(), 5_000).len(), 2);
     }
 
@@ -207,6 +215,19 @@ mod tests {
     }
 
     #[test]
+    fn two_vaults_buy_the_same_blob_in_turn_but_fill_their_quilts_independently() {
+        let under_way = BTreeSet::from([blob(1, 50, false).id]);
+        let second = |batches| {
+            let first = blob(1, 50, batches);
+            OpenBlob { id: BlobKey::random(first.id.blob()), ..first }
+        };
+        assert!(BATCHING.plan(vec![second(false)], &under_way, 5_000).is_empty());
+        assert_eq!(BATCHING.plan(vec![second(true)], &under_way, 5_000).len(), 1);
+        let duplicates = vec![blob(1, 50, true), second(true)];
+        assert_eq!(plan(duplicates, 5_000), [Job::Together(vec![blob(1, 50, true)])]);
+    }
+
+    #[test]
     fn what_tusky_is_to_store_is_in_no_quilt_of_ours() {
         let theirs = |n| OpenBlob { backend: "tusky".to_owned(), ..blob(n, 50, true) };
         let jobs = plan(vec![theirs(1), theirs(2)], 0);
@@ -218,7 +239,7 @@ mod tests {
         let quilt = BlobId::from_bytes([7; 32]);
         let of = |n| OpenBlob { quilt: Some(quilt), ..blob(n, 50, true) };
         assert_eq!(plan(vec![of(1), of(2)], 0), [Job::Quilt(quilt)]);
-        let under_way = BTreeSet::from([quilt, blob(3, 0, false).id]);
+        let under_way = BTreeSet::from([quilt.into(), blob(3, 0, false).id]);
         assert!(BATCHING.plan(vec![of(1), blob(3, 50, false)], &under_way, 0).is_empty());
     }
 
@@ -228,7 +249,7 @@ mod tests {
         let of = |n| OpenBlob { quilt: Some(quilt), end_epoch: Some(35), ..blob(n, 50, true) };
         let jobs = plan(vec![of(1), of(2)], 0);
         assert_eq!(jobs, [Job::Alone(of(1))]);
-        assert_eq!(jobs[0].names(), [of(1).id, quilt]);
+        assert_eq!(jobs[0].names(), [of(1).id, quilt.into()]);
     }
 
     #[test]
@@ -245,8 +266,8 @@ mod tests {
             let files = (0..).zip(files).map(|(n, (length, batches))| blob(n, length, batches));
             let files: Vec<_> = files.collect();
             let jobs = plan(files.clone(), 5_000);
-            let mut named: Vec<BlobId> = jobs.iter().flat_map(Job::names).collect();
-            let mut all: Vec<BlobId> = files.iter().map(|file| file.id).collect();
+            let mut named: Vec<BlobKey> = jobs.iter().flat_map(Job::names).collect();
+            let mut all: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
             named.sort_unstable();
             all.sort_unstable();
             prop_assert_eq!(named, all);

@@ -17,7 +17,12 @@ use super::{
     Turn,
     asking::{Content, Failure, Next, Upload},
 };
-use crate::{model::file_change::Certified, spool::SpoolError, store::uploaded::open::OpenBlob};
+use crate::{
+    base32,
+    model::{blob_key::BlobKey, file_change::Certified},
+    spool::SpoolError,
+    store::uploaded::open::OpenBlob,
+};
 
 /// A quilt, as it will be on Walrus.
 struct Quilt {
@@ -42,12 +47,14 @@ impl Turn {
             return;
         }
         let Some((parts, quilt)) = self.make(&files).await else { return };
-        if quilt.blob.id == id {
+        let payer = &files[0].vault;
+        if quilt.blob.id == id && files.iter().all(|file| file.vault == *payer) {
             return self.store_made(&files, parts, quilt).await;
         }
-        // One of them was deleted: the others make another quilt.
-        let ids: Vec<BlobId> = files.iter().map(|file| file.id).collect();
-        self.surely("write off", || self.store().write_off_quilt(self.fence, &id, &ids)).await;
+        // One of them was deleted or moved to another vault: the others make another quilt.
+        let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
+        self.surely("write off", || self.store().write_off_quilt(self.fence, &id, payer, &ids))
+            .await;
         let places: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
         self.surely("place", || self.store().place_blobs(self.fence, &places)).await;
     }
@@ -61,13 +68,15 @@ impl Turn {
             epochs: epochs.unwrap_or(self.shared.config.epochs),
             content: Content::Files(parts),
             of: files.iter().map(|file| file.id).collect(),
+            payer: files.first().map(|file| file.vault.clone()).unwrap_or_default(),
             attempts: tried.map_or(0, |file| file.attempts),
             asked: tried.map(|file| file.asked.clone()).unwrap_or_default(),
         };
         let files: Vec<&OpenBlob> = files.iter().collect();
         match self.ask(&upload).await {
             Ok(certificate) => {
-                self.certify(quilt.blob, quilt.files, upload.epochs, certificate).await;
+                self.certify(quilt.blob, quilt.files, &upload.payer, upload.epochs, certificate)
+                    .await;
                 self.forget(&files).await;
             }
             Err(failure) => self.put_off(&upload.blob, &files, &failure).await,
@@ -86,11 +95,12 @@ impl Turn {
                     // As if it had been tried: it is given up some time.
                     let failure =
                         Failure { problem, next: Next::Soon, needs_operator: true, asked: 3 };
-                    self.put_off(&file.id, &[file], &failure).await;
+                    self.put_off(&file.id.blob(), &[file], &failure).await;
                     return None;
                 }
             }
         }
+        add_salt(files, &mut parts);
         let (encoding, ids) = (self.shared.encoding, files.iter().map(|file| file.id).collect());
         let sent = parts.clone();
         let building = spawn_blocking(move || build(encoding, ids, sent));
@@ -100,7 +110,7 @@ impl Turn {
                 let files: Vec<&OpenBlob> = files.iter().collect();
                 let failure =
                     Failure { problem, next: Next::Never, needs_operator: false, asked: 1 };
-                self.put_off(&files.first()?.id, &files, &failure).await;
+                self.put_off(&files.first()?.id.blob(), &files, &failure).await;
                 None
             }
         }
@@ -128,8 +138,18 @@ fn part(file: &OpenBlob, content: Bytes) -> QuiltPart {
     QuiltPart { identifier: file.id.to_string(), content, tags: BTreeMap::from_iter(tags) }
 }
 
+/// Tags one patch with a hash of the vault's ID, so that two vaults with the same files get different quilts.
+///
+/// Files from before this tag existed get none: their patch IDs may have been returned already.
+fn add_salt(files: &[OpenBlob], parts: &mut [QuiltPart]) {
+    let salted = files.iter().zip(parts).filter(|(file, _)| !file.is_legacy);
+    let Some((file, part)) = salted.min_by_key(|(file, _)| file.id) else { return };
+    let salt = blake3::keyed_hash(file.id.blob().as_bytes(), file.vault.as_bytes());
+    part.tags.insert("wcdn-salt".to_owned(), base32::encode(&salt.as_bytes()[..10]));
+}
+
 /// Lays them out as publishers do, and computes the ids. An error says why they make no quilt.
-fn build(encoding: Encoding, ids: Vec<BlobId>, parts: Vec<QuiltPart>) -> Result<Quilt, String> {
+fn build(encoding: Encoding, ids: Vec<BlobKey>, parts: Vec<QuiltPart>) -> Result<Quilt, String> {
     let patch = |part| {
         let QuiltPart { identifier, content, tags } = part;
         NewPatch { identifier, tags, data: content }
@@ -138,7 +158,7 @@ fn build(encoding: Encoding, ids: Vec<BlobId>, parts: Vec<QuiltPart>) -> Result<
     let built = built.map_err(|error| error.to_string())?;
     let (length, digest) = (built.blob.len() as u64, *blake3::hash(&built.blob).as_bytes());
     let id = blob_id(encoding, &[built.blob]).map_err(|error| error.to_string())?;
-    let place = |file: BlobId| {
+    let place = |file: BlobKey| {
         let patch = built.index.find(&file.to_string()).ok_or("a file is missing in its quilt")?;
         Ok::<_, String>(Certified { id: file, content: ContentId::Patch(patch.id(id)) })
     };
@@ -154,9 +174,9 @@ mod tests {
     fn each_file_has_an_id_by_which_the_quilt_gives_its_bytes() {
         let encoding = Encoding::new(100).unwrap();
         let contents = ["a{}", "", "<b>"].map(Bytes::from);
-        let ids: Vec<BlobId> = contents
+        let ids: Vec<BlobKey> = contents
             .iter()
-            .map(|it| blob_id(encoding, std::slice::from_ref(it)).unwrap())
+            .map(|it| blob_id(encoding, std::slice::from_ref(it)).unwrap().into())
             .collect();
         let parts = ids.iter().zip(&contents).map(|(id, content)| QuiltPart {
             identifier: id.to_string(),

@@ -66,13 +66,14 @@ impl Turn {
             epochs: renewal_epochs(renewal.epochs.or(self.shared.config.epochs)),
             content,
             of: Vec::new(),
+            payer: renewal.payer.clone(),
             attempts: 1,
             asked: String::new(),
         };
         match self.ask(&upload).await {
             Ok(certificate) => {
                 let files = self.surely("look", || self.store().certified_in(blob)).await;
-                self.certify(told, files, upload.epochs, certificate).await;
+                self.certify(told, files, &upload.payer, upload.epochs, certificate).await;
             }
             Err(failure) => {
                 tracing::warn!(%blob, problem = failure.problem, "a blob is not stored again yet");

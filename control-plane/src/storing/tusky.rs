@@ -38,7 +38,7 @@ use super::{
     work::LEAST_TRIES,
 };
 use crate::{
-    model::file_change::Certified,
+    model::{blob_key::BlobKey, file_change::Certified},
     spool::SpoolError,
     store::{now_ms, uploaded::open::OpenBlob},
 };
@@ -51,7 +51,7 @@ pub(super) struct Remotes {
     quilts: Findings<BlobId, Arc<KnownQuilt>>,
     rests: Rests,
     /// How often it was asked in vain how far a file is.
-    asked: Mutex<HashMap<BlobId, u32>>,
+    asked: Mutex<HashMap<BlobKey, u32>>,
 }
 
 /// How far bytes are.
@@ -108,7 +108,7 @@ impl Turn {
             let problem = format!("there is no Tusky endpoint {backend:?} in the configuration");
             let (next, asked) = (Next::Late, LEAST_TRIES);
             let failure = Failure { problem, next, needs_operator: true, asked };
-            return self.put_off(&blob.id, &[&blob], &failure).await;
+            return self.put_off(&blob.id.blob(), &[&blob], &failure).await;
         };
         let progress = match self.advance(account, &blob).await {
             Ok(progress) => progress,
@@ -139,7 +139,7 @@ impl Turn {
                 };
                 let epochs = blob.epochs.or(self.shared.config.epochs);
                 let blobs = vec![Certified { id: blob.id, content }];
-                self.certify(told, blobs, epochs, certificate).await;
+                self.certify(told, blobs, &blob.vault, epochs, certificate).await;
                 self.forget(&[&blob]).await;
             }
         }
@@ -177,8 +177,8 @@ impl Turn {
     async fn confirm(&self, blob: &OpenBlob, file: &RemoteFile) -> Result<Progress, RemoteError> {
         // Of a file in a quilt, some may say the id of that.
         let own = file.blob.filter(|id| file.patch.is_none_or(|patch| patch.quilt() != *id));
-        if let Some(other) = own.filter(|id| *id != blob.id) {
-            return Err(RemoteError::Other(Verdict::other_blob(&other, &blob.id)));
+        if let Some(other) = own.filter(|id| *id != blob.id.blob()) {
+            return Err(RemoteError::Other(Verdict::other_blob(&other, &blob.id.blob())));
         }
         let Some(content) = file.content_id() else { return Ok(Progress::There(UNSTORED)) };
         let told = match content {
@@ -187,7 +187,7 @@ impl Turn {
                 Witness::Nobody => return Ok(Progress::There(UNPROVED)),
                 Witness::Sought => return Ok(Progress::Busy(UNPROVED)),
                 Witness::Other => {
-                    return Err(RemoteError::Other(Verdict::other_file(&patch, &blob.id)));
+                    return Err(RemoteError::Other(Verdict::other_file(&patch, &blob.id.blob())));
                 }
                 Witness::Same(quilt) => quilt,
             },
@@ -204,7 +204,7 @@ impl Turn {
         if age >= self.shared.config.give_up_after.duration() && count > LEAST_TRIES {
             self.remotes.asked.lock().remove(&blob.id);
             let failure = Failure { problem, next: Next::Never, needs_operator: false, asked: 0 };
-            return self.put_off(&blob.id, &[blob], &failure).await;
+            return self.put_off(&blob.id.blob(), &[blob], &failure).await;
         }
         self.wait(blob, &problem, pause_ms(account.tusky.endpoint().dialect, count)).await;
     }
@@ -216,7 +216,7 @@ impl Turn {
     }
 
     /// The number of the next question, from 1.
-    fn ask_again(&self, blob: &BlobId) -> u32 {
+    fn ask_again(&self, blob: &BlobKey) -> u32 {
         let mut asked = self.remotes.asked.lock();
         let count = asked.entry(*blob).or_default();
         *count = count.saturating_add(1);
@@ -240,7 +240,7 @@ impl Turn {
                 let problem = "no vault wants it there any more".to_owned();
                 let failure =
                     Failure { problem, next: Next::Soon, needs_operator: false, asked: 0 };
-                return self.put_off(&blob.id, &[blob], &failure).await;
+                return self.put_off(&blob.id.blob(), &[blob], &failure).await;
             }
         };
         let shared = &*self.shared;
@@ -252,7 +252,7 @@ impl Turn {
         let failure = Failure::of([(name, &verdict)]);
         // Questions about what was begun are no new tries, and would be asked for ever.
         let asked = if blob.remote.is_empty() { 1 } else { self.ask_again(&blob.id) };
-        self.put_off(&blob.id, &[blob], &Failure { asked, ..failure }).await;
+        self.put_off(&blob.id.blob(), &[blob], &Failure { asked, ..failure }).await;
     }
 }
 

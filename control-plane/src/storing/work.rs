@@ -15,6 +15,7 @@ use crate::{
     log::LogError,
     model::{
         author::Author,
+        blob_key::BlobKey,
         change::{Action, Request},
         file_change::{Certification, Certified},
     },
@@ -32,7 +33,7 @@ pub(super) struct Queue(VecDeque<Job>);
 /// While it lives, nobody else is at these.
 pub(super) struct Claim<'a> {
     turn: &'a Turn,
-    names: Vec<BlobId>,
+    names: Vec<BlobKey>,
 }
 
 /// Between two looks whether there is something to store, should nobody tell: other control planes take files in, too.
@@ -74,7 +75,8 @@ impl Turn {
     }
 
     /// Keeps others away from these; none if somebody is at one of them.
-    pub(super) fn claim(&self, names: Vec<BlobId>) -> Option<Claim<'_>> {
+    pub(super) fn claim(&self, names: Vec<impl Into<BlobKey>>) -> Option<Claim<'_>> {
+        let names: Vec<BlobKey> = names.into_iter().map(Into::into).collect();
         let mut under_way = self.under_way.lock();
         if names.iter().any(|name| under_way.contains(name)) {
             return None;
@@ -118,7 +120,7 @@ impl Turn {
                 return self.let_last(&blob).await;
             }
         }
-        let told = CertifiedBlob { id: blob.id, length: blob.length, digest: blob.digest };
+        let told = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
         let (told, content, fetched) = match &blob.quilt {
             None => (told, Content::Kept(blob.spool.clone()), None),
             // Whoever has the id of a file has that of its quilt: it stays, and so the quilt is stored for longer.
@@ -142,6 +144,7 @@ impl Turn {
             epochs,
             content,
             of: vec![blob.id],
+            payer: blob.vault.clone(),
             attempts: blob.attempts,
             asked: blob.asked.clone(),
         };
@@ -152,10 +155,10 @@ impl Turn {
         match answer {
             Ok(certificate) => {
                 let blobs = match &blob.quilt {
-                    None => vec![Certified { id: blob.id, content: ContentId::Blob(blob.id) }],
+                    None => vec![Certified { id: blob.id, content: ContentId::Blob(told.id) }],
                     Some(quilt) => self.surely("look", || self.store().certified_in(quilt)).await,
                 };
-                self.certify(told, blobs, epochs, certificate).await;
+                self.certify(told, blobs, &blob.vault, epochs, certificate).await;
                 self.forget(&[&blob]).await;
             }
             Err(failure) => self.put_off(&upload.blob, &[&blob], &failure).await,
@@ -167,6 +170,7 @@ impl Turn {
         &self,
         told: CertifiedBlob,
         blobs: Vec<Certified>,
+        payer: &str,
         epochs: u32,
         certificate: Certificate,
     ) {
@@ -180,6 +184,7 @@ impl Turn {
             epochs,
             configured_epochs: self.shared.config.epochs,
             end_epoch,
+            payer: payer.to_owned(),
             cost_frost,
             estimated_cost_frost,
             fence: self.fence,
@@ -208,7 +213,7 @@ impl Turn {
     /// Leaves it at what Walrus has. A region may have forgotten that.
     pub(super) async fn let_last(&self, blob: &OpenBlob) {
         self.surely("let last", || self.store().let_last(self.fence, blob)).await;
-        self.regions.add(blob.quilt.unwrap_or(blob.id));
+        self.regions.add(blob.quilt.unwrap_or(blob.id.blob()));
         self.forget(&[blob]).await;
     }
 
@@ -231,7 +236,7 @@ impl Turn {
         };
         tracing::info!(%blob, problem, ?pause, "upload not stored yet");
         let at = now.saturating_add(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
-        let ids: Vec<BlobId> = blobs.iter().map(|blob| blob.id).collect();
+        let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
         if *next == Next::Refused {
             let refusing = || self.store().postpone_refused(self.fence, blob, &ids, problem, at);
             return self.surely("put off", refusing).await;
@@ -241,11 +246,12 @@ impl Turn {
         self.surely("put off", postponing).await;
     }
 
-    /// Nothing more is done with them.
+    /// Stops storing them. Their bytes are retained for a retry.
     async fn leave(&self, blob: &BlobId, blobs: &[&OpenBlob], problem: &str) {
-        let ids: Vec<BlobId> = blobs.iter().map(|blob| blob.id).collect();
-        self.surely("leave", || self.store().give_up_blobs(self.fence, blob, &ids, problem)).await;
-        self.forget(blobs).await;
+        let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
+        let payer = blobs.first().map_or("", |blob| &blob.vault);
+        let giving_up = || self.store().give_up_blobs(self.fence, blob, payer, &ids, problem);
+        self.surely("leave", giving_up).await;
     }
 
     /// Removes their bytes, unless they are to be stored again: somebody may want them for longer by now.

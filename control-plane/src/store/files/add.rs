@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
-use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
+use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{FileRefused, present, touch};
 use crate::{
     model::{
         audit::{Class, Draft},
+        blob_key::BlobKey,
         file::{File, FileId, NewVersion},
         import::Link,
         media_type,
@@ -17,7 +18,7 @@ use crate::{
     },
     store::{
         Store, StoreError, Tx, audit, imports, keys, names, now_ms, sql, tagged, traffic,
-        uploaded::{self, certify},
+        uploaded::{self, certify, scope},
         uploads::Turn,
         vaults,
     },
@@ -45,7 +46,7 @@ enum Way<'a> {
 struct Known {
     id: FileId,
     /// What it is now.
-    blob: BlobId,
+    blob: BlobKey,
     latest: i64,
     /// Whether it is its latest version.
     is_latest: bool,
@@ -105,7 +106,7 @@ impl Store {
             return Ok(Err(FileRefused::NoVault));
         };
         let known = known(&mut tx, new).await?;
-        let is_same = known.as_ref().is_some_and(|known| known.blob == new.blob.id);
+        let is_same = known.as_ref().is_some_and(|known| known.blob.blob() == new.blob.id);
         let more = if is_same { 0 } else { new.blob.length };
         let most = vault.settings.max_bytes;
         if most > 0 && more > 0 && vault.bytes.saturating_add(more) > most {
@@ -115,17 +116,21 @@ impl Store {
         let name = new.name.as_str().as_bytes();
         let media_type = media_type::served(&new.media_type, name, vault.settings.is_encrypted);
         let of_blob = &NewVersion { media_type, ..new.clone() };
+        let current = known.as_ref().filter(|_| is_same).map(|known| known.blob);
+        let key = scope::row_for(&mut tx, &vault, of_blob, current).await?;
         let is_kept = match way {
-            Way::Linked(link) => linked(&mut tx, &vault, of_blob, link).await.map(|()| false)?,
-            Way::AtOnce | Way::InParts(_) => uploaded::receive(&mut tx, &vault, of_blob).await?,
+            Way::Linked(link) => linked(&mut tx, key, link).await.map(|()| false)?,
+            Way::AtOnce | Way::InParts(_) => {
+                uploaded::receive(&mut tx, key, &vault, of_blob).await?
+            }
         };
         // Nobody fetches links unasked, so nobody waits for that.
         let served_at_ms = if matches!(way, Way::Linked(_)) { -1 } else { 0 };
         let (is_first, was_latest) =
             (known.is_none(), known.as_ref().is_none_or(|it| it.is_latest));
         let id = match known {
-            Some(known) => again(&mut tx, known, new, is_same, served_at_ms).await?,
-            None => first(&mut tx, new, served_at_ms).await?,
+            Some(known) => again(&mut tx, known, key, new, is_same, served_at_ms).await?,
+            None => first(&mut tx, key, new, served_at_ms).await?,
         };
         let is_retyped = is_same && retype(&mut tx, &id, &new.media_type).await?;
         vaults::count(&mut tx, vault.id.as_str(), i64::from(is_first), sql(more)).await?;
@@ -155,16 +160,11 @@ impl Store {
 }
 
 /// Notes what Walrus has. Other files are the same bytes, too, and may have led nowhere since it had lost them.
-async fn linked(
-    tx: &mut Tx,
-    vault: &Vault,
-    new: &NewVersion,
-    link: &Link,
-) -> Result<(), StoreError> {
-    let was_lost = certify::is_lost(tx, &new.blob.id).await?;
-    imports::link(tx, vault, new, link).await?;
+async fn linked(tx: &mut Tx, key: BlobKey, link: &Link) -> Result<(), StoreError> {
+    let was_lost = certify::is_lost(tx, key).await?;
+    imports::link(tx, key, link).await?;
     if was_lost {
-        names::moved_with(tx, &[new.blob.id.as_bytes().to_vec()]).await?;
+        names::moved_with(tx, &[key.to_vec()]).await?;
     }
     Ok(())
 }
@@ -183,7 +183,7 @@ async fn known(tx: &mut Tx, new: &NewVersion) -> Result<Option<Known>, StoreErro
     let known = |(id, blob, latest, current, tags, metadata): Found| {
         Ok(Known {
             id: id.parse().map_err(|()| super::DAMAGED)?,
-            blob: super::blob(&blob)?,
+            blob: BlobKey::parse(&blob).ok_or(super::DAMAGED)?,
             latest,
             is_latest: current == latest,
             tags: tagged::parted(&tags),
@@ -193,7 +193,12 @@ async fn known(tx: &mut Tx, new: &NewVersion) -> Result<Option<Known>, StoreErro
     found.map(known).transpose()
 }
 
-async fn first(tx: &mut Tx, new: &NewVersion, served_at_ms: i64) -> Result<FileId, StoreError> {
+async fn first(
+    tx: &mut Tx,
+    key: BlobKey,
+    new: &NewVersion,
+    served_at_ms: i64,
+) -> Result<FileId, StoreError> {
     let now = now_ms();
     let id = FileId::new(now);
     sqlx::query(
@@ -210,13 +215,14 @@ async fn first(tx: &mut Tx, new: &NewVersion, served_at_ms: i64) -> Result<FileI
     .execute(&mut **tx)
     .await?;
     tagged::set(tx, id.as_str(), &new.tags).await?;
-    insert(tx, &id, 1, new, served_at_ms).await?;
+    insert(tx, &id, 1, key, new, served_at_ms).await?;
     Ok(id)
 }
 
 async fn again(
     tx: &mut Tx,
     known: Known,
+    key: BlobKey,
     new: &NewVersion,
     is_same: bool,
     served_at_ms: i64,
@@ -236,7 +242,7 @@ async fn again(
         .await?;
     tagged::set(tx, id.as_str(), &tags).await?;
     if !is_same {
-        insert(tx, &id, latest + 1, new, served_at_ms).await?;
+        insert(tx, &id, latest + 1, key, new, served_at_ms).await?;
         sqlx::query("UPDATE files SET current = $1, latest = $1 WHERE id = $2")
             .bind(latest + 1)
             .bind(id.as_str())
@@ -261,6 +267,7 @@ async fn insert(
     tx: &mut Tx,
     file: &FileId,
     number: i64,
+    key: BlobKey,
     new: &NewVersion,
     served_at_ms: i64,
 ) -> Result<(), StoreError> {
@@ -270,7 +277,7 @@ async fn insert(
     )
     .bind(file.as_str())
     .bind(number)
-    .bind(&new.blob.id.as_bytes()[..])
+    .bind(key.to_vec())
     .bind(&new.media_type)
     .bind(sql(now_ms()))
     .bind(&new.by.name)

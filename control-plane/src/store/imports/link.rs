@@ -5,9 +5,10 @@ use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 use super::DAMAGED;
 use crate::{
     model::{
-        file::{FileId, FileName, NewVersion},
+        blob_key::BlobKey,
+        file::{FileId, FileName},
         import::Link,
-        vault::{Vault, VaultId},
+        vault::VaultId,
     },
     store::{Store, StoreError, Tx, now_ms, sql},
 };
@@ -16,32 +17,19 @@ use crate::{
 /// bytes, and proves them by the id. What is known of the same bytes stays, unless they were lost.
 pub(in crate::store) async fn link(
     tx: &mut Tx,
-    vault: &Vault,
-    new: &NewVersion,
+    key: BlobKey,
     link: &Link,
 ) -> Result<(), StoreError> {
     sqlx::query(
-        "INSERT INTO blobs (id, length, digest, owner, media_type, state, spool, epochs, batches, \
-         received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, object, end_epoch, \
-         cost_frost, certified_at_ms, served) \
-         VALUES ($1, $2, $3, $4, $5, $6, '', $7, 0, $8, $8, 0, '', '', $9, '', '', $10, 0, $8, '') \
-         ON CONFLICT (id) DO UPDATE SET \
-           problem = CASE WHEN blobs.state > $6 THEN '' ELSE blobs.problem END, \
-           content = CASE WHEN blobs.state > $6 THEN excluded.content ELSE blobs.content END, \
-           end_epoch = CASE WHEN blobs.state > $6 THEN excluded.end_epoch ELSE blobs.end_epoch END, \
-           state = CASE WHEN blobs.state > $6 THEN $6 ELSE blobs.state END",
+        "UPDATE blobs SET state = $1, content = $2, end_epoch = $3, problem = '', \
+         certified_at_ms = $4 WHERE id = $5 AND state > $1",
     )
-    .bind(&new.blob.id.as_bytes()[..])
-    .bind(sql(new.blob.length))
-    .bind(Vec::<u8>::new())
-    .bind(&vault.settings.owner)
-    .bind(&new.media_type)
     // What is beyond it has failed, or has expired.
     .bind(i64::from(VersionState::Certified as i32))
-    .bind(i64::from(vault.settings.epochs))
-    .bind(sql(now_ms()))
     .bind(link.content.to_vec())
     .bind(i64::from(link.end_epoch))
+    .bind(sql(now_ms()))
+    .bind(key.to_vec())
     .execute(&mut **tx)
     .await?;
     Ok(())

@@ -223,7 +223,8 @@ async fn what_went_from_here_to_the_account_is_known(on: Backend) {
     let file_here = scene.add("a.txt", 1).await;
     let storing = scene.store.take_job("storing", "test", Duration::from_secs(60)).await.unwrap();
     let blob = BlobId::from_bytes([1; 32]);
-    let noting = scene.store.note_remote(storing.unwrap(), &blob, "tusky", "991f", &file_here);
+    let key = blob.into();
+    let noting = scene.store.note_remote(storing.unwrap(), &key, "tusky", "991f", &file_here);
     noting.await.unwrap();
     let import = scene.begin().await;
     scene.plan(&import, &[file("991f", "a.txt", 1)]).await;

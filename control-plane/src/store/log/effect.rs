@@ -192,7 +192,7 @@ impl Batch {
                     effect.files = blobs.into_iter().map(Involved::Of).collect();
                     let own = certified.blobs.iter();
                     let own: Vec<_> =
-                        own.map(|blob| Removable::from(ContentId::Blob(blob.id))).collect();
+                        own.map(|blob| Removable::from(ContentId::Blob(blob.id.blob()))).collect();
                     let called = copies::called(tx, &own.iter().collect::<Vec<_>>()).await?;
                     effect.withheld = blocks::complete(tx, &called, at).await?;
                     self.blocks.added(effect.withheld.len() as u64);

@@ -120,13 +120,14 @@ impl Scene {
     /// Walrus has these bytes.
     async fn certify(&self, n: u8) -> Vec<Change> {
         let certification = Certification {
-            blobs: vec![Certified { id: blob(n), content: ContentId::Blob(blob(n)) }],
+            blobs: vec![Certified { id: blob(n).into(), content: ContentId::Blob(blob(n)) }],
             told: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
             publisher: "one".to_owned(),
             object: String::new(),
             epochs: 2,
             configured_epochs: 2,
             end_epoch: 9,
+            payer: String::new(),
             cost_frost: 0,
             estimated_cost_frost: 0,
             fence: self.fence().await,

@@ -81,13 +81,14 @@ async fn change(store: &Store, action: Action) -> Result<CommittedChange, Refuse
 async fn certify(store: &Store, n: u8) {
     let content = ContentId::Blob(blob(n));
     let certification = Certification {
-        blobs: vec![Certified { id: blob(n), content }],
+        blobs: vec![Certified { id: blob(n).into(), content }],
         told: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
         publisher: "mine".to_owned(),
         object: "0x1".to_owned(),
         epochs: 2,
         configured_epochs: 2,
         end_epoch: 9,
+        payer: String::new(),
         cost_frost: 5,
         estimated_cost_frost: 0,
         fence: store.take_job("storing", "test", Duration::ZERO).await.unwrap().unwrap(),

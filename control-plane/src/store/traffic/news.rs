@@ -6,12 +6,7 @@
 use prost::Message as _;
 use wcdn_proto::KeyId;
 
-use super::{
-    owners::{self, By, Owned},
-    place::Subject,
-    rows::Sums,
-    tally::Tally,
-};
+use super::{place::Subject, rows::Sums, tally::Tally};
 use crate::{
     base32,
     model::{file_change::Certification, key::Use, vault::Vault},
@@ -56,40 +51,33 @@ pub(in crate::store) async fn uploaded(
     tell(tx, vec![News { subject: Subject::Vault, name, owner, tally }]).await
 }
 
-/// Something was stored: those who have files of it pay the same for each. What has no file any more, nobody pays for.
+/// Bills a purchase to the vault that ordered it.
 pub(in crate::store) async fn stored(
     tx: &mut Tx,
     certification: &Certification,
 ) -> Result<(), StoreError> {
-    let blobs = certification.blobs.iter().map(|blob| blob.id.as_bytes().to_vec()).collect();
-    paid(tx, blobs, certification.cost_frost, certification.estimated_cost_frost).await
+    let Certification { payer, cost_frost, estimated_cost_frost, .. } = certification;
+    paid(tx, payer, *cost_frost, *estimated_cost_frost).await
 }
 
-/// Splits a cost in FROST, of which `estimated` is an estimate, among the files that have these blobs.
+/// Bills a cost in FROST, part of which may be an estimate, to a vault, even if it has deleted the files meanwhile.
 pub(in crate::store) async fn paid(
     tx: &mut Tx,
-    blobs: Vec<Vec<u8>>,
-    cost: u64,
-    estimated: u64,
+    vault: &str,
+    cost_frost: u64,
+    estimated_cost_frost: u64,
 ) -> Result<(), StoreError> {
-    if cost == 0 {
+    if cost_frost == 0 {
         return Ok(());
     }
-    let whose = owners::whose(tx, By::Blob, &blobs).await?;
-    let (mut left, mut files) = ([cost.saturating_sub(estimated), estimated], whose.len() as u64);
-    let news = |Owned { vault, vault_name, owner, .. }: &Owned| {
-        // So that all parts together are the whole.
-        let [reported, estimated] = left.map(|frost| frost / files);
-        (left, files) = ([left[0] - reported, left[1] - estimated], files - 1);
-        let tally = Tally {
-            cost_frost: reported + estimated,
-            estimated_cost_frost: estimated,
-            label: vault_name.clone(),
-            ..Tally::default()
-        };
-        News { subject: Subject::Vault, name: vault.clone(), owner: owner.clone(), tally }
-    };
-    tell(tx, whose.values().map(news).collect()).await
+    let found: Option<(String, String)> =
+        sqlx::query_as("SELECT name, owner FROM vaults WHERE id = $1")
+            .bind(vault)
+            .fetch_optional(&mut **tx)
+            .await?;
+    let Some((label, owner)) = found else { return Ok(()) };
+    let tally = Tally { cost_frost, estimated_cost_frost, label, ..Tally::default() };
+    tell(tx, vec![News { subject: Subject::Vault, name: vault.to_owned(), owner, tally }]).await
 }
 
 /// Keys were used for calls.

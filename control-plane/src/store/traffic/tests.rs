@@ -188,13 +188,14 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
     let fence = turn(&store).await;
     let blob = BlobId::from_bytes([1; 32]);
     let certification = Certification {
-        blobs: vec![Certified { id: blob, content: ContentId::Blob(blob) }],
+        blobs: vec![Certified { id: blob.into(), content: ContentId::Blob(blob) }],
         told: CertifiedBlob { id: blob, length: 10, digest: [1; 32] },
         publisher: "one".to_owned(),
         object: String::new(),
         epochs: 1,
         configured_epochs: 1,
         end_epoch: 7,
+        payer: new.vault.to_string(),
         cost_frost: 1_001,
         estimated_cost_frost: 0,
         fence,

@@ -6,8 +6,11 @@ use super::{
     open::{Attempt, ids},
     spent,
 };
-use crate::store::{
-    Store, StoreError, Tx, jobs::Fence, now_ms, number, sql, statement::Statement, traffic,
+use crate::{
+    model::blob_key::BlobKey,
+    store::{
+        Store, StoreError, Tx, jobs::Fence, now_ms, number, sql, statement::Statement, traffic,
+    },
 };
 
 /// Retention of rows whose blob is never stored, for example because its file was deleted.
@@ -39,16 +42,18 @@ pub(crate) enum Outcome {
 }
 
 impl Store {
-    /// Lists the unconfirmed purchases of a blob, the latest first.
+    /// Lists the unconfirmed purchases of a blob that a vault ordered, the latest first.
     pub(crate) async fn unconfirmed_purchases(
         &self,
         blob: &BlobId,
+        payer: &str,
     ) -> Result<Vec<UnconfirmedPurchase>, StoreError> {
         let rows: Vec<(String, i64, i64)> = sqlx::query_as(
-            "SELECT publisher, attempts, frost FROM unconfirmed_purchases WHERE blob = $1 \
+            "SELECT publisher, attempts, frost FROM unconfirmed_purchases WHERE blob IN ($1, $2) \
              ORDER BY at_ms DESC",
         )
-        .bind(&blob.as_bytes()[..])
+        .bind(ledger_key(blob, payer))
+        .bind(ledger_key(blob, ""))
         .fetch_all(&self.readers)
         .await?;
         let purchase = |(publisher, attempts, frost)| UnconfirmedPurchase {
@@ -66,7 +71,7 @@ impl Store {
         attempt: &Attempt<'_>,
         outcome: Outcome,
     ) -> Result<(), StoreError> {
-        let Attempt { blob, publisher, frost, .. } = attempt;
+        let Attempt { blob, payer, publisher, frost, .. } = attempt;
         let (mut tx, now) = (self.write().await?, now_ms());
         fence.hold(&mut tx).await?;
         let counted = if outcome == Outcome::Unknown { *frost } else { 0 };
@@ -89,7 +94,7 @@ impl Store {
         };
         if let Some(statement) = statement {
             sqlx::query(statement)
-                .bind(&blob.as_bytes()[..])
+                .bind(ledger_key(blob, payer))
                 .bind(*publisher)
                 .execute(&mut *tx)
                 .await?;
@@ -102,23 +107,38 @@ impl Store {
         &self,
         fence: Fence,
         quilt: &BlobId,
-        files: &[BlobId],
+        payer: &str,
+        files: &[BlobKey],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        write_off(&mut tx, quilt, files).await?;
+        write_off(&mut tx, quilt, payer, files).await?;
         Ok(tx.commit().await?)
     }
 }
 
+/// Returns the value of the `blob` column. It includes the paying vault, so that one vault never inherits another's estimate.
+fn ledger_key(blob: &BlobId, payer: &str) -> Vec<u8> {
+    [&blob.as_bytes()[..], payer.as_bytes()].concat()
+}
+
 /// Reserves budget for an attempt and records it as possibly paid. Returns false if the budget is too small.
 pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, StoreError> {
-    let Attempt { blob, publisher, frost, max_frost_per_day, estimate, .. } = attempt;
+    let Attempt { blob, payer, publisher, frost, max_frost_per_day, estimate, .. } = attempt;
     let now = now_ms();
     let needed = frost.saturating_sub(spent::held(tx, blob, publisher, now).await?);
     if !spent::reserve(tx, blob, needed, *max_frost_per_day, now).await? {
         return Ok(false);
     }
+    // Older control planes recorded purchases without their payer.
+    sqlx::query(
+        "UPDATE unconfirmed_purchases SET blob = $1 WHERE blob = $2 \
+         AND NOT EXISTS (SELECT 1 FROM unconfirmed_purchases WHERE blob = $1)",
+    )
+    .bind(ledger_key(blob, payer))
+    .bind(ledger_key(blob, ""))
+    .execute(&mut **tx)
+    .await?;
     if *estimate > 0 {
         sqlx::query(
             "INSERT INTO unconfirmed_purchases (blob, publisher, attempts, frost, at_ms) \
@@ -127,7 +147,7 @@ pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, 
              ELSE unconfirmed_purchases.attempts + 1 END, \
              frost = excluded.frost, at_ms = excluded.at_ms",
         )
-        .bind(&blob.as_bytes()[..])
+        .bind(ledger_key(blob, payer))
         .bind(*publisher)
         .bind(sql(*estimate))
         .bind(sql(now))
@@ -138,9 +158,9 @@ pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, 
 }
 
 /// Deletes the unconfirmed purchases of a blob.
-pub(super) async fn clear(tx: &mut Tx, blob: &BlobId) -> Result<(), StoreError> {
+pub(super) async fn clear(tx: &mut Tx, blob: &BlobId, payer: &str) -> Result<(), StoreError> {
     sqlx::query("DELETE FROM unconfirmed_purchases WHERE blob = $1")
-        .bind(&blob.as_bytes()[..])
+        .bind(ledger_key(blob, payer))
         .execute(&mut **tx)
         .await?;
     Ok(())
@@ -152,15 +172,16 @@ pub(super) async fn clear(tx: &mut Tx, blob: &BlobId) -> Result<(), StoreError> 
 pub(super) async fn write_off(
     tx: &mut Tx,
     blob: &BlobId,
-    files: &[BlobId],
+    payer: &str,
+    files: &[BlobKey],
 ) -> Result<(), StoreError> {
     let costs: Vec<i64> =
         sqlx::query_scalar("SELECT frost FROM unconfirmed_purchases WHERE blob = $1")
-            .bind(&blob.as_bytes()[..])
+            .bind(ledger_key(blob, payer))
             .fetch_all(&mut **tx)
             .await?;
     sqlx::query("UPDATE unconfirmed_purchases SET frost = 0 WHERE blob = $1")
-        .bind(&blob.as_bytes()[..])
+        .bind(ledger_key(blob, payer))
         .execute(&mut **tx)
         .await?;
     let frost = costs.into_iter().map(number).fold(0, u64::saturating_add);
@@ -172,7 +193,7 @@ pub(super) async fn write_off(
     update.bind(share).push(", estimated_cost_frost = estimated_cost_frost + ").bind(share);
     update.push(" WHERE id IN ").list(ids(files));
     update.build().execute(&mut **tx).await?;
-    traffic::paid(tx, ids(files).collect(), frost, frost).await
+    traffic::paid(tx, payer, frost, frost).await
 }
 
 /// Deletes the rows that have outlived [`RETENTION_MS`].

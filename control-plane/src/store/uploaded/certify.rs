@@ -2,11 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
+use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{attempts, spent, stored};
 use crate::{
-    model::file_change::{Certification, Certified},
+    model::{
+        blob_key::BlobKey,
+        file_change::{Certification, Certified},
+    },
     store::{ROWS, StoreError, Tx, names, number, sql, statement::Statement, traffic},
 };
 
@@ -27,14 +30,16 @@ pub(in crate::store) async fn blobs(
         // The publisher had no earlier purchase to reuse.
         spent::release(tx, id, &certification.publisher).await?;
     }
-    attempts::clear(tx, id).await?;
-    let count = certification.blobs.len().max(1) as u64;
+    attempts::clear(tx, id, &certification.payer).await?;
+    let billed = billed(tx, certification).await?;
     for blob in &certification.blobs {
+        let is_billed = billed.contains(&blob.id.to_vec());
+        let share = |frost: u64| if is_billed { sql(frost / billed.len() as u64) } else { 0 };
         sqlx::query(
             "UPDATE blobs SET state = $1, content = $2, publisher = $3, \
              object = CASE WHEN $4 = '' THEN object ELSE $4 END, end_epoch = $5, \
              cost_frost = cost_frost + $6, estimated_cost_frost = estimated_cost_frost + $11, \
-             problem = '', certified_at_ms = $7, \
+             problem = '', retained = '', certified_at_ms = $7, \
              next_at_ms = $7, attempts = 0, remote = '', spool = CASE WHEN ABS(epochs) > $9 \
              OR (epochs <= 0 AND $10 > $9) THEN spool ELSE '' END WHERE id = $8",
         )
@@ -43,21 +48,41 @@ pub(in crate::store) async fn blobs(
         .bind(&certification.publisher)
         .bind(&certification.object)
         .bind(i64::from(certification.end_epoch))
-        .bind(sql(certification.cost_frost / count))
+        .bind(share(certification.cost_frost))
         .bind(now)
-        .bind(&blob.id.as_bytes()[..])
+        .bind(blob.id.to_vec())
         .bind(i64::from(certification.epochs))
         .bind(i64::from(certification.configured_epochs))
-        .bind(sql(certification.estimated_cost_frost / count))
+        .bind(share(certification.estimated_cost_frost))
         .execute(&mut **tx)
         .await?;
     }
     traffic::stored(tx, certification).await?;
     // What was only stored for longer is where it was.
-    let place = |blob: &Certified| (blob.id.as_bytes().to_vec(), blob.content.to_vec());
+    let place = |blob: &Certified| (blob.id.to_vec(), blob.content.to_vec());
     let places = certification.blobs.iter().map(place).filter(|place| !there.contains(place));
     let moved: Vec<Vec<u8>> = places.map(|(id, _)| id).collect();
     Ok((names::moved_with(tx, &moved).await?, moved))
+}
+
+/// Returns the keys of the rows that the paying vault uses.
+async fn billed(
+    tx: &mut Tx,
+    certification: &Certification,
+) -> Result<BTreeSet<Vec<u8>>, StoreError> {
+    let mut billed = BTreeSet::new();
+    for blobs in certification.blobs.chunks(ROWS) {
+        let mut select = Statement::new(tx, "SELECT b.id FROM blobs b WHERE b.id IN ");
+        select.list(blobs.iter().map(|blob| blob.id.to_vec()));
+        select.push(" AND (b.vault = ").bind(certification.payer.clone());
+        select.push(
+            " OR (b.vault = '' AND EXISTS (SELECT 1 FROM versions r JOIN files f ON f.id = r.file \
+             WHERE r.blob = b.id AND f.vault = ",
+        );
+        select.bind(certification.payer.clone()).push(")))");
+        billed.extend(select.build_scalar::<Vec<u8>>().fetch_all(&mut **tx).await?);
+    }
+    Ok(billed)
 }
 
 /// Those that Walrus had before, and under which ids. Only whoever holds the fence changes that.
@@ -69,7 +94,7 @@ async fn there(
     for blobs in blobs.chunks(ROWS) {
         let mut select =
             Statement::new(tx, "SELECT id, content FROM blobs WHERE state = 3 AND id IN ");
-        select.list(blobs.iter().map(|blob| blob.id.as_bytes().to_vec()));
+        select.list(blobs.iter().map(|blob| blob.id.to_vec()));
         let found: Vec<(Vec<u8>, Vec<u8>)> = select.build_as().fetch_all(&mut **tx).await?;
         there.extend(found);
     }
@@ -77,10 +102,10 @@ async fn there(
 }
 
 /// Whether Walrus has no more, or never took, what is known of these bytes. Nobody else changes that until the transaction ends.
-pub(in crate::store) async fn is_lost(tx: &mut Tx, id: &BlobId) -> Result<bool, StoreError> {
+pub(in crate::store) async fn is_lost(tx: &mut Tx, key: BlobKey) -> Result<bool, StoreError> {
     let state: Option<i64> =
         sqlx::query_scalar("UPDATE blobs SET state = state WHERE id = $1 RETURNING state")
-            .bind(&id.as_bytes()[..])
+            .bind(key.to_vec())
             .fetch_optional(&mut **tx)
             .await?;
     Ok(state.is_some_and(|state| state >= stored(VersionState::Failed)))

@@ -1,12 +1,15 @@
 //! Where else the same bytes are: what Walrus and IPFS call them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, Removable};
 
 use super::DAMAGED;
-use crate::store::{ROWS, Store, StoreError, Tx, number, statement::Statement};
+use crate::{
+    model::blob_key::BlobKey,
+    store::{ROWS, Store, StoreError, Tx, number, statement::Statement},
+};
 
 /// Bytes that Walrus has as a blob of their own.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,67 +24,69 @@ pub(crate) struct Copied {
 macro_rules! select {
     ($which:literal) => {
         concat!(
-            "SELECT id, cid, length FROM blobs WHERE ",
+            "SELECT content, cid, length FROM blobs WHERE ",
             $which,
-            " = $1 AND cid <> '' AND state = 3 AND content = id LIMIT 1"
+            " = $1 AND cid <> '' AND state = 3 AND LENGTH(content) = 32 LIMIT 1"
         )
     };
 }
 
 type Row = (Vec<u8>, String, i64);
 
-/// Selects what uploaded bytes are called: by themselves, where Walrus has them, and in IPFS.
-macro_rules! called {
-    ($by:literal) => {
-        concat!("SELECT id, content, cid FROM blobs WHERE cid <> '' AND ", $by, " IN ")
-    };
-}
-
-type Called = (Vec<u8>, Vec<u8>, String);
-
-/// All that bytes are called which were uploaded here and have one of `names`: an edge gives them to whoever asks for any of it.
+/// Returns every ID of the uploaded bytes that have one of `names`: their blob ID, their CID, and their patch ID in each vault.
 pub(in crate::store) async fn called(
     tx: &mut Tx,
     names: &[&Removable],
 ) -> Result<Vec<BTreeSet<Removable>>, StoreError> {
-    let mut found = BTreeSet::new();
-    for names in names.chunks(ROWS) {
-        let contents = names.iter().filter(|name| name.cid().is_none());
-        let contents: Vec<Vec<u8>> = contents.map(|name| name.id().to_vec()).collect();
-        let cids: Vec<String> =
-            names.iter().filter_map(|name| name.cid()).map(ToString::to_string).collect();
-        // One column at a time: each has an index.
-        if !contents.is_empty() {
-            for by in [called!("id"), called!("content")] {
-                let mut select = Statement::new(tx, by);
-                select.list(contents.iter().cloned());
-                found.extend(select.build_as::<Called>().fetch_all(&mut **tx).await?);
+    // All rows of the same bytes have the same CID.
+    let mut cids: BTreeSet<String> =
+        names.iter().filter_map(|name| name.cid()).map(ToString::to_string).collect();
+    let contents = names.iter().filter(|name| name.cid().is_none());
+    let contents: Vec<ContentId> = contents.map(|name| name.id()).collect();
+    for contents in contents.chunks(ROWS) {
+        cids.extend(cids_of(tx, contents).await?);
+    }
+    let mut found: BTreeMap<String, BTreeSet<Removable>> = BTreeMap::new();
+    for cids in Vec::from_iter(cids).chunks(ROWS) {
+        let mut select =
+            Statement::new(tx, "SELECT id, content, cid FROM blobs WHERE cid <> '' AND cid IN ");
+        select.list(cids.iter().cloned());
+        let rows: Vec<(Vec<u8>, Vec<u8>, String)> = select.build_as().fetch_all(&mut **tx).await?;
+        for (key, content, cid) in rows {
+            let blob = BlobKey::parse(&key).ok_or(DAMAGED)?.blob();
+            let ipfs = Removable::Ipfs(cid.parse().map_err(|_| DAMAGED)?);
+            let names = found.entry(cid).or_default();
+            names.extend([ipfs, ContentId::Blob(blob).into()]);
+            // Of a file that is to share a quilt it is not known yet.
+            if !content.is_empty() {
+                names.insert(ContentId::try_from(&content[..]).map_err(|_| DAMAGED)?.into());
             }
         }
-        if !cids.is_empty() {
-            let mut select = Statement::new(tx, called!("cid"));
-            select.list(cids);
-            found.extend(select.build_as::<Called>().fetch_all(&mut **tx).await?);
-        }
     }
-    found.iter().map(all_names).collect()
+    Ok(found.into_values().collect())
 }
 
-fn all_names((id, content, cid): &Called) -> Result<BTreeSet<Removable>, StoreError> {
-    let id = BlobId::try_from(&id[..]).map_err(|_| DAMAGED)?;
-    let cid = cid.parse().map_err(|_| DAMAGED)?;
-    let mut names = BTreeSet::from([Removable::Ipfs(cid), ContentId::Blob(id).into()]);
-    // Of a file that is to share a quilt it is not known yet.
-    if !content.is_empty() {
-        names.insert(ContentId::try_from(&content[..]).map_err(|_| DAMAGED)?.into());
-    }
-    Ok(names)
+/// Returns the CIDs of the uploads that have one of these patch IDs or blob IDs.
+async fn cids_of(tx: &mut Tx, contents: &[ContentId]) -> Result<Vec<String>, StoreError> {
+    let mut select = Statement::new(tx, "WITH sought (id, upper_id) AS (VALUES ");
+    select.rows(contents, |row, content| {
+        row.bind(content.to_vec()).bind(BlobKey::range(&content.blob()).1);
+    });
+    select.push(
+        ") SELECT COALESCE( \
+           (SELECT b.cid FROM blobs b WHERE b.content = s.id AND LENGTH(b.cid) > 0 LIMIT 1), \
+           (SELECT b.cid FROM blobs b WHERE LENGTH(s.id) = 32 AND b.id >= s.id AND b.id < s.upper_id \
+            AND LENGTH(b.cid) > 0 ORDER BY b.id LIMIT 1), '') FROM sought s",
+    );
+    let mut cids: Vec<String> = select.build_scalar().fetch_all(&mut **tx).await?;
+    cids.retain(|cid| !cid.is_empty());
+    Ok(cids)
 }
 
 impl Store {
     /// What IPFS calls a blob that was uploaded here.
     pub(crate) async fn copy_of_blob(&self, id: &BlobId) -> Result<Option<Copied>, StoreError> {
-        let row: Option<Row> = sqlx::query_as(select!("id"))
+        let row: Option<Row> = sqlx::query_as(select!("content"))
             .bind(&id.as_bytes()[..])
             .fetch_optional(&self.readers)
             .await?;

@@ -32,6 +32,8 @@ pub(crate) struct EndingFiles {
 pub(crate) struct Renewal {
     pub(crate) blob: BlobId,
     pub(crate) epochs: Epochs,
+    /// The ID of the vault that pays: one of those that have renewal enabled.
+    pub(crate) payer: String,
     /// Whether it is known when it ends.
     pub(crate) has_end: bool,
 }
@@ -49,6 +51,7 @@ from_row! {
         place: Vec<u8>,
         epochs: i64,
         is_exact: i64,
+        payer: String,
         end_epoch: i64,
     }
 }
@@ -165,7 +168,7 @@ impl Store {
         let rows: Vec<RenewalRow> = sqlx::query_as(
             "SELECT SUBSTR(b.content, 1, 32) AS place, MAX(ABS(b.epochs)) AS epochs, \
              MIN(CASE WHEN b.epochs > 0 THEN 1 ELSE 0 END) AS is_exact, \
-             MAX(b.end_epoch) AS end_epoch FROM blobs b \
+             MAX(b.end_epoch) AS end_epoch, MIN(v.id) AS payer FROM blobs b \
              JOIN versions r ON r.blob = b.id \
              JOIN files f ON f.id = r.file AND f.current = r.number JOIN vaults v ON v.id = f.vault \
              WHERE b.state = 3 AND b.spool = '' AND b.end_epoch IN (0, $1) AND f.trashed_at_ms = 0 \
@@ -180,7 +183,7 @@ impl Store {
         let renewal = |row: RenewalRow| {
             let blob = BlobId::try_from(&row.place[..]).map_err(|_| DAMAGED)?;
             let epochs = Epochs(if row.is_exact == 1 { row.epochs } else { -row.epochs });
-            Ok(Renewal { blob, epochs, has_end: row.end_epoch > 0 })
+            Ok(Renewal { blob, epochs, payer: row.payer, has_end: row.end_epoch > 0 })
         };
         rows.into_iter().map(renewal).collect()
     }
@@ -211,7 +214,7 @@ impl Store {
     /// The BLAKE3 of a blob that was uploaded; none if it is a quilt, whose files were, or if only Walrus had its bytes.
     pub(crate) async fn digest_of(&self, blob: &BlobId) -> Result<Option<[u8; 32]>, StoreError> {
         let digest: Option<Vec<u8>> = sqlx::query_scalar(
-            "SELECT digest FROM blobs WHERE id = $1 AND content = $1 AND LENGTH(digest) = 32",
+            "SELECT digest FROM blobs WHERE content = $1 AND LENGTH(digest) = 32 LIMIT 1",
         )
         .bind(&blob.as_bytes()[..])
         .fetch_optional(&self.readers)

@@ -5,7 +5,7 @@ use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
 use super::{DAMAGED, Epochs, attempts, spent, stored};
 use crate::{
-    model::{audit::Draft, webhook::Involved},
+    model::{audit::Draft, blob_key::BlobKey, webhook::Involved},
     store::{
         Store, StoreError, Tx, audit, jobs::Fence, now_ms, number, row::from_row, sql,
         statement::Statement,
@@ -15,12 +15,14 @@ use crate::{
 /// Bytes that are to be stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OpenBlob {
-    pub(crate) id: BlobId,
+    pub(crate) id: BlobKey,
     pub(crate) length: u64,
     /// BLAKE3.
     pub(crate) digest: [u8; 32],
-    /// Of whoever brought them first.
-    pub(crate) owner: String,
+    /// The ID of the vault that pays for them.
+    pub(crate) vault: String,
+    /// Whether they were received before rows belonged to vaults.
+    pub(crate) is_legacy: bool,
     /// By their content.
     pub(crate) media_type: String,
     /// Where they are kept.
@@ -59,7 +61,9 @@ pub(crate) struct Attempt<'a> {
     /// The blob that it will be there: one of `of`, or their quilt.
     pub(crate) blob: BlobId,
     /// Which of the open ones it is about; none if they are there already.
-    pub(crate) of: &'a [BlobId],
+    pub(crate) of: &'a [BlobKey],
+    /// The ID of the vault that pays.
+    pub(crate) payer: &'a str,
     /// The number of this try, from 1. Several publishers may be asked in one.
     pub(crate) attempt: u32,
     pub(crate) publisher: &'a str,
@@ -87,7 +91,8 @@ from_row! {
         id: Vec<u8>,
         length: i64,
         digest: Vec<u8>,
-        owner: String,
+        vault: String,
+        legacy_vaults: i64,
         media_type: String,
         state: i64,
         spool: String,
@@ -116,8 +121,13 @@ macro_rules! backend {
 macro_rules! select {
     ($($and:tt)*) => {
         concat!(
-            "SELECT b.id, b.length, b.digest, b.owner, b.media_type, b.state, b.spool, b.epochs, \
-             b.batches, b.received_at_ms, b.attempts, b.asked, b.content, b.end_epoch, b.remote, ",
+            "SELECT b.id, b.length, b.digest, b.media_type, b.state, b.spool, b.epochs, \
+             b.batches, b.received_at_ms, b.attempts, b.asked, b.content, b.end_epoch, b.remote, \
+             CASE WHEN b.vault <> '' THEN b.vault ELSE COALESCE((SELECT f.vault FROM versions r \
+             JOIN files f ON f.id = r.file WHERE r.blob = b.id \
+             ORDER BY r.created_at_ms LIMIT 1), '') END AS vault, \
+             CASE WHEN b.vault <> '' THEN 0 ELSE (SELECT COUNT(DISTINCT f.vault) FROM versions r \
+             JOIN files f ON f.id = r.file WHERE r.blob = b.id) END AS legacy_vaults, ",
             backend!(),
             " AS backend FROM blobs b WHERE b.spool <> '' AND ",
             $($and)*
@@ -138,14 +148,16 @@ impl Row {
         let is_there = self.state == stored(VersionState::Certified);
         let end_epoch = u32::try_from(self.end_epoch).map_err(|_| DAMAGED)?;
         Ok(OpenBlob {
-            id: BlobId::try_from(&self.id[..]).map_err(|_| DAMAGED)?,
+            id: BlobKey::parse(&self.id).ok_or(DAMAGED)?,
             length: number(self.length),
             digest: self.digest[..].try_into().map_err(|_| DAMAGED)?,
-            owner: self.owner,
+            vault: self.vault,
+            is_legacy: self.legacy_vaults > 0,
             media_type: self.media_type,
             spool: self.spool,
             epochs: Epochs(self.epochs),
-            batches: self.batches != 0,
+            // Bytes that several vaults share stay out of quilts.
+            batches: self.batches != 0 && self.legacy_vaults <= 1,
             quilt,
             end_epoch: is_there.then_some(end_epoch),
             received_at_ms: number(self.received_at_ms),
@@ -258,7 +270,7 @@ impl Store {
     pub(crate) async fn postpone_blobs(
         &self,
         fence: Fence,
-        blobs: &[BlobId],
+        blobs: &[BlobKey],
         problem: &str,
         needs_operator: bool,
         next_at_ms: u64,
@@ -275,7 +287,7 @@ impl Store {
         &self,
         fence: Fence,
         blob: &BlobId,
-        blobs: &[BlobId],
+        blobs: &[BlobKey],
         problem: &str,
         next_at_ms: u64,
     ) -> Result<(), StoreError> {
@@ -291,41 +303,13 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// They are not stored, and this is why; what is there already ends when it does. `blob` is what they would have been on
-    /// Walrus.
-    pub(crate) async fn give_up_blobs(
-        &self,
-        fence: Fence,
-        blob: &BlobId,
-        blobs: &[BlobId],
-        problem: &str,
-    ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        spent::settle(&mut tx, blob, 0, now_ms()).await?;
-        attempts::write_off(&mut tx, blob, blobs).await?;
-        // Failures of the last day are counted by this time, and these may have been tried for longer. Nothing else reads it
-        // before bytes come again, with another.
-        let mut update = Statement::new(&tx, "UPDATE blobs SET spool = '', received_at_ms = ");
-        update.bind(sql(now_ms()));
-        update.push(", problem = CASE WHEN state = 3 THEN '' ELSE ").bind(problem.to_owned());
-        update.push(" END, state = CASE WHEN state = 3 THEN 3 ELSE ");
-        update.bind(stored(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
-        update.list(ids(blobs)).push(" RETURNING id, state");
-        let rows: Vec<(Vec<u8>, i64)> = update.build_as().fetch_all(&mut *tx).await?;
-        let failed = rows.into_iter().filter(|(_, state)| *state == stored(VersionState::Failed));
-        let failed = failed.map(|(id, _)| id).collect();
-        tell(&mut tx, "file.fail", blob, failed, json!({"problem": problem})).await?;
-        Ok(tx.commit().await?)
-    }
-
     /// Nothing is to be done with bytes that Walrus has for long enough, unless somebody wants them for longer by now.
     pub(crate) async fn let_last(&self, fence: Fence, blob: &OpenBlob) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        spent::settle(&mut tx, blob.quilt.as_ref().unwrap_or(&blob.id), 0, now_ms()).await?;
+        spent::settle(&mut tx, &blob.quilt.unwrap_or(blob.id.blob()), 0, now_ms()).await?;
         sqlx::query("UPDATE blobs SET spool = '' WHERE id = $1 AND spool = $2 AND epochs = $3")
-            .bind(&blob.id.as_bytes()[..])
+            .bind(blob.id.to_vec())
             .bind(&blob.spool)
             .bind(blob.epochs.0)
             .execute(&mut *tx)
@@ -337,14 +321,14 @@ impl Store {
     pub(crate) async fn place_blobs(
         &self,
         fence: Fence,
-        places: &[(BlobId, Option<ContentId>)],
+        places: &[(BlobKey, Option<ContentId>)],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         for (id, content) in places {
             sqlx::query("UPDATE blobs SET content = $1 WHERE id = $2 AND spool <> ''")
                 .bind(content.map(|content| content.to_vec()).unwrap_or_default())
-                .bind(&id.as_bytes()[..])
+                .bind(id.to_vec())
                 .execute(&mut *tx)
                 .await?;
         }
@@ -355,7 +339,7 @@ impl Store {
 /// What is there already is as it was.
 async fn postpone(
     tx: &mut Tx,
-    blobs: &[BlobId],
+    blobs: &[BlobKey],
     problem: &str,
     needs_operator: bool,
     next_at_ms: u64,
@@ -371,7 +355,7 @@ async fn postpone(
 }
 
 /// Writes down what becomes of some, if there are any; `blob` is what they are to be on Walrus.
-async fn tell(
+pub(super) async fn tell(
     tx: &mut Tx,
     action: &str,
     blob: &BlobId,
@@ -388,6 +372,6 @@ async fn tell(
     Ok(())
 }
 
-pub(super) fn ids(blobs: &[BlobId]) -> impl Iterator<Item = Vec<u8>> {
-    blobs.iter().map(|id| id.as_bytes().to_vec())
+pub(super) fn ids(blobs: &[BlobKey]) -> impl Iterator<Item = Vec<u8>> {
+    blobs.iter().map(|id| id.to_vec())
 }

@@ -1,10 +1,10 @@
 //! What was uploaded and lies at a Tusky endpoint, until Walrus has it.
 
-use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
+use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{DAMAGED, stored};
 use crate::{
-    model::file::FileId,
+    model::{blob_key::BlobKey, file::FileId},
     store::{Store, StoreError, imports, jobs::Fence, row::from_row, sql},
 };
 
@@ -30,7 +30,7 @@ impl Store {
     /// Where bytes go at this endpoint; none if no vault wants them there any more.
     pub(crate) async fn remote_place(
         &self,
-        blob: &BlobId,
+        blob: &BlobKey,
         backend: &str,
     ) -> Result<Option<RemotePlace>, StoreError> {
         let row: Option<Row> = sqlx::query_as(
@@ -38,7 +38,7 @@ impl Store {
              JOIN files f ON f.id = r.file JOIN vaults v ON v.id = f.vault \
              WHERE r.blob = $1 AND v.backend = $2 ORDER BY f.created_at_ms, f.id LIMIT 1",
         )
-        .bind(&blob.as_bytes()[..])
+        .bind(blob.to_vec())
         .bind(backend)
         .fetch_optional(&self.readers)
         .await?;
@@ -57,7 +57,7 @@ impl Store {
     pub(crate) async fn note_remote(
         &self,
         fence: Fence,
-        blob: &BlobId,
+        blob: &BlobKey,
         endpoint: &str,
         id: &str,
         file: &FileId,
@@ -66,7 +66,7 @@ impl Store {
         fence.hold(&mut tx).await?;
         sqlx::query("UPDATE blobs SET remote = $1 WHERE id = $2")
             .bind(format!("{endpoint} {id}"))
-            .bind(&blob.as_bytes()[..])
+            .bind(blob.to_vec())
             .execute(&mut *tx)
             .await?;
         imports::came(&mut tx, endpoint, id, file).await?;
@@ -77,12 +77,12 @@ impl Store {
     pub(crate) async fn forget_remote(
         &self,
         fence: Fence,
-        blob: &BlobId,
+        blob: &BlobKey,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         sqlx::query("UPDATE blobs SET remote = '' WHERE id = $1")
-            .bind(&blob.as_bytes()[..])
+            .bind(blob.to_vec())
             .execute(&mut *tx)
             .await?;
         Ok(tx.commit().await?)
@@ -92,7 +92,7 @@ impl Store {
     pub(crate) async fn await_remote(
         &self,
         fence: Fence,
-        blob: &BlobId,
+        blob: &BlobKey,
         problem: &str,
         next_at_ms: u64,
     ) -> Result<(), StoreError> {
@@ -105,7 +105,7 @@ impl Store {
         .bind(sql(next_at_ms))
         .bind(problem)
         .bind(stored(VersionState::Storing))
-        .bind(&blob.as_bytes()[..])
+        .bind(blob.to_vec())
         .execute(&mut *tx)
         .await?;
         Ok(tx.commit().await?)

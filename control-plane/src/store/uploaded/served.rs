@@ -10,6 +10,7 @@ use super::DAMAGED;
 use crate::{
     model::{
         audit::{Draft, detail::NAMED},
+        blob_key::BlobKey,
         file_change::Certified,
         webhook::Involved,
     },
@@ -151,7 +152,7 @@ impl Store {
         .await?;
         let certified = |(id, content): (Vec<u8>, Vec<u8>)| {
             Ok(Certified {
-                id: BlobId::try_from(&id[..]).map_err(|_| DAMAGED)?,
+                id: BlobKey::parse(&id).ok_or(DAMAGED)?,
                 content: ContentId::try_from(&content[..]).map_err(|_| DAMAGED)?,
             })
         };

@@ -58,6 +58,10 @@ fn blob(n: u8) -> BlobId {
     BlobId::from_bytes([n; 32])
 }
 
+fn key(n: u8) -> BlobKey {
+    blob(n).into()
+}
+
 async fn scene(on: Backend, renews: bool, batches: bool) -> Scene {
     let (fresh, store) = on.store().await;
     let vault = Vault {
@@ -118,8 +122,11 @@ impl Scene {
     }
 
     async fn begin(&self, n: u8, frost: u64) -> Begun {
-        let of = [blob(n)];
-        self.store.begin_attempt(self.fence, &attempts::attempt(&of, "one", frost)).await.unwrap()
+        let of = [key(n)];
+        self.store
+            .begin_attempt(self.fence, &attempts::attempt(self, &of, "one", frost))
+            .await
+            .unwrap()
     }
 
     /// Walrus has these in a blob, until this epoch.
@@ -150,7 +157,7 @@ impl Scene {
         end_epoch: u32,
         cost: u64,
     ) -> Certification {
-        let blobs = files.iter().map(|(n, content)| Certified { id: blob(*n), content: *content });
+        let blobs = files.iter().map(|(n, content)| Certified { id: key(*n), content: *content });
         Certification {
             blobs: blobs.collect(),
             told: CertifiedBlob { id: blob(told), length: 100, digest: [told; 32] },
@@ -159,10 +166,16 @@ impl Scene {
             epochs,
             configured_epochs: 26,
             end_epoch,
+            payer: self.vault.id.to_string(),
             cost_frost: cost,
             estimated_cost_frost: 0,
             fence: self.fence,
         }
+    }
+
+    async fn give_up(&self, n: u8, problem: &str) {
+        let (payer, keys) = (self.vault.id.as_str(), [key(n)]);
+        self.store.give_up_blobs(self.fence, &blob(n), payer, &keys, problem).await.unwrap();
     }
 
     async fn version(&self, name: &str) -> Version {
@@ -181,7 +194,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     assert_eq!(scene.begin(1, 0).await, Begun::Yes);
     assert!(scene.open().await.is_empty(), "somebody is at it");
     assert_eq!(scene.version("a").await.stored.state, VersionState::Storing);
-    let ids = [blob(1)];
+    let ids = [key(1)];
     scene.store.postpone_blobs(scene.fence, &ids, "one is busy", false, now_ms()).await.unwrap();
     let stored = scene.version("b").await.stored;
     assert_eq!((stored.state, &*stored.problem), (VersionState::Received, "one is busy"));
@@ -201,12 +214,12 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     assert_eq!(scene.open().await[0].end_epoch, Some(40));
     assert_eq!(scene.begin(1, 0).await, Begun::Yes);
     assert_eq!(scene.version("a").await.stored.state, VersionState::Certified);
-    scene.store.give_up_blobs(scene.fence, &ids[0], &ids, "no").await.unwrap();
+    scene.give_up(1, "no").await;
     assert_eq!(scene.version("a").await.stored.state, VersionState::Certified);
     assert_eq!(scene.store.count_open_blobs().await.unwrap(), 0);
 
     assert!(scene.upload("d", 2, 0).await);
-    scene.store.give_up_blobs(scene.fence, &blob(2), &[blob(2)], "too large").await.unwrap();
+    scene.give_up(2, "too large").await;
     let stored = scene.version("d").await.stored;
     assert_eq!((stored.state, &*stored.problem), (VersionState::Failed, "too large"));
     assert!(scene.upload("e", 2, 0).await, "it is tried anew");
@@ -271,7 +284,7 @@ async fn a_day_costs_no_more_than_it_may_whatever_becomes_of_tries(on: Backend) 
     assert_eq!(scene.begin(3, 1).await, Begun::TooDear);
 
     scene.store.run("INSERT INTO spent (id, at_ms, frost) VALUES ('old', 1, 5)").await;
-    scene.store.give_up_blobs(scene.fence, &blob(3), &[blob(3)], "no").await.unwrap();
+    scene.give_up(3, "no").await;
     let old: Option<i64> = sqlx::query_scalar("SELECT frost FROM spent WHERE id = 'old'")
         .fetch_optional(&scene.store.readers)
         .await
@@ -286,13 +299,13 @@ async fn files_of_a_quilt_are_found_by_it_and_placed_anew(on: Backend) {
     }
     assert!(scene.version("1").await.stored.content.is_none());
     let patch = |n: u8| ContentId::Patch(QuiltPatchId::new(blob(9), n.into(), 9).unwrap());
-    let places = [1, 2].map(|n| (blob(n), Some(patch(n))));
+    let places = [1, 2].map(|n| (key(n), Some(patch(n))));
     scene.store.place_blobs(scene.fence, &places).await.unwrap();
     let of = scene.store.open_blobs_of(&blob(9)).await.unwrap();
     assert_eq!(of.len(), 2);
     assert!(of.iter().all(|file| file.quilt == Some(blob(9)) && file.batches));
     assert_eq!(scene.version("1").await.stored.content, Some(patch(1)));
-    scene.store.place_blobs(scene.fence, &[(blob(2), None)]).await.unwrap();
+    scene.store.place_blobs(scene.fence, &[(key(2), None)]).await.unwrap();
     assert_eq!(scene.store.open_blobs_of(&blob(9)).await.unwrap().len(), 1);
     scene.certify(9, &[(1, patch(1))], 40, 0).await;
     assert!(scene.upload("again", 1, 0).await, "its quilt may end too early");
@@ -300,7 +313,7 @@ async fn files_of_a_quilt_are_found_by_it_and_placed_anew(on: Backend) {
     assert!(scene.store.open_blobs_of(&blob(9)).await.unwrap().is_empty(), "it is made already");
     assert_eq!(scene.store.digest_of(&blob(9)).await.unwrap(), None);
     let inside = scene.store.certified_in(&blob(9)).await.unwrap();
-    assert_eq!(inside, [Certified { id: blob(1), content: patch(1) }]);
+    assert_eq!(inside, [Certified { id: key(1), content: patch(1) }]);
 }
 
 async fn regions_are_noted_once_each_for_all_that_is_in_a_blob(on: Backend) {
@@ -374,13 +387,13 @@ async fn whoever_lost_the_turn_writes_nothing(on: Backend) {
     scene.store.leave_job(scene.fence).await.unwrap();
     let next = scene.store.take_job("storing", "another", Duration::from_secs(60)).await;
     next.unwrap().unwrap();
-    let (store, fence, ids) = (&scene.store, scene.fence, [blob(1)]);
+    let (store, fence, ids) = (&scene.store, scene.fence, [key(1)]);
     let lost = |done: Result<(), StoreError>| matches!(done, Err(StoreError::Superseded { .. }));
     assert!(lost(store.postpone_blobs(fence, &ids, "", false, 0).await));
-    assert!(lost(store.give_up_blobs(fence, &ids[0], &ids, "").await));
+    assert!(lost(store.give_up_blobs(fence, &blob(1), "", &ids, "").await));
     assert!(lost(store.let_last(fence, &scene.open().await[0]).await));
     assert!(lost(store.place_blobs(fence, &[(ids[0], None)]).await));
-    assert!(lost(store.note_served(fence, "here", &ids).await));
+    assert!(lost(store.note_served(fence, "here", &[blob(1)]).await));
     assert!(lost(store.take_over_storing(fence).await));
     assert!(lost(store.expire_blobs(fence, 99).await.map(drop)));
     assert_eq!(scene.open().await.len(), 1);

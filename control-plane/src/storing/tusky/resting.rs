@@ -7,9 +7,10 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use wcdn_proto::{BlobId, OriginName};
+use wcdn_proto::OriginName;
 
 use crate::{
+    model::blob_key::BlobKey,
     store::{now_ms, uploaded::open::OpenBlob},
     storing::{
         Turn,
@@ -74,7 +75,7 @@ impl Turn {
     pub(in crate::storing) async fn without_resting(
         &self,
         due: Vec<OpenBlob>,
-        under_way: &BTreeSet<BlobId>,
+        under_way: &BTreeSet<BlobKey>,
     ) -> Vec<OpenBlob> {
         let (now, mut others) = (Instant::now(), Vec::new());
         let mut waiting: BTreeMap<String, (Rest, Vec<OpenBlob>)> = BTreeMap::new();
@@ -97,9 +98,9 @@ impl Turn {
                 // As if it had been tried.
                 let (problem, next, asked) = (why.clone(), Next::Late, LEAST_TRIES);
                 let failure = Failure { problem, next, needs_operator: false, asked };
-                self.put_off(&blob.id, &[&blob], &failure).await;
+                self.put_off(&blob.id.blob(), &[&blob], &failure).await;
             }
-            let ids: Vec<BlobId> = young.iter().map(|blob| blob.id).collect();
+            let ids: Vec<BlobKey> = young.iter().map(|blob| blob.id).collect();
             if ids.is_empty() {
                 continue;
             }

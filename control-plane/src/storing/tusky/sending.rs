@@ -101,8 +101,9 @@ impl Turn {
     async fn note_attempt(&self, name: &OriginName, blob: &OpenBlob) -> Result<(), RemoteError> {
         let limit = u64::try_from(self.limit(blob.length).as_millis()).unwrap_or(u64::MAX);
         let attempt = Attempt {
-            blob: blob.id,
+            blob: blob.id.blob(),
             of: &[blob.id],
+            payer: &blob.vault,
             attempt: blob.attempts.saturating_add(1),
             publisher: name.as_str(),
             until_ms: now_ms().saturating_add(limit),

@@ -10,11 +10,17 @@ on_both!(
 );
 
 /// An attempt within a daily budget of 100.
-pub(super) fn attempt<'a>(of: &'a [BlobId; 1], publisher: &'a str, frost: u64) -> Attempt<'a> {
-    let (blob, until_ms) = (of[0], now_ms() + DAY_MS);
+pub(super) fn attempt<'a>(
+    scene: &'a Scene,
+    of: &'a [BlobKey; 1],
+    publisher: &'a str,
+    frost: u64,
+) -> Attempt<'a> {
+    let (blob, until_ms) = (of[0].blob(), now_ms() + DAY_MS);
     Attempt {
         blob,
         of,
+        payer: scene.vault.id.as_str(),
         attempt: 1,
         publisher,
         until_ms,
@@ -27,8 +33,8 @@ pub(super) fn attempt<'a>(of: &'a [BlobId; 1], publisher: &'a str, frost: u64) -
 impl Scene {
     /// Starts an attempt that the budget allows, and fails it.
     pub(super) async fn fail(&self, n: u8, publisher: &str, frost: u64, outcome: Outcome) {
-        let of = [blob(n)];
-        let attempt = attempt(&of, publisher, frost);
+        let of = [key(n)];
+        let attempt = attempt(self, &of, publisher, frost);
         assert_eq!(self.store.begin_attempt(self.fence, &attempt).await.unwrap(), Begun::Yes);
         self.store.fail_attempt(self.fence, &attempt, outcome).await.unwrap();
     }
@@ -48,7 +54,8 @@ async fn server_errors_count_once_for_each_blob_and_publisher(on: Backend) {
     scene.fail(1, "one", 50, Outcome::RetryRejected).await;
     scene.store.take_over_storing(scene.fence).await.unwrap();
     assert_eq!(scene.spent().await, 100);
-    let purchases = scene.store.unconfirmed_purchases(&blob(1)).await.unwrap();
+    let purchases =
+        scene.store.unconfirmed_purchases(&blob(1), scene.vault.id.as_str()).await.unwrap();
     let attempts: BTreeMap<_, _> =
         purchases.iter().map(|it| (&*it.publisher, it.attempts)).collect();
     assert_eq!(attempts, BTreeMap::from([("one", 4), ("two", 2)]));
@@ -61,7 +68,14 @@ async fn a_hold_is_released_when_nothing_was_bought(on: Backend) {
     let scene = scene(on, false, false).await;
     scene.upload("a", 1, 0).await;
     scene.fail(1, "one", 50, Outcome::Unpaid).await;
-    assert!(scene.store.unconfirmed_purchases(&blob(1)).await.unwrap().is_empty());
+    assert!(
+        scene
+            .store
+            .unconfirmed_purchases(&blob(1), scene.vault.id.as_str())
+            .await
+            .unwrap()
+            .is_empty()
+    );
     scene.fail(1, "one", 50, Outcome::ServerError).await;
     scene.fail(1, "one", 50, Outcome::NotRegistered).await;
     assert_eq!(scene.spent().await, 0);
@@ -84,7 +98,14 @@ async fn a_reused_purchase_counts_once_and_is_recorded_as_an_estimate(on: Backen
         assert_eq!(scene.spent().await, 30 * i64::from(n));
         let stored = scene.version(&n.to_string()).await.stored;
         assert_eq!((stored.cost_frost, stored.estimated_cost_frost), (30, 30));
-        assert!(scene.store.unconfirmed_purchases(&blob(n)).await.unwrap().is_empty());
+        assert!(
+            scene
+                .store
+                .unconfirmed_purchases(&blob(n), scene.vault.id.as_str())
+                .await
+                .unwrap()
+                .is_empty()
+        );
     }
 }
 
@@ -94,7 +115,7 @@ async fn a_blob_that_is_given_up_keeps_its_estimated_cost(on: Backend) {
     scene.fail(1, "one", 30, Outcome::Unknown).await;
     scene.fail(1, "two", 30, Outcome::NotRegistered).await;
     scene.store.run("UPDATE audit_head SET wanted = 'file.failed'").await;
-    scene.store.give_up_blobs(scene.fence, &blob(1), &[blob(1)], "timeout").await.unwrap();
+    scene.give_up(1, "timeout").await;
     let event = &scene.store.outbox().await[0]["data"];
     assert!(event["costFrost"] == 30 && event["estimatedCostFrost"] == 30, "{event}");
     let stored = scene.version("a").await.stored;
@@ -102,6 +123,10 @@ async fn a_blob_that_is_given_up_keeps_its_estimated_cost(on: Backend) {
         (stored.state, stored.cost_frost, stored.estimated_cost_frost),
         (VersionState::Failed, 30, 30)
     );
-    scene.store.write_off_quilt(scene.fence, &blob(1), &[blob(1)]).await.unwrap();
+    scene
+        .store
+        .write_off_quilt(scene.fence, &blob(1), scene.vault.id.as_str(), &[key(1)])
+        .await
+        .unwrap();
     assert_eq!(scene.version("a").await.stored.cost_frost, 30, "an estimate is charged once");
 }

@@ -27,8 +27,12 @@ async fn what_every_publisher_refuses_is_told_once_for_each_reason(on: Backend) 
     let scene = scene(on, false, false).await;
     scene.store.run("UPDATE audit_head SET wanted = 'file.delayed'").await;
     let refuse = async |problem: &str, at_ms| {
-        let ids = [blob(1)];
-        scene.store.postpone_refused(scene.fence, &ids[0], &ids, problem, at_ms).await.unwrap();
+        let ids = [key(1)];
+        scene
+            .store
+            .postpone_refused(scene.fence, &ids[0].blob(), &ids, problem, at_ms)
+            .await
+            .unwrap();
     };
     let next_try = async || scene.version("a").await.stored.next_try_at_ms;
     scene.upload("a", 1, 0).await;
@@ -50,11 +54,11 @@ async fn what_every_publisher_refuses_is_told_once_for_each_reason(on: Backend) 
 
 async fn somebody_is_needed_for_as_long_as_the_last_try_said_so(on: Backend) {
     let scene = scene(on, false, false).await;
-    let (store, fence, ids) = (&scene.store, scene.fence, [blob(1)]);
+    let (store, fence, ids) = (&scene.store, scene.fence, [key(1)]);
     let needs_operator = async || scene.version("a").await.stored.needs_operator;
     scene.upload("a", 1, 0).await;
     assert!(!needs_operator().await, "it was not tried yet");
-    store.postpone_refused(fence, &ids[0], &ids, "it is too large", 7).await.unwrap();
+    store.postpone_refused(fence, &ids[0].blob(), &ids, "it is too large", 7).await.unwrap();
     assert!(needs_operator().await);
     store.postpone_blobs(fence, &ids, "one is busy", false, 9).await.unwrap();
     assert!(!needs_operator().await);

@@ -17,7 +17,7 @@ async fn is_stored_by(scene: &Scene, backend: &str) {
 
 async fn what_lies_at_tusky_is_known_there_until_walrus_has_it(on: Backend) {
     let scene = scene(on, false, false).await;
-    let (store, fence, id) = (&scene.store, scene.fence, blob(1));
+    let (store, fence, id) = (&scene.store, scene.fence, key(1));
     is_stored_by(&scene, "tusky").await;
     scene.upload("a", 1, 0).await;
     let place = store.remote_place(&id, "tusky").await.unwrap().unwrap();
@@ -33,7 +33,7 @@ async fn what_lies_at_tusky_is_known_there_until_walrus_has_it(on: Backend) {
 
     // Its bytes come again, and Walrus may have them no more: nobody says when they end.
     store.note_remote(fence, &id, "tusky", "991f", &place.file).await.unwrap();
-    scene.certify_for(26, 1, &[(1, ContentId::Blob(id))], 0, 0).await;
+    scene.certify_for(26, 1, &[(1, ContentId::Blob(id.blob()))], 0, 0).await;
     scene.upload("again", 1, 0).await;
     let open = scene.open_at(Storer::Tusky).await.remove(0);
     assert_eq!((open.end_epoch, open.remote.as_str()), (Some(0), ""), "it may be gone there");

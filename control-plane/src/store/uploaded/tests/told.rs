@@ -13,9 +13,9 @@ async fn storing_is_told_once_however_many_tries_it_takes(on: Backend) {
     scene.upload("a", 1, 0).await;
     for _ in 0..2 {
         assert_eq!(scene.begin(1, 0).await, Begun::Yes);
-        scene.store.postpone_blobs(scene.fence, &[blob(1)], "busy", false, 0).await.unwrap();
+        scene.store.postpone_blobs(scene.fence, &[key(1)], "busy", false, 0).await.unwrap();
     }
-    scene.store.give_up_blobs(scene.fence, &blob(1), &[blob(1)], "no").await.unwrap();
+    scene.give_up(1, "no").await;
     // The same bytes are sent again.
     scene.upload("a", 1, 0).await;
     assert_eq!(scene.begin(1, 0).await, Begun::Yes);
@@ -31,7 +31,7 @@ async fn a_failure_counts_from_when_it_was_given_up(on: Backend) {
     // It is tried for a day.
     scene.store.run("UPDATE blobs SET received_at_ms = 1").await;
     assert_eq!(failed(now_ms()).await, 0);
-    scene.store.give_up_blobs(scene.fence, &blob(1), &[blob(1)], "no money").await.unwrap();
+    scene.give_up(1, "no money").await;
     assert_eq!((failed(now_ms()).await, failed(now_ms() + DAY_MS + 1).await), (1, 0));
     scene.upload("a", 1, 0).await;
     assert_eq!(failed(now_ms()).await, 0, "it is tried anew");
