@@ -25,6 +25,7 @@ pub(crate) mod pins;
 pub(crate) mod preloads;
 pub(crate) mod receipts;
 pub(crate) mod reserved_names;
+pub(crate) mod retry;
 pub(crate) mod streams;
 pub(crate) mod uploads;
 pub(crate) mod vaults;

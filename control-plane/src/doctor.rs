@@ -9,6 +9,7 @@ mod check;
 mod fleet;
 mod public_urls;
 mod publishers;
+mod quilts;
 mod self_tests;
 mod storage_nodes;
 
@@ -70,12 +71,13 @@ impl Doctor {
         let known = nodes.tracker.lock().nodes(Instant::now());
         let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
         let edges = self_tests::describe(nodes, &known).await;
-        let (regions, urls, publishers, database, committee) = tokio::join!(
+        let (regions, urls, publishers, database, committee, quilts) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(&self.http, health, &edges.tested, blob, self.is_public_network),
             publishers::check(health, store),
             fleet::database_clock(store),
             storage_nodes::read_committee(committees),
+            Box::pin(quilts::check(store)),
         );
         let mut checks = fleet::nodes(&known, &stopped);
         checks.extend(edges.skipped);
@@ -95,6 +97,7 @@ impl Doctor {
             urls.expiries,
         ));
         checks.extend(fleet::exposure(&edges.tested));
+        checks.extend(quilts);
         Ok(checks)
     }
 }

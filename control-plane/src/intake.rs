@@ -16,6 +16,7 @@ mod identity;
 mod inlet;
 mod media;
 mod scanner;
+mod share;
 mod sweep;
 mod writers;
 mod writing;
@@ -177,6 +178,7 @@ impl Intake {
         let _room = self.room()?;
         let size = head.size.unwrap_or(0);
         self.fits(&head.vault, head.max_file, size)?;
+        self.check_share(&head.vault, size).await?;
         if self.0.spool.free().await? < size {
             return Err(Refusal::SpoolFull);
         }

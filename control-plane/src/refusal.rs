@@ -175,6 +175,10 @@ refusals! {
     NotEncrypted { vault: String } => FailedPrecondition, "FILE_NOT_ENCRYPTED",
     /// Files do not move between vaults of which one is encrypted.
     VaultEncrypted => FailedPrecondition, "VAULT_ENCRYPTED",
+    /// Moving the file would expose the private files that share its quilt.
+    QuiltShared => FailedPrecondition, "FILE_SHARES_QUILT",
+    /// The file has failed, and its bytes are not in the spool.
+    NotRetained { name: String } => FailedPrecondition, "FILE_NOT_RETAINED",
     /// More bytes would be there that the key uploaded than may be.
     KeyFull { most: u64 } => ResourceExhausted, "KEY_FULL",
     /// There is no such file, or not for this caller.

@@ -37,6 +37,7 @@ mod preloads;
 mod read;
 mod request;
 mod reserved_names;
+mod retry;
 mod serve;
 mod stalls;
 mod system;
@@ -166,6 +167,8 @@ fn api() -> OpenApiRouter<Arc<Services>> {
         .routes(routes!(files::use_version))
         .routes(routes!(files::trash))
         .routes(routes!(files::restore))
+        .routes(routes!(retry::file))
+        .routes(routes!(retry::vault))
         .routes(routes!(files::trash_many))
         .routes(routes!(files::restore_many))
         .routes(routes!(files::delete_many))

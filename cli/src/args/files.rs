@@ -105,6 +105,15 @@ pub(crate) enum FilesCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
+    /// Retry failed uploads from the bytes that the control plane has retained
+    Retry {
+        /// File IDs, or VAULT/NAME
+        #[arg(value_name = "FILE", required_unless_present = "vault", conflicts_with = "vault")]
+        files: Vec<String>,
+        /// Retry every failed upload in this vault
+        #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
+        vault: Option<String>,
+    },
     /// Delete files with all their versions, for good, and remove them from every edge
     Rm {
         /// Ids, or VAULT/NAME

@@ -2,6 +2,7 @@
 
 mod many;
 pub(super) mod print;
+mod retry;
 
 use wcdn_proto::pb::admin::v1::{
     Change, File, GetFileRequest, ListFilesRequest, ListVersionsRequest, Tags, UpdateFileRequest,
@@ -66,6 +67,7 @@ pub(super) async fn run(
         }
         C::Trash { files, wait } => many::trash(client, output, files, &wait).await,
         C::Restore { files, wait } => many::restore(client, output, files, &wait).await,
+        C::Retry { files, vault } => retry::run(client, output, files, vault).await,
         C::Rm { files, yes, wait } => many::remove(client, output, files, yes, &wait).await,
     }
 }

@@ -79,7 +79,13 @@ pub(crate) fn rules() -> Vec<Rule> {
             "uploads-failed",
             Warning,
             above(Figure::UploadsFailed, By::Nothing, 0.0, 0),
-            "`wcdn files` shows them as failed, and why. Upload them again once that is mended.",
+            "`wcdn files` shows the cause. Fix it, then run `wcdn files retry --vault VAULT`.",
+        ),
+        rule(
+            "uploads-retained",
+            Warning,
+            above(Figure::UploadsRetained, By::Nothing, 0.0, HOUR),
+            "Failed uploads occupy the spool until `wcdn files retry` or `wcdn files rm` is run.",
         ),
         rule(
             "publisher-failing",

@@ -99,6 +99,8 @@ figures! {
         "by every node that should, or for which there is no memory";
     UploadsWaiting = "uploads_waiting", Count [] "uploads that wait", "for Walrus";
     UploadsFailed = "uploads_failed", Count [] "uploads that were given up", "of the last day";
+    UploadsRetained = "uploads_retained", Count [] "failed uploads in the spool",
+        "that wait to be retried or deleted";
     BudgetSpent = "budget_spent", Percent [] "budget for storing",
         "of storing.max_frost_per_day, within the last day";
     CertificateDays = "certificate_days", Days [] "time until the certificate ends",

@@ -182,6 +182,7 @@ impl Sources {
     async fn read_store(&self, readings: &mut Readings, now_ms: u64) -> Result<(), StoreError> {
         let stored = self.store.in_time(self.store.stored_figures(now_ms)).await?;
         readings.put_all(Figure::UploadsWaiting, stored.uploads_waiting as f64);
+        readings.put_all(Figure::UploadsRetained, stored.uploads_retained as f64);
         readings.put_all(Figure::UploadsFailed, stored.uploads_failed as f64);
         let spent = percent(stored.spent_frost, self.max_frost);
         spent.into_iter().for_each(|spent| readings.put_all(Figure::BudgetSpent, spent));

@@ -114,6 +114,7 @@ operations! {
     UseVersion: FilesWrite,
     TrashFiles: FilesWrite,
     RestoreFiles: FilesWrite,
+    RetryUploads: FilesWrite,
     DeleteFiles: FilesWrite,
     WatchFile: FilesRead,
     BeginImport: FilesWrite,
@@ -171,6 +172,7 @@ impl Operation {
                 | Self::UseVersion
                 | Self::TrashFiles
                 | Self::RestoreFiles
+                | Self::RetryUploads
                 | Self::DeleteFiles
                 | Self::WatchFile
                 | Self::ImportFiles
@@ -223,6 +225,7 @@ impl Operation {
             | Self::UseVersion
             | Self::TrashFiles
             | Self::RestoreFiles
+            | Self::RetryUploads
             | Self::SendEvent => Role::Contributor,
             _ => Role::Owner,
         }

@@ -82,6 +82,13 @@ impl FileService for Files {
         answer!(self, request, files::restore, records)
     }
 
+    async fn retry_uploads(
+        &self,
+        request: Request<admin::RetryUploadsRequest>,
+    ) -> Answer<admin::RetryUploadsResponse> {
+        answer!(self, request, crate::calls::retry::uploads, records)
+    }
+
     async fn delete_files(
         &self,
         request: Request<admin::DeleteFilesRequest>,

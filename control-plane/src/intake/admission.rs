@@ -33,6 +33,7 @@ impl Intake {
         turn: Option<&Turn>,
     ) -> Result<File, Refusal> {
         self.fits(&head.vault, head.max_file, length)?;
+        self.check_share(&head.vault, length).await?;
         let media_type = Box::pin(self.media_type(head, name, length)).await?;
         let identifying = Box::pin(self.0.identifier.go_on(&self.0.spool, name, length, following));
         let ((), Identity { id, digest, cid }) = tokio::try_join!(self.scan(name), identifying)?;

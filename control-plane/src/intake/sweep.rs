@@ -41,6 +41,9 @@ impl Intake {
                 break;
             }
         }
+        for name in store.in_time(store.release_retained()).await? {
+            spool.remove(&name).await?;
+        }
         for name in spool.left(now_ms.saturating_sub(LEFT_MS)).await? {
             spool.remove(&name).await?;
         }

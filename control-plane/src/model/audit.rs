@@ -44,7 +44,7 @@ pub(crate) enum Outcome {
 }
 
 /// What is written down, for whoever looks for it. A later version may have written something else.
-pub(crate) const ACTIONS: [&str; 83] = [
+pub(crate) const ACTIONS: [&str; 84] = [
     "alert.begin",
     "alert.end",
     "alert_channel.delete",
@@ -67,6 +67,7 @@ pub(crate) const ACTIONS: [&str; 83] = [
     "file.fail",
     "file.import",
     "file.restore",
+    "file.retry",
     "file.serve",
     "file.store",
     "file.trash",

@@ -198,6 +198,12 @@ impl Refusal {
             Self::VaultEncrypted => "each encrypted vault has keys of its own, so files do not move \
                 there or away; download the file, and upload it again"
                 .into(),
+            Self::QuiltShared => "the file shares a quilt with other private files, and moving it would \
+                expose them; download it and upload it to the destination instead"
+                .into(),
+            Self::NotRetained { name } => {
+                format!("the bytes of {name:?} are no longer on the control plane; upload the file again")
+            }
             Self::KeyFull { most } => format!(
                 "the API key has no room: all versions that it uploaded may have {} together; delete some, or raise that",
                 ByteSize::new(*most)
@@ -262,8 +268,8 @@ impl Refusal {
                     .into()
             }
             Self::SpoolFull => {
-                "there is no room for more uploads until some are stored; try again later, \
-                or raise uploads.max_spool"
+                "the upload spool, or your share of it, is full; wait for pending uploads, retry or \
+                 delete failed ones (`wcdn files retry`), or raise uploads.max_spool"
                     .into()
             }
             Self::NoUpload => "there is no such upload; begin it anew".into(),

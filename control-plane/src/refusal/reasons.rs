@@ -72,6 +72,7 @@ impl From<FileRefused> for Refusal {
             FileRefused::NoVersion { number } => Self::NoVersion { number },
             FileRefused::VaultFull { most } => Self::VaultFull { most },
             FileRefused::KeyFull { most } => Self::KeyFull { most },
+            FileRefused::QuiltShared => Self::QuiltShared,
             FileRefused::Superseded => Self::UploadBusy,
         }
     }

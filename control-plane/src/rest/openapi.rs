@@ -11,7 +11,7 @@ use super::{HOME, error::ProblemDocument, examples};
 use crate::auth::Operation;
 
 /// Calls whose name is another one than that of the operation that they are.
-pub(super) const OPERATIONS: [(&str, Operation); 15] = [
+pub(super) const OPERATIONS: [(&str, Operation); 16] = [
     ("purgeOne", Operation::Purge),
     ("getPurge", Operation::GetReceipt),
     ("getDailyReport", Operation::GetTraffic),
@@ -25,6 +25,7 @@ pub(super) const OPERATIONS: [(&str, Operation); 15] = [
     ("deleteFile", Operation::DeleteFiles),
     ("trashFile", Operation::TrashFiles),
     ("restoreFile", Operation::RestoreFiles),
+    ("retryFile", Operation::RetryUploads),
     ("uncordonNode", Operation::CordonNode),
     ("signIn", Operation::GetCaller),
 ];
@@ -59,7 +60,7 @@ const ALL: [&str; 3] = ["400", "503", "504"];
 const KEYED: [&str; 3] = ["401", "403", "429"];
 
 /// What else, by the name of the call. Whatever has a body has 413 and 415, too.
-const MORE: [(&str, &[&str]); 79] = [
+const MORE: [(&str, &[&str]); 81] = [
     ("purge", &["404", "409"]),
     ("purgeOne", &["409"]),
     ("getPurge", &["404"]),
@@ -125,6 +126,8 @@ const MORE: [(&str, &[&str]); 79] = [
     ("useVersion", &["404"]),
     ("trashFile", &["404"]),
     ("restoreFile", &["404", "409"]),
+    ("retryFile", &["404", "409"]),
+    ("retryUploads", &["404"]),
     ("getImport", &["404"]),
     ("stopImport", &["404"]),
     ("listImportFiles", &["404"]),

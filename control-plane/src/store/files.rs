@@ -46,6 +46,8 @@ pub(crate) enum FileRefused {
     VaultFull { most: u64 },
     /// More bytes would be there that the key uploaded than may be.
     KeyFull { most: u64 },
+    /// The move would expose other private files.
+    QuiltShared,
     /// It is of an upload to which somebody else writes by now.
     Superseded,
 }

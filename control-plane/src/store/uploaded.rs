@@ -10,6 +10,7 @@
 //! - `spent`: what a day cost
 //! - `certify`: Walrus has them
 //! - `copies`: where else the same bytes are
+//! - `mixed`: quilts with files of several vaults
 //! - `served`: regions that have fetched them
 //! - `ends`: until when they are there
 
@@ -17,6 +18,7 @@ pub(crate) mod attempts;
 pub(super) mod certify;
 pub(crate) mod copies;
 pub(crate) mod ends;
+pub(crate) mod mixed;
 pub(crate) mod open;
 pub(crate) mod remote;
 mod retained;

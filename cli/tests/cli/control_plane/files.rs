@@ -7,9 +7,10 @@ use wcdn_proto::pb::admin::v1::{
     DeleteFilesRequest, DeleteFilesResponse, File, FileResult, GetFileRequest, GetFileResponse,
     GetUploadRequest, GetUploadResponse, ListFilesRequest, ListFilesResponse, ListVersionsRequest,
     ListVersionsResponse, PurgeRequest, PurgeResponse, RestoreFilesRequest, RestoreFilesResponse,
-    TrashFilesRequest, TrashFilesResponse, UpdateFileRequest, UpdateFileResponse,
-    UploadFileRequest, UploadFileResponse, UploadHead, UseVersionRequest, UseVersionResponse,
-    Version, VersionState, WatchFileRequest, WatchFileResponse, file_service_server::FileService,
+    RetryUploadsRequest, RetryUploadsResponse, TrashFilesRequest, TrashFilesResponse,
+    UpdateFileRequest, UpdateFileResponse, UploadFileRequest, UploadFileResponse, UploadHead,
+    UseVersionRequest, UseVersionResponse, Version, VersionState, WatchFileRequest,
+    WatchFileResponse, file_service_server::FileService,
 };
 
 use super::{COMMITTED_AT_MS, Service, Streamed, uploads::refused};
@@ -230,6 +231,13 @@ impl FileService for Service {
         self.note(&asked)?;
         let results = self.each(&asked.get_ref().files, |file| file.trashed_at_ms = 0);
         Ok(Response::new(RestoreFilesResponse { results, change: None }))
+    }
+
+    async fn retry_uploads(
+        &self,
+        _: Request<RetryUploadsRequest>,
+    ) -> Result<Response<RetryUploadsResponse>, Status> {
+        Err(Status::unimplemented("tested against the real control plane"))
     }
 
     async fn delete_files(

@@ -11,6 +11,8 @@ pub(crate) struct Stored {
     pub(crate) uploads_waiting: u64,
     /// What was given up within the last day.
     pub(crate) uploads_failed: u64,
+    /// Failed uploads whose bytes wait in the spool.
+    pub(crate) uploads_retained: u64,
     /// What storing cost within the last day, or may have.
     pub(crate) spent_frost: u64,
     /// Channels and webhooks, by name, and whether nothing arrives there.
@@ -23,8 +25,9 @@ const DAY_MS: u64 = 86_400_000;
 impl Store {
     pub(crate) async fn stored_figures(&self, now_ms: u64) -> Result<Stored, StoreError> {
         let day_ago = sql(now_ms.saturating_sub(DAY_MS));
-        let (waiting, failed, spent): (i64, i64, i64) = sqlx::query_as(
+        let (waiting, retained, failed, spent): (i64, i64, i64, i64) = sqlx::query_as(
             "SELECT (SELECT COUNT(*) FROM blobs WHERE spool <> ''), \
+             (SELECT COUNT(*) FROM blobs WHERE retained <> ''), \
              (SELECT COUNT(*) FROM blobs WHERE state = 4 AND received_at_ms > $1), \
              (SELECT CAST(COALESCE(SUM(frost), 0) AS BIGINT) FROM spent WHERE at_ms > $1)",
         )
@@ -45,6 +48,7 @@ impl Store {
         Ok(Stored {
             uploads_waiting: number(waiting),
             uploads_failed: number(failed),
+            uploads_retained: number(retained),
             spent_frost: number(spent),
             channels: channels.into_iter().map(fails).collect(),
             webhooks: webhooks.into_iter().map(fails).collect(),

@@ -18,6 +18,7 @@ use crate::{
     },
     store::{
         Store, StoreError, Tx, audit, imports, keys, names, now_ms, sql, tagged, traffic,
+        transaction::retry_deadlocks,
         uploaded::{self, certify, scope},
         uploads::Turn,
         vaults,
@@ -93,6 +94,15 @@ impl Store {
     }
 
     async fn add(
+        &self,
+        new: &NewVersion,
+        way: Way<'_>,
+        fence: Option<Fence>,
+    ) -> Result<Result<Added, FileRefused>, StoreError> {
+        retry_deadlocks(|| self.try_add(new, way, fence)).await
+    }
+
+    async fn try_add(
         &self,
         new: &NewVersion,
         way: Way<'_>,

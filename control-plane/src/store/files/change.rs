@@ -16,6 +16,7 @@ use crate::{
     store::{
         Store, StoreError, Tx, audit, names, now_ms, number, sql, tagged,
         transaction::{lock_vaults_of, retry_deadlocks},
+        uploaded::scope,
         vaults,
     },
 };
@@ -78,6 +79,9 @@ impl Store {
         .bind(id.as_str())
         .execute(&mut *tx)
         .await?;
+        if vault != before.vault && !scope::follow_move(&mut tx, id, &before.vault, &vault).await? {
+            return Ok(Err(FileRefused::QuiltShared));
+        }
         tagged::set(&mut tx, id.as_str(), &tags).await?;
         touch(&mut tx, id, now_ms()).await?;
         let after = present(&mut tx, id).await?;

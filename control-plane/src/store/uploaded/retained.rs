@@ -9,8 +9,14 @@ use super::{
     spent, stored,
 };
 use crate::{
-    model::blob_key::BlobKey,
-    store::{Store, StoreError, jobs::Fence, now_ms, sql, statement::Statement},
+    model::{
+        audit::{Class, Draft},
+        author::Author,
+        blob_key::BlobKey,
+        file::FileId,
+        vault::VaultId,
+    },
+    store::{Store, StoreError, audit, jobs::Fence, now_ms, number, sql, statement::Statement},
 };
 
 impl Store {
@@ -48,5 +54,66 @@ impl Store {
         let failed = failed.map(|(id, _)| id).collect();
         tell(&mut tx, "file.fail", blob, failed, json!({"problem": problem})).await?;
         Ok(tx.commit().await?)
+    }
+
+    /// Queues the retained uploads of a file again, or those of all files in a vault that are not trashed. Returns their number.
+    pub(crate) async fn retry_uploads(
+        &self,
+        vault: &VaultId,
+        file: Option<&FileId>,
+        by: &Author,
+    ) -> Result<u64, StoreError> {
+        let (mut tx, now) = (self.write().await?, sql(now_ms()));
+        let mut update = Statement::new(
+            &tx,
+            "UPDATE blobs SET spool = retained, retained = '', attempts = 0, problem = '', \
+             state = CASE WHEN state = 3 THEN 3 ELSE 1 END, received_at_ms = ",
+        );
+        update.bind(now).push(", next_at_ms = ").bind(now).push(
+            " WHERE retained <> '' AND EXISTS (SELECT 1 FROM versions r JOIN files f ON f.id = r.file \
+             WHERE r.blob = blobs.id AND f.vault = ",
+        );
+        update.bind(vault.to_string());
+        match file {
+            Some(file) => update.push(" AND f.id = ").bind(file.to_string()).push(")"),
+            None => update.push(" AND f.trashed_at_ms = 0)"),
+        };
+        let queued = update.build().execute(&mut *tx).await?.rows_affected();
+        if queued > 0 {
+            let target = file.map_or_else(|| vault.to_string(), ToString::to_string);
+            let done = Draft::done(Class::Operation, "file.retry", by.clone());
+            let detail = json!({"uploads": queued});
+            audit::append(&mut tx, &[Draft { target, detail, ..done }]).await?;
+        }
+        tx.commit().await?;
+        Ok(queued)
+    }
+
+    /// Returns the bytes that an owner's failed uploads occupy in the spool.
+    pub(crate) async fn retained_bytes(&self, owner: &str) -> Result<u64, StoreError> {
+        let bytes: i64 = sqlx::query_scalar(
+            "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT) FROM blobs b \
+             LEFT JOIN vaults v ON v.id = b.vault WHERE b.retained <> '' \
+             AND COALESCE(v.owner, b.owner) = $1",
+        )
+        .bind(owner)
+        .fetch_one(&self.readers)
+        .await?;
+        Ok(number(bytes))
+    }
+
+    /// Returns the spool names of retained uploads that have been deleted or replaced, each only once.
+    pub(crate) async fn release_retained(&self) -> Result<Vec<String>, StoreError> {
+        let mut tx = self.write().await?;
+        let names = sqlx::query_scalar(
+            "DELETE FROM retained_spool WHERE NOT EXISTS (SELECT 1 FROM blobs b \
+             WHERE b.retained <> '' AND b.retained = retained_spool.name) AND NOT EXISTS \
+             (SELECT 1 FROM blobs b WHERE b.spool <> '' AND b.spool = retained_spool.name) \
+             RETURNING name",
+        )
+        .fetch_all(&mut *tx)
+        .await?;
+        tx.commit().await?;
+        Ok(names)
     }
 }

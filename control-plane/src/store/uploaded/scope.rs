@@ -9,9 +9,9 @@ use crate::{
     model::{
         blob_key::BlobKey,
         file::{FileId, NewVersion},
-        vault::{Access, Vault},
+        vault::{Access, Vault, VaultId},
     },
-    store::{StoreError, Tx, now_ms, sql},
+    store::{StoreError, Tx, now_ms, sql, vaults},
 };
 
 /// Returns the vault's row for the bytes of a new version, creating it if necessary.
@@ -187,9 +187,11 @@ async fn adopt(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<BlobKey, Stor
 pub(in crate::store) async fn follow_move(
     tx: &mut Tx,
     file: &FileId,
-    from: &Vault,
-    to: &Vault,
+    from: &VaultId,
+    to: &VaultId,
 ) -> Result<bool, StoreError> {
+    let from = vaults::locked(tx, from).await?.ok_or(DAMAGED)?;
+    let to = vaults::locked(tx, to).await?.ok_or(DAMAGED)?;
     let is_wider = to.settings.access == Access::Public || to.settings.owner != from.settings.owner;
     let widens_access = from.settings.access != Access::Public && is_wider;
     let keys: Vec<Vec<u8>> =
@@ -198,30 +200,35 @@ pub(in crate::store) async fn follow_move(
             .fetch_all(&mut **tx)
             .await?;
     for key in keys {
-        let key = adopt(tx, BlobKey::parse(&key).ok_or(DAMAGED)?, to).await?;
-        if widens_access && has_neighbours_in(tx, key, from).await? {
+        let key = adopt(tx, BlobKey::parse(&key).ok_or(DAMAGED)?, &to).await?;
+        if widens_access && has_private_neighbour(tx, key, &from).await? {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
-/// Checks whether a row is in a quilt with other bytes of a vault.
-async fn has_neighbours_in(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<bool, StoreError> {
+/// Checks whether the owner of `from` has other bytes of a non-public vault in the quilt of a row.
+async fn has_private_neighbour(
+    tx: &mut Tx,
+    key: BlobKey,
+    from: &Vault,
+) -> Result<bool, StoreError> {
     let content: Vec<u8> = sqlx::query_scalar("SELECT content FROM blobs WHERE id = $1")
         .bind(key.to_vec())
         .fetch_one(&mut **tx)
         .await?;
     let Some((quilt, [_, ..])) = content.split_first_chunk::<32>() else { return Ok(false) };
-    let neighbour: Option<String> = sqlx::query_scalar(
-        "SELECT f.id FROM blobs b JOIN versions r ON r.blob = b.id JOIN files f ON f.id = r.file \
-         WHERE b.content > $1 AND b.content < $2 AND b.content <> $3 AND f.vault = $4 LIMIT 1",
+    let vault: Option<String> = sqlx::query_scalar(
+        "SELECT v.id FROM blobs b JOIN versions r ON r.blob = b.id JOIN files f ON f.id = r.file \
+         JOIN vaults v ON v.id = f.vault WHERE b.content > $1 AND b.content < $2 \
+         AND b.content <> $3 AND v.access > 1 AND v.owner = $4 LIMIT 1",
     )
     .bind(&quilt[..])
     .bind(super::behind(&BlobId::from_bytes(*quilt)))
     .bind(&content)
-    .bind(vault.id.as_str())
+    .bind(&from.settings.owner)
     .fetch_optional(&mut **tx)
     .await?;
-    Ok(neighbour.is_some())
+    Ok(vault.is_some())
 }

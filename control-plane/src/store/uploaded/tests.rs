@@ -5,6 +5,7 @@ mod copies;
 mod found;
 mod refused;
 mod remote;
+mod scope;
 mod served;
 mod told;
 mod withheld;

@@ -1,0 +1,35 @@
+//! Retries of failed uploads.
+
+use wcdn_proto::pb::admin::v1::{self as admin, VersionState};
+
+use super::{files, vaults};
+use crate::{auth::Caller, records::Records, refusal::Refusal};
+
+/// Queues the retained uploads of a file or a vault again.
+///
+/// # Errors
+/// [`Refusal::NotRetained`] if the file has failed and its bytes are gone.
+pub(crate) async fn uploads(
+    records: &Records,
+    caller: &Caller,
+    request: admin::RetryUploadsRequest,
+) -> Result<admin::RetryUploadsResponse, Refusal> {
+    let (vault, file) = match (request.file.as_str(), request.vault.as_str()) {
+        ("", "") => return Err(Refusal::invalid("file", "is empty; set either file or vault")),
+        ("", vault) => (vaults::find(records, caller, vault).await?.id, None),
+        (file, "") => {
+            let file = files::find(records, caller, file).await?;
+            (file.vault.clone(), Some(file))
+        }
+        _ => return Err(Refusal::invalid("vault", "cannot be combined with file")),
+    };
+    let (store, by) = (&records.store, caller.author());
+    let queued =
+        store.in_time(store.retry_uploads(&vault, file.as_ref().map(|it| &it.id), &by)).await?;
+    match file {
+        Some(file) if queued == 0 && file.current.stored.state == VersionState::Failed => {
+            Err(Refusal::NotRetained { name: file.name.to_string() })
+        }
+        _ => Ok(admin::RetryUploadsResponse { queued }),
+    }
+}

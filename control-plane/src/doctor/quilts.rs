@@ -1,0 +1,73 @@
+//! Lists quilts that mix private files with files of other vaults.
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+use wcdn_proto::pb::admin::v1::Check;
+
+use super::check::{Subject, list};
+use crate::store::{
+    Store, StoreError,
+    uploaded::mixed::{MixedQuilt, VaultInQuilt},
+};
+
+const NAME: &str = "quilts";
+
+/// Time allowed for the search, within the deadline of the whole request.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Stored contents per query.
+const PAGE: u32 = 20_000;
+
+/// Quilts listed before the search stops.
+const MAX_LISTED: usize = 200;
+
+const FULL_SEARCH: &str =
+    "Run the query under \"Mixed quilts\" in docs/tenants.md for the full list.";
+
+/// Returns a warning for each mixed quilt, and one more if the search is incomplete.
+pub(super) async fn check(store: &Store) -> Vec<Check> {
+    let mut found = Vec::new();
+    let searched = timeout(TIMEOUT, search(store, &mut found)).await;
+    let mut checks: Vec<Check> = found.iter().take(MAX_LISTED).map(warning).collect();
+    let subject = Subject::new(NAME, "");
+    checks.extend(match searched {
+        _ if found.len() > MAX_LISTED => {
+            Some(subject.warn(format!("more than {MAX_LISTED} quilts are mixed"), FULL_SEARCH))
+        }
+        Err(_) => {
+            Some(subject.warn(format!("the search did not finish within {TIMEOUT:?}"), FULL_SEARCH))
+        }
+        Ok(Err(error)) => Some(subject.warn(format!("the search failed: {error}"), FULL_SEARCH)),
+        Ok(Ok(())) => found
+            .is_empty()
+            .then(|| subject.pass("no quilt mixes private files with files of another vault")),
+    });
+    checks
+}
+
+async fn search(store: &Store, found: &mut Vec<MixedQuilt>) -> Result<(), StoreError> {
+    let mut cursor = Some(Vec::new());
+    while let Some(after) = cursor.filter(|_| found.len() <= MAX_LISTED) {
+        let (page, next) = store.mixed_quilts(&after, PAGE).await?;
+        found.extend(page);
+        cursor = next;
+    }
+    Ok(())
+}
+
+fn warning(quilt: &MixedQuilt) -> Check {
+    let vault = |VaultInQuilt { name, is_public, files }: &VaultInQuilt| {
+        format!("{files} in {name:?} ({})", if *is_public { "public" } else { "not public" })
+    };
+    Subject::new(NAME, quilt.id).warn(
+        format!(
+            "the ID of any file in this quilt opens all of its files: {}",
+            list(quilt.vaults.iter().map(vault))
+        ),
+        format!(
+            "Treat the private files as disclosed. `wcdn files --blob={}` lists them; see \"Mixed quilts\" in docs/tenants.md.",
+            quilt.id
+        ),
+    )
+}

@@ -1,0 +1,47 @@
+//! Retries of failed uploads.
+
+use axum::Json;
+use serde::Serialize;
+use utoipa::ToSchema;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use super::{error::Problem, id::Id, model::file::File, request::ApiCall};
+use crate::{
+    auth::Operation,
+    calls::{files, retry},
+};
+
+/// The result of retrying the failed uploads of a vault.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct RetriedUploads {
+    /// The number of uploads that were queued. Identical bytes count once.
+    queued: u64,
+}
+
+/// Retry a failed upload
+///
+/// Queues every failed version of the file again, from the bytes that the control plane has retained. Storing them costs as usual.
+#[utoipa::path(post, path = "/files/{id}/retry", tag = "files", operation_id = "retryFile",
+    params(("id" = String, Path, description = "the file's ID, or vault/name with %2F for each slash")),
+    responses((status = 200, body = File)))]
+pub(super) async fn file(call: ApiCall, file: Id) -> Result<Json<File>, Problem> {
+    let caller = call.admit(Operation::RetryUploads).await?;
+    let (records, file) = (&call.services.records, file.read()?);
+    let request = admin::RetryUploadsRequest { file: file.clone(), vault: String::new() };
+    retry::uploads(records, &caller, request).await?;
+    let file = files::find(records, &caller, &file).await?;
+    Ok(Json(call.services.view.file(&file).into()))
+}
+
+/// Retry all failed uploads in a vault
+///
+/// Files in the trash are skipped. Storing the others costs as usual.
+#[utoipa::path(post, path = "/vaults/{id}/retry", tag = "vaults", operation_id = "retryUploads",
+    params(("id" = String, Path, description = "the vault's ID or name")),
+    responses((status = 200, body = RetriedUploads)))]
+pub(super) async fn vault(call: ApiCall, vault: Id) -> Result<Json<RetriedUploads>, Problem> {
+    let caller = call.admit(Operation::RetryUploads).await?;
+    let request = admin::RetryUploadsRequest { file: String::new(), vault: vault.read()? };
+    let queued = retry::uploads(&call.services.records, &caller, request).await?.queued;
+    Ok(Json(RetriedUploads { queued }))
+}
