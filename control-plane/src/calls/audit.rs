@@ -4,29 +4,26 @@ use std::fmt::Write as _;
 
 use jiff::Timestamp;
 use wcdn_proto::{
-    KeyId,
     audit::{AuditChain, AuditEntry, AuditLine},
     pb::admin::v1::{self as admin, AuditFormat},
     written::without_formulas,
 };
 
 use super::{
-    page, parse,
+    page::{self, Page, invalid_token},
+    parse,
     streams::{Responses, Sender, Streams},
 };
 use crate::{
     auth::Caller,
-    model::{
-        audit::{ACTIONS, Class, Draft, Outcome},
-        key::unfit_name,
-    },
+    model::audit::{Class, Draft},
     records::Records,
     refusal::Refusal,
     store::audit::{Ends, Filter, Order},
 };
 
-/// Entries that are read at once for an export: at most some megabytes.
-const ROWS: u32 = 1_000;
+/// Size at which a message of an export is sent. A stream buffers several messages.
+const MESSAGE_BYTES: usize = 256 << 10;
 
 /// The names of the fields in CSV.
 const CSV_HEAD: &str = "seq,at_ms,class,action,outcome,key_id,key_name,address,request_id,target,count,\
@@ -37,23 +34,19 @@ pub(crate) async fn list(
     _: &Caller,
     request: admin::ListAuditRequest,
 ) -> Result<admin::ListAuditResponse, Refusal> {
-    let filter = filter(records, request.filter).await?;
-    let (before, size) = page::read(request.page_size, &request.page_token)?;
-    let before = match before.len() {
-        0 => u64::MAX,
-        _ => before
-            .try_into()
-            .map(u64::from_be_bytes)
-            .map_err(|_| Refusal::invalid("page_token", "is none of this list"))?,
-    };
-    let reading = records.store.audit(&filter, Order::LatestBefore(before), size + 1);
-    let mut entries = records.store.in_time(reading).await?;
-    let has_more = entries.len() > size as usize;
-    entries.truncate(size as usize);
-    let last = entries.last().filter(|_| has_more);
-    let next = last.map(|last| page::token(&last.seq.to_be_bytes()));
-    let entries = entries.into_iter().map(to_wire).collect();
-    Ok(admin::ListAuditResponse { entries, next_page_token: next.unwrap_or_default() })
+    let filter = filter(request.filter)?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    while let Some(rows) = page.next_batch() {
+        let before = match page.cursor() {
+            [] => u64::MAX,
+            seq => u64::from_be_bytes(seq.try_into().map_err(|_| invalid_token())?),
+        };
+        let reading = records.store.audit(&filter, Order::LatestBefore(before), rows);
+        let entries = records.store.in_time(reading).await?.into_iter();
+        page.extend(entries.map(|entry| (entry.seq.to_be_bytes().to_vec(), to_wire(entry))));
+    }
+    let (entries, next_page_token) = page.finish();
+    Ok(admin::ListAuditResponse { entries, next_page_token })
 }
 
 pub(crate) async fn export(
@@ -70,7 +63,7 @@ pub(crate) async fn export(
         AuditFormat::Unspecified | AuditFormat::Jsonl => AuditFormat::Jsonl,
         AuditFormat::Csv => AuditFormat::Csv,
     };
-    let filter = filter(records, request.filter).await?;
+    let filter = filter(request.filter)?;
     let room = streams.permit(caller)?;
     let draft = Draft::done(Class::Operation, "audit.export", caller.author());
     records.audit.note(Draft { target: format.as_str_name().to_owned(), ..draft });
@@ -110,22 +103,30 @@ impl Export {
             sender.send(admin::ExportAuditResponse { lines: CSV_HEAD.into() }).await?;
         }
         let (mut after, mut chain) = (floor.seq, AuditChain::after(floor));
+        let (mut largest, mut lines) = (None, String::new());
         while after < last.seq {
-            let reading = records.store.audit_part(&self.filter, after, ROWS);
+            let rows = page::batch_size(page::MAX_BYTES, largest);
+            let reading = records.store.audit_part(&self.filter, after, rows);
             let mut entries = records.store.in_time(reading).await??;
-            let is_last = entries.len() < ROWS as usize;
+            let is_last = entries.len() < rows as usize;
+            largest = entries.iter().map(|entry| entry.detail.get().len()).max();
             entries.retain(|entry| entry.seq <= last.seq);
             if self.is_signed {
                 entries.iter().try_for_each(|entry| chain.follow(entry))?;
             }
             let Some(end) = entries.last() else { break };
             after = end.seq;
-            let lines = self.lines(entries);
-            sender.send(admin::ExportAuditResponse { lines: lines.into() }).await?;
+            for entry in entries {
+                self.write(&mut lines, entry);
+                if lines.len() >= MESSAGE_BYTES {
+                    flush(sender, &mut lines).await?;
+                }
+            }
             if is_last {
                 break;
             }
         }
+        flush(sender, &mut lines).await?;
         if self.is_signed {
             let head = records.audit.sign(last, floor);
             chain.reaches(&head)?;
@@ -136,16 +137,23 @@ impl Export {
         Ok(())
     }
 
-    fn lines(&self, entries: Vec<AuditEntry>) -> String {
-        let mut lines = String::new();
-        for entry in entries {
-            match self.format {
-                AuditFormat::Csv => csv(&mut lines, &entry),
-                _ => json(&mut lines, &AuditLine::Entry(entry)),
-            }
+    fn write(&self, lines: &mut String, entry: AuditEntry) {
+        match self.format {
+            AuditFormat::Csv => csv(lines, &entry),
+            AuditFormat::Unspecified | AuditFormat::Jsonl => json(lines, &AuditLine::Entry(entry)),
         }
-        lines
     }
+}
+
+/// Sends the buffered lines, if there are any.
+async fn flush(
+    sender: &Sender<admin::ExportAuditResponse>,
+    lines: &mut String,
+) -> Result<(), Refusal> {
+    if lines.is_empty() {
+        return Ok(());
+    }
+    sender.send(admin::ExportAuditResponse { lines: std::mem::take(lines).into() }).await
 }
 
 fn json(lines: &mut String, line: &AuditLine) {
@@ -208,14 +216,14 @@ fn to_wire(entry: AuditEntry) -> admin::AuditEntry {
     }
 }
 
-/// What would find nothing because it is misspelt is refused: "there is no such entry" would be believed.
-async fn filter(records: &Records, given: Option<admin::AuditFilter>) -> Result<Filter, Refusal> {
+/// Parses a filter. A value that matches no entry is not an error.
+fn filter(given: Option<admin::AuditFilter>) -> Result<Filter, Refusal> {
     let given = given.unwrap_or_default();
     let text = |field: &str, text: String| -> Result<Option<String>, Refusal> {
         let text = parse::text(&format!("filter.{field}"), text)?;
         Ok(Some(text).filter(|text| !text.is_empty()))
     };
-    let filter = Filter {
+    Ok(Filter {
         from_ms: given.from_ms,
         until_ms: given.until_ms,
         class: text("class", given.class)?,
@@ -224,48 +232,7 @@ async fn filter(records: &Records, given: Option<admin::AuditFilter>) -> Result<
         key: text("key", given.key)?,
         target: text("target", given.target)?,
         request_id: text("request_id", given.request_id)?,
-    };
-    if (1..=filter.from_ms).contains(&filter.until_ms) {
-        let problem = "is no later than the time from which entries are wanted";
-        return Err(Refusal::invalid("filter.until_ms", problem));
-    }
-    one_of("class", filter.class.as_deref(), &Class::ALL.map(Class::as_str))?;
-    one_of("outcome", filter.outcome.as_deref(), &Outcome::ALL.map(Outcome::as_str))?;
-    if let Some(action) = filter.action.as_deref() {
-        let is_known = ACTIONS.contains(&action)
-            || action.ends_with('.') && ACTIONS.iter().any(|it| it.starts_with(action));
-        let alone = Filter { action: filter.action.clone(), ..Filter::default() };
-        if !is_known && is_empty(records, &alone).await? {
-            one_of("action", Some(action), &ACTIONS)?;
-        }
-    }
-    if let Some(key) = filter.key.as_deref() {
-        let is_program = key.parse::<KeyId>().is_err() && unfit_name(key).is_some();
-        let alone = Filter { key: filter.key.clone(), ..Filter::default() };
-        let is_known = is_program || records.store.in_time(records.store.key(key)).await?.is_some();
-        if !is_known && is_empty(records, &alone).await? {
-            let problem =
-                format!("is {key:?}, and there is no such key; `wcdn keys --ended` lists all");
-            return Err(Refusal::invalid("filter.key", problem));
-        }
-    }
-    Ok(filter)
-}
-
-async fn is_empty(records: &Records, filter: &Filter) -> Result<bool, Refusal> {
-    let reading = records.store.audit(filter, Order::LatestBefore(u64::MAX), 1);
-    Ok(records.store.in_time(reading).await?.is_empty())
-}
-
-fn one_of(field: &str, given: Option<&str>, known: &[&str]) -> Result<(), Refusal> {
-    match given.filter(|given| !known.contains(given)) {
-        None => Ok(()),
-        Some(given) => {
-            let shown: String = given.chars().take(40).collect();
-            let problem = format!("is {shown:?}; it is one of {}", known.join(", "));
-            Err(Refusal::invalid(format!("filter.{field}"), problem))
-        }
-    }
+    })
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use wcdn_proto::{Denylist, DenylistReader, Removable, pb::admin::v1 as admin};
 
 use super::{
     changes::{append, note_refused},
-    page,
+    page::Page,
     parse::{self, MAX_BLOCKED},
 };
 use crate::{
@@ -25,20 +25,22 @@ pub(crate) async fn list(
     _: &Caller,
     request: admin::ListBlocksRequest,
 ) -> Result<admin::ListBlocksResponse, Refusal> {
-    let (after, size) = page::read(request.page_size, &request.page_token)?;
-    let mut blocks = records.store.list_blocks(&after, size + 1).await?;
-    let has_more = blocks.len() > size as usize;
-    blocks.truncate(size as usize);
-    let last = blocks.last().filter(|_| has_more);
-    let next = last.map(|last| page::token(&last.content.id().to_vec())).unwrap_or_default();
-    let blocks = blocks.into_iter().map(|blocked| admin::BlockedId {
-        id: blocked.content.id().to_string(),
-        cid: blocked.content.cid().map(ToString::to_string).unwrap_or_default(),
-        reason: blocked.reason,
-        by: blocked.by,
-        blocked_at_ms: blocked.at_ms,
-    });
-    Ok(admin::ListBlocksResponse { blocks: blocks.collect(), next_page_token: next })
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    while let Some(rows) = page.next_batch() {
+        let blocks = records.store.list_blocks(page.cursor(), rows).await?;
+        page.extend(blocks.into_iter().map(|blocked| {
+            let item = admin::BlockedId {
+                id: blocked.content.id().to_string(),
+                cid: blocked.content.cid().map(ToString::to_string).unwrap_or_default(),
+                reason: blocked.reason,
+                by: blocked.by,
+                blocked_at_ms: blocked.at_ms,
+            };
+            (blocked.content.id().to_vec(), item)
+        }));
+    }
+    let (blocks, next_page_token) = page.finish();
+    Ok(admin::ListBlocksResponse { blocks, next_page_token })
 }
 
 pub(crate) async fn import(

@@ -10,7 +10,8 @@ use wcdn_proto::pb::admin::v1 as admin;
 pub(crate) use self::view::{View, encoded};
 use super::{
     changes::append,
-    page, parse,
+    page::{Page, invalid_token},
+    parse,
     streams::{Responses, Sender, Streams},
     vaults,
 };
@@ -92,9 +93,7 @@ pub(crate) async fn list(
     caller: &Caller,
     request: admin::ListFilesRequest,
 ) -> Result<admin::ListFilesResponse, Refusal> {
-    let (after, size) = page::read(request.page_size, &request.page_token)?;
-    let after = Last::decode(&after);
-    let after = after.ok_or_else(|| Refusal::invalid("page_token", "is none of this list"))?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
     let words = [("query", &request.query), ("prefix", &request.prefix), ("tag", &request.tag)];
     parse::searched(words)?;
     let vault = match request.vault.is_empty() {
@@ -111,17 +110,13 @@ pub(crate) async fn list(
         trashed: request.trashed,
         ids: ids(&request.ids)?,
     };
-    // One more tells whether there is another page.
-    let listing = records.store.list_files(&query, &after, size + 1);
-    let mut files = records.store.in_time(listing).await?;
-    let next_page_token = match files.len() > size as usize {
-        true => {
-            files.truncate(size as usize);
-            files.last().map(|last| page::token(&Last::encode(last))).unwrap_or_default()
-        }
-        false => String::new(),
-    };
-    Ok(admin::ListFilesResponse { files: view.files(&files), next_page_token })
+    while let Some(rows) = page.next_batch() {
+        let after = Last::decode(page.cursor()).ok_or_else(invalid_token)?;
+        let files = records.store.in_time(records.store.list_files(&query, &after, rows)).await?;
+        page.extend(files.iter().map(Last::encode).zip(view.files(&files)));
+    }
+    let (files, next_page_token) = page.finish();
+    Ok(admin::ListFilesResponse { files, next_page_token })
 }
 
 pub(crate) async fn update(
@@ -140,12 +135,11 @@ pub(crate) async fn update(
         Some(vault) => Some(destination(records, caller, &before, vault).await?),
         None => None,
     };
-    let change = FileChange {
-        name,
-        vault,
-        tags: request.tags.map(|tags| parse::tags(tags.tags)).transpose()?,
-        metadata: request.metadata.map(|all| parse::metadata(all.metadata)).transpose()?,
-    };
+    let tags = request.tags.map(|all| parse::replaced_tags(all.tags, before.tags.len()));
+    let fields = before.metadata.len();
+    let metadata = request.metadata.map(|all| parse::replaced_metadata(all.metadata, fields));
+    let change =
+        FileChange { name, vault, tags: tags.transpose()?, metadata: metadata.transpose()? };
     let by = caller.author();
     let updating = records.store.update_file(&before.id, request.revision, change, &by);
     let file = records.store.in_time(updating).await??;
@@ -202,24 +196,19 @@ pub(crate) async fn versions(
     request: admin::ListVersionsRequest,
 ) -> Result<admin::ListVersionsResponse, Refusal> {
     let file = find(records, caller, &request.file).await?;
-    let (before, size) = page::read(request.page_size, &request.page_token)?;
-    let before = match before.is_empty() {
-        true => 0,
-        false => {
-            let number = before.try_into().map(u32::from_be_bytes);
-            number.map_err(|_| Refusal::invalid("page_token", "is none of this list"))?
-        }
-    };
-    let listing = records.store.versions(&file.id, before, size + 1);
-    let mut versions = records.store.in_time(listing).await?;
-    let next_page_token = match versions.len() > size as usize {
-        true => {
-            versions.truncate(size as usize);
-            versions.last().map(|last| page::token(&last.number.to_be_bytes())).unwrap_or_default()
-        }
-        false => String::new(),
-    };
-    Ok(admin::ListVersionsResponse { versions: view.versions(&versions), next_page_token })
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    while let Some(rows) = page.next_batch() {
+        let before = match page.cursor() {
+            [] => 0,
+            number => u32::from_be_bytes(number.try_into().map_err(|_| invalid_token())?),
+        };
+        let versions =
+            records.store.in_time(records.store.versions(&file.id, before, rows)).await?;
+        let keys = versions.iter().map(|version| version.number.to_be_bytes().to_vec());
+        page.extend(keys.zip(view.versions(&versions)));
+    }
+    let (versions, next_page_token) = page.finish();
+    Ok(admin::ListVersionsResponse { versions, next_page_token })
 }
 
 pub(crate) async fn use_version(

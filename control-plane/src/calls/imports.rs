@@ -8,13 +8,13 @@ use wcdn_proto::{
     pb::admin::v1::{self as admin, ImportOutcome, ImportState},
 };
 
-use super::{changes::note_refused, page, parse, vaults};
+use super::{changes::note_refused, page::Page, parse, vaults};
 use crate::{
     auth::Caller,
     importing::{Importing, Linkable},
     intake::Head,
     model::{
-        import::{Counts, Import, ImportFile, ImportId},
+        import::{Counts, Import, ImportId},
         key::is_legible,
         vault::Vault,
     },
@@ -86,21 +86,15 @@ pub(crate) async fn files(
     request: admin::ListImportFilesRequest,
 ) -> Result<admin::ListImportFilesResponse, Refusal> {
     let import = find(records, &request.id).await?;
-    let (after, size) = page::read(request.page_size, &request.page_token)?;
-    let after = String::from_utf8(after).ok().filter(|after| !after.contains('\0'));
-    let after = after.ok_or_else(|| Refusal::invalid("page_token", "is none of this list"))?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
     let outcome = Some(request.outcome()).filter(|it| *it != ImportOutcome::Unspecified);
-    // One more tells whether there is another page.
-    let listing = records.store.import_files(&import.id, outcome, &after, size + 1);
-    let mut files = records.store.in_time(listing).await?;
-    let next_page_token = match files.len() > size as usize {
-        true => {
-            files.truncate(size as usize);
-            files.last().map(|last| page::token(last.remote.as_bytes())).unwrap_or_default()
-        }
-        false => String::new(),
-    };
-    let files = files.iter().map(ImportFile::to_wire).collect();
+    while let Some(rows) = page.next_batch() {
+        let after = page.text_cursor()?;
+        let listing = records.store.import_files(&import.id, outcome, &after, rows);
+        let files = records.store.in_time(listing).await?;
+        page.extend(files.iter().map(|file| (file.remote.as_bytes().to_vec(), file.to_wire())));
+    }
+    let (files, next_page_token) = page.finish();
     Ok(admin::ListImportFilesResponse { files, next_page_token })
 }
 

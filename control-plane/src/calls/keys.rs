@@ -11,7 +11,8 @@ use wcdn_proto::{Span, pb::admin::v1 as admin};
 pub(super) use self::settings::network;
 use super::{
     changes::{append, note_refused},
-    page, parse,
+    page::Page,
+    parse,
 };
 use crate::{
     auth::{Access, Caller},
@@ -61,18 +62,16 @@ pub(crate) async fn list(
     _: &Caller,
     request: admin::ListKeysRequest,
 ) -> Result<admin::ListKeysResponse, Refusal> {
-    let (after, size) = page::read(request.page_size, &request.page_token)?;
-    let after = String::from_utf8(after);
-    let after = after.map_err(|_| Refusal::invalid("page_token", "is none of this list"))?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
     let ended_ms = if request.ended { 0 } else { now_ms() };
-    let mut keys = records.store.list_keys(&after, ended_ms, size + 1).await?;
-    let has_more = keys.len() > size as usize;
-    keys.truncate(size as usize);
-    let last = keys.last().filter(|_| has_more);
-    let next = last.map(|last| page::token(last.id.as_str().as_bytes()));
-    let mut keys: Vec<_> = keys.into_iter().map(|key| with_last_use(access, key)).collect();
-    vaults::name(records, &mut keys).await;
-    Ok(admin::ListKeysResponse { keys, next_page_token: next.unwrap_or_default() })
+    while let Some(rows) = page.next_batch() {
+        let keys = records.store.list_keys(&page.text_cursor()?, ended_ms, rows).await?;
+        let mut keys: Vec<_> = keys.into_iter().map(|key| with_last_use(access, key)).collect();
+        vaults::name(records, &mut keys).await;
+        page.extend(keys.into_iter().map(|key| (key.id.clone().into_bytes(), key)));
+    }
+    let (keys, next_page_token) = page.finish();
+    Ok(admin::ListKeysResponse { keys, next_page_token })
 }
 
 pub(crate) async fn get(

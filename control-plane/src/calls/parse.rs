@@ -1,5 +1,6 @@
 //! What requests say, as domain types; whatever is wrong with one is told at once.
 
+pub(crate) mod entries;
 mod files;
 
 use std::{collections::BTreeSet, time::Duration};
@@ -12,7 +13,8 @@ use wcdn_tusky::Dialect;
 use wcdn_walrus::BaseUrl;
 
 pub(crate) use self::files::{
-    epochs, file_name, metadata, named, searched, selector, sought, tags,
+    epochs, file_name, metadata, named, replaced_metadata, replaced_tags, searched, selector,
+    sought, tag_count, tags,
 };
 use crate::{
     model::{

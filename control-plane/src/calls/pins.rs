@@ -9,7 +9,8 @@ use wcdn_proto::{
 };
 
 use super::{
-    page, parse,
+    page::Page,
+    parse,
     streams::{Responses, Sender, Streams},
 };
 use crate::{
@@ -23,9 +24,9 @@ use crate::{
     store::pins::Pinned,
 };
 
-/// Rows of the store that are read at once for a list of some state, and how often for one page.
+/// Rows per query, and in total per page, when a list is filtered by state.
 const ROWS: u32 = 1_000;
-const READS: usize = 10;
+const MAX_SCANNED: u32 = 10_000;
 
 /// Pins in trouble that are told of in one message.
 const TROUBLED: usize = 100;
@@ -39,7 +40,7 @@ pub(crate) async fn list(
     _: &Caller,
     request: admin::ListPinsRequest,
 ) -> Result<admin::ListPinsResponse, Refusal> {
-    let (mut after, size) = page::read(request.page_size, &request.page_token)?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
     let wanted = match request.state() {
         PinState::Unspecified if request.state != 0 => {
             return Err(Refusal::invalid("state", format!("is {}, which is none", request.state)));
@@ -47,30 +48,28 @@ pub(crate) async fn list(
         PinState::Unspecified => None,
         state => Some(state),
     };
-    let most = if wanted.is_some() { ROWS } else { size };
-    let mut page = Vec::new();
-    for _ in 0..READS {
-        let rows = records.store.list_pins(&after, most).await?;
+    let mut scanned = 0;
+    'filling: while let Some(batch) = page.next_batch().filter(|_| scanned < MAX_SCANNED) {
+        let most = if wanted.is_some() { ROWS } else { batch };
+        let rows = records.store.list_pins(page.cursor(), most).await?;
         let is_last = rows.len() < most as usize;
+        scanned += most;
         for row in rows {
-            if page.len() == size as usize {
-                return Ok(response(page, &after));
-            }
-            after = row.id.as_bytes().to_vec();
+            let key = row.id.as_bytes().to_vec();
             let pin = to_wire(&nodes.pins.lock(), row);
             let state = pin.standing.as_ref().map(admin::PinStanding::state);
-            if wanted.is_none_or(|wanted| state == Some(wanted)) {
-                page.push(pin);
+            if wanted.is_some_and(|wanted| state != Some(wanted)) {
+                page.skip(key);
+            } else if !page.push(key, pin) {
+                break 'filling;
             }
         }
         if is_last {
-            return Ok(response(page, &[]));
-        }
-        if page.len() == size as usize {
-            break;
+            page.end();
         }
     }
-    Ok(response(page, &after))
+    let (pins, next_page_token) = page.finish();
+    Ok(admin::ListPinsResponse { pins, next_page_token })
 }
 
 /// One pin.
@@ -83,10 +82,6 @@ pub(crate) async fn get(
     let row = records.store.in_time(records.store.pin(&id)).await?;
     let row = row.ok_or_else(|| Refusal::NotPinned { id: id.to_string() })?;
     Ok(to_wire(&nodes.pins.lock(), row))
-}
-
-fn response(pins: Vec<admin::PinnedId>, next: &[u8]) -> admin::ListPinsResponse {
-    admin::ListPinsResponse { pins, next_page_token: page::token(next) }
 }
 
 fn to_wire(pins: &Pins, Pinned { id, note, by, at_ms }: Pinned) -> admin::PinnedId {

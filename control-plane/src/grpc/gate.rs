@@ -9,7 +9,7 @@ use std::{
 };
 
 use http::{Request, Response, request::Parts};
-use tonic::{body::Body, server::NamedService};
+use tonic::{Status, body::Body, server::NamedService};
 use tower::Service;
 use wcdn_proto::pb::{
     admin::v1::{
@@ -29,7 +29,9 @@ use super::{
     edge::Edge, files::Files, hooks::Hooks, imports::Imports, keys::Keys, links::Links,
     members::Members, response::refuse, vaults::Vaults, webhooks::Webhooks,
 };
-use crate::{auth::Caller, limits::Decision, refusal::Refusal, services::Services};
+use crate::{
+    auth::Caller, calls::parse::entries, limits::Decision, refusal::Refusal, services::Services,
+};
 
 /// Stands before every service of the port.
 #[derive(Debug, Clone)]
@@ -74,6 +76,11 @@ where
                 Ok(()) => inner.call(Request::from_parts(head, body)).await?,
                 Err(refusal) => refuse(&services.metrics, refusal).into_http(),
             };
+            // The codec cannot add the error details that every other refusal has.
+            let status = response.extensions().get::<Status>();
+            if let Some(refusal) = status.and_then(entries::from_status) {
+                response = refuse(&services.metrics, refusal).into_http();
+            }
             if let Some(budget) = budget {
                 budget.tell(response.headers_mut());
             }

@@ -19,10 +19,11 @@ use http::{
 };
 use memchr::memmem;
 use tokio::time::timeout;
+use wcdn_proto::codec::MAX_ENTRIES;
 
 use self::disposition::Disposition;
 use super::error::Problem;
-use crate::refusal::Refusal;
+use crate::{calls::parse::entries, refusal::Refusal};
 
 /// A form under way.
 pub(super) struct Form {
@@ -30,6 +31,8 @@ pub(super) struct Form {
     /// How long it may bring nothing.
     patience: Duration,
     parser: Parser,
+    /// Number of parts read so far.
+    parts: usize,
 }
 
 /// What a part says of itself.
@@ -102,14 +105,20 @@ impl Form {
         }
         let kind = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         let mark = kind.and_then(mark).ok_or(Problem::MediaType { wanted: FORM })?;
-        Ok(Self { body: body.into_data_stream(), patience, parser: Parser::new(&mark) })
+        Ok(Self { body: body.into_data_stream(), patience, parser: Parser::new(&mark), parts: 0 })
     }
 
     /// The next part; none behind the last. What nobody read of the one before is left out.
     pub(super) async fn part(&mut self) -> Result<Option<FormPart>, Refusal> {
         loop {
             match self.next().await? {
-                Next::Part(part) => return Ok(Some(part)),
+                Next::Part(part) if self.parts == MAX_ENTRIES => {
+                    return Err(entries::too_many(&part.name));
+                }
+                Next::Part(part) => {
+                    self.parts += 1;
+                    return Ok(Some(part));
+                }
                 Next::End => return Ok(None),
                 Next::More | Next::Bytes(_) | Next::PartEnds => {}
             }

@@ -15,7 +15,7 @@ use utoipa::IntoParams;
 use wcdn_proto::written;
 
 use super::{bodies::BudgetSpent, error::Problem};
-use crate::refusal::Refusal;
+use crate::{calls::parse::entries, refusal::Refusal};
 
 /// Bytes of a body, where nothing else is said.
 pub(super) const BODY: usize = 1 << 20;
@@ -152,6 +152,7 @@ fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     if !text.trim_ascii_start().starts_with('{') {
         return Err(Refusal::invalid("body", "must be a JSON object").into());
     }
+    entries::check_json(text.as_bytes())?;
     let mut parser = serde_json::Deserializer::from_str(&text);
     let read = serde_path_to_error::deserialize(&mut parser).map_err(|error| {
         let (path, cause) = (error.path().to_string(), in_words(&error.inner().to_string()));

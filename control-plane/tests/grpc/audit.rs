@@ -102,7 +102,7 @@ async fn a_change_is_told_with_who_made_it_from_where_and_under_which_request() 
         assert_eq!(list(&stage, filter).await.len(), 1);
     }
     assert!(
-        list(&stage, AuditFilter { key: "first".to_owned(), ..action("purge") }).await.is_empty()
+        list(&stage, AuditFilter { key: "other".to_owned(), ..action("purge") }).await.is_empty()
     );
 }
 

@@ -222,26 +222,22 @@ async fn the_audit_log_is_listed_and_exported() {
 }
 
 #[tokio::test]
-async fn what_would_find_nothing_since_it_is_misspelt_is_refused_with_what_is_right() {
+async fn an_audit_filter_that_matches_nothing_returns_an_empty_list() {
     let stage = Stage::begin().await;
-    for (query, right) in [
-        ("outcome=success", "done, refused, failed"),
-        ("class=operations", "authentication, operation, system"),
-        ("action=purges", "publisher.failing, purge"),
-        ("action=keys.", "key.create"),
-        ("key=nobody", "`wcdn keys --ended`"),
-        ("from=yesterday", "2026-12-31"),
-        ("from=2026-12-31&until=2026-12-01", "no later than"),
+    for query in [
+        "outcome=success",
+        "class=operations",
+        "action=purges",
+        "action=keys.",
+        "key=nobody",
+        "from=2021-12-31&until=2021-12-01",
     ] {
-        let refused = stage.ask("GET", &format!("/audit?{query}")).send().await;
-        assert_eq!(refused.status, 400, "{query}");
-        assert!(refused.json()["detail"].as_str().unwrap().contains(right), "{refused:?}");
+        let page = stage.ask("GET", &format!("/audit?{query}")).send().await;
+        assert_eq!((page.status.as_u16(), &page.json()["items"]), (200, &json!([])), "{query}");
+        let export = stage.ask("GET", &format!("/audit/export?{query}")).send().await;
+        assert_eq!((export.status.as_u16(), export.body.len()), (200, 0), "{query}");
     }
-    for right in ["outcome=failed", "action=unpin", "action=key.", "key=first", "from=2026-01-01"] {
-        assert_eq!(
-            stage.ask("GET", &format!("/audit?{right}")).send().await.status,
-            200,
-            "{right}"
-        );
-    }
+    let invalid = stage.ask("GET", "/audit?from=yesterday").send().await;
+    assert_eq!(invalid.status, 400);
+    assert!(invalid.json()["detail"].as_str().unwrap().contains("2026-12-31"), "{invalid:?}");
 }

@@ -27,12 +27,23 @@ const MAX_SEARCHED: usize = 1_024;
 /// Epochs that Walrus takes files for.
 pub(crate) const MAX_EPOCHS: u32 = 53;
 
-/// Tags, each once, in the order in which they were given.
-pub(crate) fn tags(given: Vec<String>) -> Result<Vec<String>, Refusal> {
-    if given.len() > MAX_TAGS {
-        let problem = format!("has {} entries; the most is {MAX_TAGS}", given.len());
+/// Checks the number of tags. A file that already has more than the limit (`existing`) may keep that many.
+pub(crate) fn tag_count(count: usize, existing: usize) -> Result<(), Refusal> {
+    if count > MAX_TAGS.max(existing) {
+        let problem = format!("has {count} entries; the most is {MAX_TAGS}");
         return Err(Refusal::invalid("tags", problem));
     }
+    Ok(())
+}
+
+/// Tags, each once, in the order in which they were given.
+pub(crate) fn tags(given: Vec<String>) -> Result<Vec<String>, Refusal> {
+    replaced_tags(given, 0)
+}
+
+/// Parses tags that replace `existing` ones.
+pub(crate) fn replaced_tags(given: Vec<String>, existing: usize) -> Result<Vec<String>, Refusal> {
+    tag_count(given.len(), existing)?;
     let mut tags = Vec::new();
     for (n, tag) in given.into_iter().enumerate() {
         let tag = tag.trim().to_owned();
@@ -53,8 +64,16 @@ pub(crate) fn tags(given: Vec<String>) -> Result<Vec<String>, Refusal> {
 pub(crate) fn metadata(
     given: impl IntoIterator<Item = (String, String)>,
 ) -> Result<BTreeMap<String, String>, Refusal> {
+    replaced_metadata(given, 0)
+}
+
+/// Parses metadata that replaces `existing` fields. A file that already has more than the limit may keep that many.
+pub(crate) fn replaced_metadata(
+    given: impl IntoIterator<Item = (String, String)>,
+    existing: usize,
+) -> Result<BTreeMap<String, String>, Refusal> {
     let metadata: BTreeMap<String, String> = given.into_iter().collect();
-    if metadata.len() > MAX_FIELDS {
+    if metadata.len() > MAX_FIELDS.max(existing) {
         let problem = format!("has {} fields; the most is {MAX_FIELDS}", metadata.len());
         return Err(Refusal::invalid("metadata", problem));
     }

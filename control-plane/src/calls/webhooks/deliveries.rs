@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 use super::{find, hears_as_much};
 use crate::{
     auth::Caller,
-    calls::page,
+    calls::page::{Page, invalid_token},
     model::webhook::{Delivery, DeliveryId, DeliveryState, Tried, events::TEST, message},
     records::Records,
     refusal::Refusal,
@@ -60,11 +60,9 @@ pub(crate) async fn list(
     caller: &Caller,
     request: admin::ListDeliveriesRequest,
 ) -> Result<admin::ListDeliveriesResponse, Refusal> {
-    let (before, size) = page::read(request.page_size, &request.page_token)?;
-    let none = || Refusal::invalid("page_token", "is none of this list");
-    let before = String::from_utf8(before).map_err(|_| none())?;
-    if !before.is_empty() && before.parse::<DeliveryId>().is_err() {
-        return Err(none());
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    if !page.cursor().is_empty() && page.text_cursor()?.parse::<DeliveryId>().is_err() {
+        return Err(invalid_token());
     }
     let wrong =
         || Refusal::invalid("state", "is none; say 1 (waiting), 2 (delivered) or 3 (failed)");
@@ -74,18 +72,13 @@ pub(crate) async fn list(
     };
     let webhook = find(records, caller, &request.webhook).await?;
     hears_as_much(caller, &webhook)?;
-    // One more tells whether there is another page.
-    let listing = records.store.deliveries(&webhook.id, state, &before, size + 1);
-    let mut deliveries = records.store.in_time(listing).await?;
-    let next_page_token = match deliveries.len() > size as usize {
-        true => {
-            deliveries.truncate(size as usize);
-            let last = deliveries.last();
-            last.map(|last| page::token(last.id.as_str().as_bytes())).unwrap_or_default()
-        }
-        false => String::new(),
-    };
-    let deliveries = deliveries.iter().map(Delivery::to_wire).collect();
+    while let Some(rows) = page.next_batch() {
+        let before = page.text_cursor()?;
+        let listing = records.store.deliveries(&webhook.id, state, &before, rows);
+        let deliveries = records.store.in_time(listing).await?;
+        page.extend(deliveries.iter().map(|it| (it.id.as_str().as_bytes().to_vec(), it.to_wire())));
+    }
+    let (deliveries, next_page_token) = page.finish();
     Ok(admin::ListDeliveriesResponse { deliveries, next_page_token })
 }
 
