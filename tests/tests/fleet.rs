@@ -79,6 +79,8 @@ mod operations;
 mod origins;
 #[path = "fleet/ours.rs"]
 mod ours;
+#[path = "fleet/pages.rs"]
+mod pages;
 #[path = "fleet/peers.rs"]
 mod peers;
 #[path = "fleet/pins.rs"]
@@ -117,6 +119,8 @@ mod standin;
 mod storage_nodes;
 #[path = "fleet/tusky.rs"]
 mod tusky;
+#[path = "fleet/upload_wait.rs"]
+mod upload_wait;
 #[path = "fleet/uploads.rs"]
 mod uploads;
 #[path = "fleet/verification.rs"]

@@ -1,24 +1,31 @@
 //! Files as they are sent: at once, or in parts that go on where they broke off.
 //!
+//! - `accepted`: the files of one request, until its response is sent
 //! - `head`: what is said of a file
 //! - `parts`: uploads that go on over several requests
+//! - `wait`: waiting until their URLs work
 
+mod accepted;
 mod head;
 mod parts;
+mod wait;
 
 use std::pin::pin;
 
+use bytes::Bytes;
 use futures_util::stream;
-use tokio::time::timeout;
-use tonic::Streaming;
+use tokio::{task::coop::consume_budget, time::timeout};
+use tonic::{Status, Streaming};
 use wcdn_proto::{
     KeyId, Scope,
     pb::admin::v1::{self as admin, VersionState, upload_file_request::Part as Message},
 };
 
 pub(crate) use self::{
+    accepted::Accepted,
     head::read as read_head,
     parts::{Begun, begin, find, go_on, join, remove},
+    wait::until_served,
 };
 use super::{
     changes::note_refused,
@@ -105,15 +112,40 @@ async fn became(
     caller: &Caller,
     upload: &Upload,
 ) -> Result<File, Refusal> {
+    if let Some(file) = current_file(records, caller, upload).await? {
+        return Ok(file);
+    }
+    intake.forget(&upload.id).await?;
+    Err(Refusal::NoUpload)
+}
+
+/// Rejects a finished upload whose name no longer resolves to it, so that the client uploads again.
+///
+/// # Errors
+/// [`Refusal::NoUpload`] if the file was deleted, trashed, renamed or moved, has another current version, or is not stored.
+pub(crate) async fn check_current(
+    records: &Records,
+    caller: &Caller,
+    upload: &Upload,
+) -> Result<(), Refusal> {
+    if upload.became.is_some() && current_file(records, caller, upload).await?.is_none() {
+        return Err(Refusal::NoUpload);
+    }
+    Ok(())
+}
+
+/// Returns the file of a finished upload, if it still has the uploaded name and version.
+async fn current_file(
+    records: &Records,
+    caller: &Caller,
+    upload: &Upload,
+) -> Result<Option<File>, Refusal> {
     let became = upload.became.as_ref().ok_or(Refusal::NoUpload)?;
     match files::find(records, caller, became.file.as_str()).await {
         Ok(file) if file.current.number == became.version && is_there(&file, &upload.head) => {
-            Ok(file)
+            Ok(Some(file))
         }
-        Ok(_) | Err(Refusal::NoFile { .. }) => {
-            intake.forget(&upload.id).await?;
-            Err(Refusal::NoUpload)
-        }
+        Ok(_) | Err(Refusal::NoFile { .. }) => Ok(None),
         Err(refusal) => Err(refusal),
     }
 }
@@ -134,7 +166,7 @@ async fn receive(
     mut messages: Streaming<admin::UploadFileRequest>,
 ) -> Result<(Head, File), Refusal> {
     let first = timeout(intake.patience(), messages.message()).await;
-    let first = first.map_err(|_| Refusal::UploadBroken)?.map_err(|_| Refusal::UploadBroken)?;
+    let first = first.map_err(|_| Refusal::UploadBroken)?.map_err(|status| unreadable(&status))?;
     let Some(Message::Head(said)) = first.and_then(|first| first.part) else {
         return Err(Refusal::invalid(
             "head",
@@ -144,13 +176,7 @@ async fn receive(
     let (token, offset) = (parse::token(said.token.clone())?, said.offset);
     let head = head::read(records, caller, said.clone()).await?;
     let bytes = pin!(stream::unfold(messages, |mut messages| async move {
-        let next = match messages.message().await {
-            Ok(None) => return None,
-            Ok(Some(admin::UploadFileRequest { part: Some(Message::Bytes(bytes)) })) => Ok(bytes),
-            Ok(Some(_)) => Err(Refusal::invalid("head", "comes once, before all bytes")),
-            Err(_) => Err(Refusal::UploadBroken),
-        };
-        Some((next, messages))
+        next_bytes(&mut messages).await.transpose().map(|next| (next, messages))
     }));
     let Some(token) = token else {
         return match offset {
@@ -160,6 +186,27 @@ async fn receive(
     };
     let file = under(records, intake, caller, &head.vault, (token.as_str(), said), offset, bytes);
     file.await.map(|file| (head, file))
+}
+
+/// Reads the next bytes of an upload. Empty messages are skipped, so they do not reset the stall timeout.
+async fn next_bytes(
+    messages: &mut Streaming<admin::UploadFileRequest>,
+) -> Result<Option<Bytes>, Refusal> {
+    while let Some(message) = messages.message().await.map_err(|status| unreadable(&status))? {
+        let Some(Message::Bytes(bytes)) = message.part else {
+            return Err(Refusal::invalid("head", "comes once, before all bytes"));
+        };
+        if !bytes.is_empty() {
+            return Ok(Some(bytes));
+        }
+        consume_budget().await;
+    }
+    Ok(None)
+}
+
+/// Returns the refusal for a message of an upload that could not be read.
+fn unreadable(status: &Status) -> Refusal {
+    parse::entries::from_status(status).unwrap_or(Refusal::UploadBroken)
 }
 
 /// Goes on with the upload of a token, or begins it.

@@ -1,22 +1,22 @@
 //! Files that are sent: by a form at once, or by [`tus`] in parts.
 
 mod metadata;
+mod response;
 pub(super) mod tus;
 
 use std::{pin::pin, sync::Arc};
 
-use axum::{
-    Json,
-    body::Body,
-    response::{IntoResponse, Response},
-};
-use http::{Method, StatusCode, request::Parts};
-use serde::Serialize;
-use utoipa::ToSchema;
-use wcdn_proto::{Scope, pb::admin::v1 as admin};
+use axum::{Json, body::Body, response::Response};
+use http::{Method, request::Parts};
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+use utoipa::{IntoParams, ToSchema};
+use wcdn_proto::{Scope, Span, pb::admin::v1 as admin};
 
+use self::response::UploadedFiles;
 use super::{
     HOME,
+    cache::patience,
     error::Problem,
     id::Id,
     model::{file::File, time},
@@ -26,7 +26,10 @@ use super::{
 };
 use crate::{
     auth::{Caller, Operation},
-    calls::{files, uploads},
+    calls::{
+        files, parse,
+        uploads::{self, Accepted},
+    },
     refusal::Refusal,
     services::Services,
 };
@@ -38,7 +41,7 @@ struct FileForm {
     /// The id or the name of the vault.
     #[schema(example = "photos")]
     vault: String,
-    /// As many as you like, one in each field.
+    /// Up to 50, one in each field.
     #[schema(required = false, example = "summer")]
     tag: String,
     /// For how many epochs Walrus keeps them, if it is not what the vault has.
@@ -49,10 +52,15 @@ struct FileForm {
     file: String,
 }
 
-/// Files that were taken in.
-#[derive(Debug, Serialize, ToSchema)]
-pub(super) struct UploadedFiles {
-    files: Vec<File>,
+/// How long to wait for the URLs of uploaded files.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct UploadWait {
+    /// Wait up to this long after the last byte, until the URLs of all files work on every edge or a file fails. Longer durations
+    /// are reduced to 25 s, and to one second less than `limits.call_timeout`. The response is 201 in every case.
+    #[param(value_type = Option<String>, example = "25s")]
+    wait: Option<Span>,
 }
 
 /// An upload that comes in parts, and what it became.
@@ -86,25 +94,33 @@ pub(super) fn are_brought_by(head: &Parts) -> bool {
 /// A name that is there already gets a new version. Each file is on the disk of the control plane when this is
 /// answered, and has the id that it will have on Walrus for ever. If one of several is refused, those before it are
 /// stored all the same.
-#[utoipa::path(post, path = "/files", tag = "files", operation_id = "uploadFiles",
+#[utoipa::path(post, path = "/files", tag = "files", operation_id = "uploadFiles", params(UploadWait),
     request_body(content = FileForm, content_type = "multipart/form-data"),
     responses((status = 201, body = UploadedFiles)))]
 pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
-    let caller = call.admit(Operation::UploadFile).await?;
+    let (caller, UploadWait { wait }) = call.admit_asking(Operation::UploadFile).await?;
     let form = Form::new(&call.head.headers, body, call.services.intake.patience())?;
-    let services = Arc::clone(&call.services);
-    let work = async move { received(&services, &caller, form).await };
+    let (services, by) = (Arc::clone(&call.services), caller.clone());
+    let work = async move { received(&services, &by, form).await };
     let files = call.services.intake.to_its_end(work).await?;
-    Ok((StatusCode::CREATED, Json(UploadedFiles { files })).into_response())
+    let Services { records, nodes, view, limits, lifecycle, .. } = &*call.services;
+    let wait = patience(wait, limits.call_timeout);
+    if !wait.is_zero() {
+        let served = Box::pin(uploads::until_served(records, nodes, view, &caller, &files));
+        // The files are stored, so a timeout, a shutdown or a store error only ends the wait.
+        drop(lifecycle.ending.run_until_cancelled(timeout(wait, served)).await);
+    }
+    let files = files.into_stream(records.clone(), Arc::clone(view), caller, !wait.is_zero());
+    response::created(files).await
 }
 
 async fn received(
     services: &Services,
     caller: &Caller,
     mut form: Form,
-) -> Result<Vec<File>, Refusal> {
+) -> Result<Accepted, Refusal> {
     let Services { records, intake, view, .. } = services;
-    let (mut said, mut files) = (admin::UploadHead::default(), Vec::new());
+    let (mut said, mut files) = (admin::UploadHead::default(), Accepted::default());
     while let Some(FormPart { name, file_name, media_type }) = form.part().await? {
         if name == "file" {
             if said.vault.is_empty() {
@@ -115,7 +131,7 @@ async fn received(
             let head = uploads::read_head(records, caller, said).await?;
             let bytes = pin!(form.bytes());
             let file = uploads::take(records, intake, &head, bytes).await?;
-            files.push(File::from(uploads::shown(view, caller, &file)));
+            files.push(view, caller, &file);
             continue;
         }
         if !files.is_empty() {
@@ -127,7 +143,10 @@ async fn received(
                 return Err(Refusal::invalid("vault", "comes twice; all files go to one vault"));
             }
             "vault" => said.vault = text,
-            "tag" => said.tags.push(text),
+            "tag" => {
+                said.tags.push(text);
+                parse::tag_count(said.tags.len(), 0)?;
+            }
             "epochs" => {
                 let wrong = |_| Refusal::invalid("epochs", "is no number of epochs");
                 said.epochs = text.trim().parse().map_err(wrong)?;

@@ -239,6 +239,22 @@ impl Store {
         Ok(number(count))
     }
 
+    /// Checks whether a change to this name, or to its vault, has yet to be written to the log.
+    pub(crate) async fn is_name_pending(
+        &self,
+        vault: &VaultId,
+        name: &FileName,
+    ) -> Result<bool, StoreError> {
+        let found: Option<String> = sqlx::query_scalar(
+            "SELECT id FROM moved_names WHERE vault = $1 AND (name = $2 OR LENGTH(name) = 0) LIMIT 1",
+        )
+        .bind(vault.as_str())
+        .bind(name.as_str().as_bytes())
+        .fetch_optional(&self.readers)
+        .await?;
+        Ok(found.is_some())
+    }
+
     /// What these paths in a vault lead to, in their order; what can name no file leads nowhere.
     pub(crate) async fn named_files(
         &self,

@@ -115,7 +115,8 @@ pub(crate) async fn join(
             return Err(Refusal::invalid("Upload-Concat", problem));
         }
         length = length.saturating_add(part.received);
-        parts.push(part);
+        // A request can name a thousand parts, each with 32 KiB of metadata that is not used.
+        parts.push(Upload { head: admin::UploadHead::default(), metadata: String::new(), ..part });
     }
     let said = admin::UploadHead { size: Some(length), ..begun.head.clone() };
     let head = head::read(records, caller, said).await?;

@@ -169,7 +169,12 @@ async fn told(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetUpload).await?;
     headers::check_version(&call.head.headers)?;
     let Services { records, intake, .. } = &*call.services;
-    let found = uploads::find(records, intake, &caller, &upload.read()?).await;
+    let id = upload.read()?;
+    let finding = async {
+        let upload = uploads::find(records, intake, &caller, &id).await?;
+        uploads::check_current(records, &caller, &upload).await.map(|()| upload)
+    };
+    let found = Box::pin(finding).await;
     // Clients begin anew where they hear anything else than that somebody is at it.
     let is_passing = |refusal: &Refusal| refusal.retry_after().is_some();
     let upload = found.map_err(|it| if is_passing(&it) { Refusal::UploadBusy } else { it })?;
@@ -209,6 +214,7 @@ async fn patched(call: &ApiCall, upload: Id, body: Body) -> Result<Response, Pro
         (headers::number(headers, &UPLOAD_LENGTH)?, headers::checksum(headers)?);
     let part = Part { at, length, checksum, ..Part::default() };
     let upload = call.services.intake.upload(&upload.read()?, caller.key.id.as_str()).await?;
+    uploads::check_current(&call.services.records, &caller, &upload).await?;
     if let Kind::Joined(_) = upload.kind {
         return Err(Refusal::UploadJoined.into());
     }
