@@ -73,6 +73,16 @@ impl Internals {
         self.0.records.store.write_audit("bench", from + 1, &entries).await
     }
 
+    /// Fills a PostgreSQL store with `count` files, a multiple of 5,000, in the vaults `bulk`, `large` and `tenant-0` to `tenant-99`.
+    ///
+    /// # Errors
+    /// When the store refuses.
+    pub async fn seed_files(&self, count: u32) -> Result<(), StoreError> {
+        let store = &self.0.records.store;
+        store.clone().build_indexes().await;
+        store.seed_files(count).await
+    }
+
     /// Puts so many files into a new vault, each with one version of the same bytes: as if they had been uploaded. A thousand
     /// are in a folder: `0012/0012345.png`.
     ///

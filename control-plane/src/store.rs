@@ -37,6 +37,7 @@ pub(crate) mod prune;
 mod quota;
 pub(crate) mod read;
 mod row;
+pub(crate) mod seed;
 pub(crate) mod spool;
 mod statement;
 mod tagged;

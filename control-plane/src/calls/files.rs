@@ -112,8 +112,15 @@ pub(crate) async fn list(
     };
     while let Some(rows) = page.next_batch() {
         let after = Last::decode(page.cursor()).ok_or_else(invalid_token)?;
-        let files = records.store.in_time(records.store.list_files(&query, &after, rows)).await?;
-        page.extend(files.iter().map(Last::encode).zip(view.files(&files)));
+        let batch = records.store.in_time(records.store.list_files(&query, &after, rows)).await?;
+        let mut files = batch.files.iter().map(Last::encode).zip(view.files(&batch.files));
+        if let Some(resume) = batch.resume {
+            if files.all(|(key, file)| page.push(key, file)) {
+                page.skip(resume.token());
+            }
+            break;
+        }
+        page.extend(files);
     }
     let (files, next_page_token) = page.finish();
     Ok(admin::ListFilesResponse { files, next_page_token })

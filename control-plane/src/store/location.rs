@@ -2,6 +2,7 @@
 
 mod server;
 mod spool_storage;
+mod upgrade;
 
 use std::{
     fmt,
@@ -132,15 +133,21 @@ impl Location {
     }
 
     async fn migrate(&self, connection: &mut AnyConnection) -> Result<(), StoreError> {
+        let result = if self.is_shared() {
+            upgrade::migrate(connection, self.migrations()).await
+        } else {
+            let mut all = Migrator::with_migrations(self.migrations());
+            // A later version may have added to the tables what this one does not need.
+            all.set_ignore_missing(true);
+            all.run_direct(None, connection, false).await
+        };
+        result.map_err(|cause| StoreError::Migrate { place: self.to_string(), cause })
+    }
+
+    fn migrations(&self) -> Vec<Migration> {
         let kind = MigrationType::Simple;
         let first = Migration::new(0, "postgres".into(), kind, PRELUDE.into_sql_str(), false);
-        let first = self.is_shared().then_some(first);
-        let all = first.into_iter().chain(migrations::all()).collect();
-        let mut all = Migrator::with_migrations(all);
-        // A later version may have added to the tables what this one does not need.
-        all.set_ignore_missing(true);
-        let failed = |cause| StoreError::Migrate { place: self.to_string(), cause };
-        all.run_direct(None, connection, false).await.map_err(failed)
+        self.is_shared().then_some(first).into_iter().chain(migrations::all()).collect()
     }
 }
 

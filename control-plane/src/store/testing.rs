@@ -1,5 +1,7 @@
 //! Fresh stores for tests, on both databases.
 
+pub(super) mod plan;
+
 use std::{
     collections::BTreeMap,
     path::PathBuf,

@@ -1,4 +1,4 @@
-//! Lock order, and the retry of transactions that PostgreSQL aborts to resolve a deadlock.
+//! Transactions: lock order, retries after a deadlock, and snapshots for paged reads.
 //!
 //! Transactions lock rows in this order: the log head, a job, vaults by ascending ID, blobs, the audit head. The log writer
 //! commits several requests at once and can break that order, so transactions that lock vaults and blobs are also retried.
@@ -6,11 +6,26 @@
 use futures_util::future::BoxFuture;
 use sqlx::{AnyConnection, Connection as _};
 
-use super::{StoreError, Tx, statement::Statement};
+use super::{Store, StoreError, Tx, statement::Statement};
 use crate::model::vault::VaultId;
 
 /// Maximum number of attempts of one transaction.
 const ATTEMPTS: u32 = 5;
+
+/// Planner settings under which PostgreSQL follows indexes, and joins tables in the written order. Estimates are poor for a vault or
+/// an epoch that is much larger than the others, and a wrong guess would read a whole table for each page.
+const READ_BY_INDEX: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; \
+    SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; \
+    SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off; \
+    SET LOCAL join_collapse_limit = 1; SET LOCAL plan_cache_mode = force_custom_plan; \
+    SET LOCAL max_parallel_workers_per_gather = 0; SET LOCAL jit = off";
+
+impl Store {
+    /// Begins a read-only snapshot for queries that read one page of a large table. On SQLite, `CROSS JOIN` fixes the join order.
+    pub(super) fn read_by_index(&self) -> BoxFuture<'_, Result<Tx, sqlx::Error>> {
+        Box::pin(self.readers.begin_with(if self.is_shared() { READ_BY_INDEX } else { "BEGIN" }))
+    }
+}
 
 /// Runs a transaction, and runs it again if it was aborted by a deadlock. An aborted transaction has written nothing.
 pub(crate) fn retry_deadlocks<'a, T, F>(

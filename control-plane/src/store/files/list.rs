@@ -1,19 +1,17 @@
 //! Pages of files.
 
+mod scan;
+
 use wcdn_proto::ContentId;
 
+use self::scan::{BUDGET, Budget, Scan};
 use super::{Row, select};
 use crate::{
     model::{
         file::{File, FileId},
         vault::{Reach, VaultId},
     },
-    store::{
-        Store, StoreError,
-        statement::Statement,
-        uploaded::behind,
-        vaults::{containing, within},
-    },
+    store::{Store, StoreError, statement::Statement},
 };
 
 /// Which files are listed.
@@ -43,17 +41,24 @@ pub(crate) struct Last {
     pub(crate) id: String,
 }
 
+/// One batch of a list.
+#[derive(Debug)]
+pub(crate) struct FileBatch {
+    pub(crate) files: Vec<File>,
+    /// Set if the scan stopped before it had found enough files. The list continues after this position.
+    pub(crate) resume: Option<Last>,
+}
+
 impl Last {
-    /// As a page's token has it.
+    /// Returns the page token for the position of a file.
     pub(crate) fn encode(file: &File) -> Vec<u8> {
-        [
-            file.vault.as_str().as_bytes(),
-            b"\n",
-            file.id.as_str().as_bytes(),
-            b"\n",
-            file.name.as_str().as_bytes(),
-        ]
-        .concat()
+        let (vault, id) = (file.vault.to_string(), file.id.to_string());
+        Self { vault, name: file.name.as_str().into(), id }.token()
+    }
+
+    /// Returns the page token for this position.
+    pub(crate) fn token(&self) -> Vec<u8> {
+        [self.vault.as_bytes(), b"\n", self.id.as_bytes(), b"\n", &self.name].concat()
     }
 
     /// The other way round; nothing comes before all.
@@ -62,7 +67,8 @@ impl Last {
             return Some(Self::default());
         }
         let mut parts = token.splitn(3, |byte| *byte == b'\n');
-        let mut text = || String::from_utf8(parts.next()?.to_vec()).ok();
+        let mut text =
+            || String::from_utf8(parts.next()?.to_vec()).ok().filter(|it| !it.contains('\0'));
         let (vault, id) = (text()?, text()?);
         Some(Self { vault, id, name: parts.next()?.to_vec() })
     }
@@ -83,22 +89,33 @@ impl Store {
         query: &FileQuery,
         after: &Last,
         most: u32,
-    ) -> Result<Vec<File>, StoreError> {
-        let mut readers = self.readers.acquire().await?;
-        // The page is found first, by one index, and the rest looked up for its files alone: who joins all of it
-        // goes through a million.
-        let mut list = Statement::new(
-            &readers,
-            select!(
-                "AND r.number = f.current JOIN blobs b ON b.id = r.blob \
-                 WHERE f.id IN (SELECT f.id FROM files f WHERE "
-            ),
-        );
-        narrow(&mut list, query, after);
-        let order = order(query);
-        list.push(order).push(" LIMIT ").bind(i64::from(most)).push(")").push(order);
-        let rows: Vec<Row> = list.build_as().fetch_all(&mut *readers).await?;
-        rows.into_iter().map(Row::file).collect()
+    ) -> Result<FileBatch, StoreError> {
+        self.list_within(query, after, most, BUDGET).await
+    }
+
+    async fn list_within(
+        &self,
+        query: &FileQuery,
+        after: &Last,
+        most: u32,
+        budget: Budget,
+    ) -> Result<FileBatch, StoreError> {
+        let mut tx = self.read_by_index().await?;
+        let scan = Scan { query, budget, after: after.clone(), wanted: most };
+        let (ids, resume) = Box::pin(scan.run(&mut tx)).await?;
+        let mut rows: Vec<Row> = Vec::new();
+        if !ids.is_empty() {
+            let mut select = Statement::new(
+                &tx,
+                select!("AND r.number = f.current JOIN blobs b ON b.id = r.blob WHERE f.id IN "),
+            );
+            select.list(ids.iter().cloned());
+            rows = select.build_as().fetch_all(&mut *tx).await?;
+            rows.sort_by_cached_key(|row| ids.iter().position(|id| *id == row.id));
+        }
+        tx.rollback().await?;
+        let files = rows.into_iter().map(Row::file).collect::<Result<_, _>>()?;
+        Ok(FileBatch { files, resume })
     }
 }
 
@@ -112,106 +129,5 @@ fn order(query: &FileQuery) -> &'static str {
     }
 }
 
-/// Leaves those files of a query that come behind the last page.
-fn narrow(list: &mut Statement, query: &FileQuery, after: &Last) {
-    list.push(if query.trashed { "f.trashed_at_ms > 0" } else { "f.trashed_at_ms = 0" });
-    if let Some(vault) = &query.vault {
-        // Few files are a blob, and a vault may have a million: SQLite would go through all of those for their order.
-        let is_few = query.content.is_some() || !query.ids.is_empty();
-        list.push(if is_few { " AND f.vault || '' = " } else { " AND f.vault = " });
-        list.bind(vault.to_string());
-    }
-    if !after.id.is_empty() {
-        list.push(match (&query.vault, query.trashed) {
-            (Some(_), false) => " AND (f.name) > (",
-            (Some(_), true) => " AND (f.name, f.id) > (",
-            (None, false) => " AND (f.vault, f.name) > (",
-            (None, true) => " AND (f.vault, f.name, f.id) > (",
-        });
-        if query.vault.is_none() {
-            list.bind(after.vault.clone()).push(", ");
-        }
-        list.bind(after.name.clone());
-        if query.trashed {
-            list.push(", ").bind(after.id.clone());
-        }
-        list.push(")");
-    }
-    if query.reach != Reach::All {
-        list.push(" AND f.vault IN (SELECT v.id FROM vaults v WHERE 1 = 1");
-        within(list, &query.reach);
-        list.push(")");
-    }
-    if let Some((first, others)) = query.ids.split_first() {
-        list.push(" AND f.id IN (").bind(first.to_string());
-        for id in others {
-            list.push(", ").bind(id.to_string());
-        }
-        list.push(")");
-    }
-    if !query.prefix.is_empty() {
-        list.push(" AND f.name >= ").bind(query.prefix.as_bytes().to_vec());
-        if let Some(end) = end_of(query.prefix.as_bytes()) {
-            list.push(" AND f.name < ").bind(end);
-        }
-    }
-    if !query.text.is_empty() {
-        list.push(" AND f.folded LIKE ").bind(containing(&query.text)).push(" ESCAPE '\\'");
-    }
-    if !query.tag.is_empty() {
-        list.push(" AND EXISTS (SELECT 1 FROM tagged t WHERE t.subject = f.id AND t.tag = ");
-        list.bind(query.tag.clone()).push(")");
-    }
-    if let Some(content) = &query.content {
-        list.push(
-            " AND f.id IN (SELECT r.file FROM blobs b JOIN versions r ON r.blob = b.id WHERE b.content ",
-        );
-        match content {
-            ContentId::Patch(_) => list.push("= ").bind(content.to_vec()),
-            ContentId::Blob(blob) => {
-                list.push(">= ").bind(content.to_vec()).push(" AND b.content < ").bind(behind(blob))
-            }
-        };
-        list.push(")");
-    }
-}
-
 #[cfg(test)]
-mod tests {
-    use sqlx::Row as _;
-    use wcdn_proto::BlobId;
-
-    use super::*;
-    use crate::store::testing::Backend;
-
-    #[test]
-    fn whatever_begins_so_lies_before_its_end() {
-        assert_eq!(end_of(b"ab"), Some(b"ac".to_vec()));
-        assert_eq!(end_of(&[7, 255, 255]), Some(vec![8]));
-        assert_eq!(end_of(&[255]), None);
-    }
-
-    /// However many files there are.
-    #[tokio::test]
-    async fn what_is_a_blob_is_found_without_looking_through_files() {
-        let (_fresh, store) = Backend::Sqlite.store().await;
-        let mut readers = store.readers.acquire().await.unwrap();
-        for vault in [None, Some(VaultId::new(1))] {
-            let (prefix, text, tag, trashed, ids) = Default::default();
-            let content = Some(ContentId::Blob(BlobId::from_bytes([7; 32])));
-            let query =
-                FileQuery { vault, reach: Reach::All, prefix, text, tag, content, trashed, ids };
-            let mut list = Statement::new(&readers, "SELECT f.id FROM files f WHERE ");
-            narrow(&mut list, &query, &Last::default());
-            list.push(order(&query));
-            let steps = list.explained("EXPLAIN QUERY PLAN ").build();
-            let steps = steps.fetch_all(&mut *readers).await.unwrap();
-            let steps: Vec<String> = steps.iter().map(|step| step.get("detail")).collect();
-            assert!(steps.iter().any(|step| step.contains("INDEX blobs_content")), "{steps:#?}");
-            let is_by_id =
-                |step: &String| step.starts_with("SEARCH f ") && step.ends_with("(id=?)");
-            assert!(steps.iter().any(is_by_id), "{steps:#?}");
-            assert!(!steps.iter().any(|step| step.starts_with("SCAN ")), "{steps:#?}");
-        }
-    }
-}
+mod tests;

@@ -225,7 +225,7 @@ async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
     for query in [all.clone(), FileQuery { vault: Some(one.id.clone()), ..all.clone() }] {
         let (mut found, mut after): (Vec<File>, _) = (Vec::new(), Last::default());
         loop {
-            let page = store.list_files(&query, &after, 3).await.unwrap();
+            let page = store.list_files(&query, &after, 3).await.unwrap().files;
             let Some(last) = page.last() else { break };
             after = Last::decode(&Last::encode(last)).unwrap();
             found.extend(page);
@@ -238,12 +238,12 @@ async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
     }
     let count = |query: FileQuery| {
         let store = store.clone();
-        async move { store.list_files(&query, &Last::default(), 99).await.unwrap().len() }
+        async move { store.list_files(&query, &Last::default(), 99).await.unwrap().files.len() }
     };
     assert_eq!(count(FileQuery { prefix: "ß%".to_owned(), ..all.clone() }).await, 2);
     assert_eq!(count(FileQuery { text: "%_\\".to_owned(), ..all.clone() }).await, 2);
     assert_eq!(count(FileQuery { text: "b".to_owned(), ..all.clone() }).await, 4);
-    let files = store.list_files(&all, &Last::default(), 3).await.unwrap();
+    let files = store.list_files(&all, &Last::default(), 3).await.unwrap().files;
     let ids = files.into_iter().skip(1).map(|file| file.id).collect();
     assert_eq!(count(FileQuery { ids, ..all.clone() }).await, 2);
     assert_eq!(count(FileQuery { tag: "t1".to_owned(), ..all }).await, 2);

@@ -1,0 +1,181 @@
+//! Results and cost of file lists.
+
+use wcdn_proto::BlobId;
+
+use super::{
+    scan::{Budget, Source},
+    *,
+};
+use crate::{
+    model::author::Author,
+    store::{
+        files::FileChange,
+        testing::{Backend, add_file, add_vault, on_both, plan},
+    },
+};
+
+on_both!(every_filter_returns_each_match_once_whatever_the_budget, no_list_reads_the_whole_store);
+
+fn all() -> FileQuery {
+    let (vault, prefix, text, tag, content, trashed, ids) = Default::default();
+    FileQuery { vault, reach: Reach::All, prefix, text, tag, content, trashed, ids }
+}
+
+fn owners(names: &[&str]) -> Reach {
+    Reach::Only { owners: names.iter().map(ToString::to_string).collect(), vaults: Vec::new() }
+}
+
+/// Reads a list to its end. Returns its files, and the positions at which a scan ran out of budget.
+async fn read(
+    store: &Store,
+    query: &FileQuery,
+    most: u32,
+    budget: Budget,
+) -> (Vec<File>, Vec<Last>) {
+    let (mut files, mut resumed, mut after) = (Vec::new(), Vec::new(), Last::default());
+    loop {
+        let batch = store.list_within(query, &after, most, budget).await.unwrap();
+        let is_full = batch.files.len() == most as usize;
+        files.extend(batch.files);
+        let token = match batch.resume {
+            Some(last) => {
+                resumed.push(last.clone());
+                last.token()
+            }
+            None if is_full => Last::encode(files.last().unwrap()),
+            None => return (files, resumed),
+        };
+        after = Last::decode(&token).unwrap();
+    }
+}
+
+#[test]
+fn whatever_begins_so_lies_before_its_end() {
+    assert_eq!(end_of(b"ab"), Some(b"ac".to_vec()));
+    assert_eq!(end_of(&[7, 255, 255]), Some(vec![8]));
+    assert_eq!(end_of(&[255]), None);
+}
+
+async fn every_filter_returns_each_match_once_whatever_the_budget(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (by, mut vaults) = (Author::program("test"), Vec::new());
+    for owner in ["ann", "ben", "cem"] {
+        let vault = add_vault(&store, owner).await;
+        // The first three go to the trash, two of them under one name.
+        let names = ["a/Needle", "a/Needle", "b", "a/1", "a/2_%", "a/NEEDLES", "b", "c/needle"];
+        for (n, name) in (0_u8..).zip(names) {
+            let file = add_file(&store, &vault, name, n % 3).await;
+            let tags = [vec!["Red", "reddish"], vec!["x", "red"]][usize::from(n % 2)].clone();
+            let tags = Some(tags.into_iter().map(str::to_owned).collect());
+            let change = FileChange { tags, ..FileChange::default() };
+            store.update_file(&file, 0, change, &by).await.unwrap().unwrap();
+            if n < 3 {
+                store.set_trashed(&file, true, &by).await.unwrap().unwrap();
+            }
+        }
+        vaults.push(vault);
+    }
+    let (blob, tiny) =
+        (BlobId::from_bytes([1; 32]), Budget { short_scan: 1, long_scan: 2, lookup: 1 });
+    let filters = [
+        all(),
+        FileQuery { prefix: "a/".into(), ..all() },
+        FileQuery { text: "needle".into(), ..all() },
+        FileQuery { text: "_%".into(), prefix: "a".into(), ..all() },
+        FileQuery { tag: "red".into(), ..all() },
+        FileQuery { tag: "x\nred".into(), ..all() },
+        FileQuery { content: Some(ContentId::Blob(blob)), tag: "red".into(), ..all() },
+    ];
+    let mut resumes = 0;
+    for (trashed, budget) in [(false, tiny), (true, tiny), (false, Budget { lookup: 99, ..tiny })] {
+        if budget.lookup > 1 {
+            store.clone().build_indexes().await;
+        }
+        let (everything, _) = read(&store, &FileQuery { trashed, ..all() }, 99, BUDGET).await;
+        assert_eq!(everything.len(), if trashed { 9 } else { 15 });
+        for (vault, names) in
+            [(None, &[][..]), (None, &["ann", "cem"]), (Some(&vaults[1]), &["ben"])]
+        {
+            let reach = if names.is_empty() { Reach::All } else { owners(names) };
+            let is_visible = |file: &&File| names.is_empty() || names.contains(&&*file.vault_name);
+            for filter in &filters {
+                let query = FileQuery {
+                    vault: vault.cloned(),
+                    reach: reach.clone(),
+                    trashed,
+                    ..filter.clone()
+                };
+                let expected = everything.iter().filter(is_visible).filter(|file| {
+                    file.name.as_str().starts_with(&query.prefix)
+                        && file.name.folded().contains(&query.text)
+                        && (query.tag.is_empty() || file.tags.contains(&query.tag))
+                        && (query.content.is_none() || file.current.blob == blob)
+                });
+                let expected: Vec<_> = expected.map(|file| &file.id).collect();
+                let (files, resumed) = read(&store, &query, 2, budget).await;
+                assert_eq!(
+                    files.iter().map(|file| &file.id).collect::<Vec<_>>(),
+                    expected,
+                    "{query:?}"
+                );
+                for last in &resumed {
+                    let is_own =
+                        everything.iter().filter(is_visible).any(|it| it.id.as_str() == last.id);
+                    assert!(is_own, "a token names another tenant's file: {query:?}");
+                }
+                resumes += resumed.len();
+            }
+        }
+    }
+    assert!(resumes > 0);
+}
+
+async fn no_list_reads_the_whole_store(on: Backend) {
+    let (_fresh, store) = plan::seeded(on).await;
+    store.clone().build_indexes().await;
+    let large = store.vault("large").await.unwrap().unwrap().id;
+    let middle = Last { vault: large.to_string(), name: b"0008/".to_vec(), id: "x".into() };
+    let content = Some(ContentId::Blob(BlobId::from_bytes([7; 32])));
+    let mut cases = vec![
+        (FileQuery { tag: "rare".into(), ..all() }, Source::Tag),
+        (FileQuery { content, ..all() }, Source::Content),
+        (FileQuery { content, vault: Some(large.clone()), ..all() }, Source::Content),
+        (FileQuery { ids: vec![FileId::new(1)], ..all() }, Source::Ids),
+        (FileQuery { text: "absent".into(), tag: "absent".into(), ..all() }, Source::Range(300)),
+    ];
+    if matches!(on, Backend::Postgres) {
+        cases.push((FileQuery { text: "needle".into(), ..all() }, Source::Trigrams));
+    }
+    for trashed in [false, true] {
+        for prefix in ["", "00", "0009/", "absent"] {
+            let query = FileQuery { trashed, prefix: prefix.into(), ..all() };
+            let reach = owners(&["large", "tenant-7"]);
+            let queries = [
+                FileQuery { vault: Some(large.clone()), reach: reach.clone(), ..query.clone() },
+                FileQuery { reach, ..query.clone() },
+                query,
+            ];
+            cases.extend(queries.map(|query| (query, Source::Range(20))));
+        }
+    }
+    for (query, source) in cases {
+        for after in [Last::default(), middle.clone()] {
+            let mut tx = store.read_by_index().await.unwrap();
+            if source == Source::Trigrams {
+                sqlx::query("SET LOCAL enable_bitmapscan = on").execute(&mut *tx).await.unwrap();
+            }
+            let select =
+                Scan { query: &query, budget: BUDGET, after, wanted: 20 }.matches(&tx, source);
+            let plan = plan::explain(&mut tx, select).await;
+            plan.assert_reads_at_most(400, &query);
+            if matches!((on, source), (Backend::Sqlite, Source::Range(_))) {
+                // A sort inside the subquery would read the whole range before the LIMIT applies.
+                let inner = plan.steps.iter().take_while(|step| *step != "SCAN f");
+                assert!(
+                    !inner.into_iter().any(|step| step.contains("TEMP B-TREE")),
+                    "{query:?} {plan:#?}"
+                );
+            }
+        }
+    }
+}
