@@ -5,7 +5,7 @@ use std::{net::IpAddr, sync::Arc};
 use http::HeaderMap;
 use serde_json::json;
 use sqlx::AssertSqlSafe;
-use wcdn_proto::{KeyId, pb::edge::v1::ReportTrafficRequest};
+use wcdn_proto::{BlobId, KeyId, pb::edge::v1::ReportTrafficRequest};
 
 use crate::{
     auth::Operation,
@@ -13,7 +13,7 @@ use crate::{
     control_plane::ControlPlane,
     model::{audit::Draft, vault::VaultId},
     services::Services,
-    store::{StoreError, now_ms},
+    store::{StoreError, now_ms, seed::SEEDED_END_EPOCH, uploaded::ends::PAGE_ROWS},
 };
 
 /// A control plane from within.
@@ -81,6 +81,18 @@ impl Internals {
         let store = &self.0.records.store;
         store.clone().build_indexes().await;
         store.seed_files(count).await
+    }
+
+    /// Plans one page of renewals of seeded files. Returns their number, and the position of the next page.
+    ///
+    /// # Errors
+    /// When the store refuses.
+    pub async fn plan_renewals(
+        &self,
+        after: Option<&BlobId>,
+    ) -> Result<(usize, Option<BlobId>), StoreError> {
+        let page = self.0.records.store.expiry_page(SEEDED_END_EPOCH, after, PAGE_ROWS).await?;
+        Ok((page.renewals(1).len(), page.last))
     }
 
     /// Puts so many files into a new vault, each with one version of the same bytes: as if they had been uploaded. A thousand

@@ -67,7 +67,11 @@ use crate::{
     nodes::Nodes,
     records::Records,
     spool::Spool,
-    store::{Store, StoreError, jobs::Fence, uploaded::open::Storer},
+    store::{
+        Store, StoreError,
+        jobs::Fence,
+        uploaded::{ends::ExpiryCounts, open::Storer},
+    },
 };
 
 /// Who does things, as changes and the audit log say it.
@@ -213,6 +217,7 @@ impl Turn {
             join_all(workers),
             self.follow_regions(),
             self.keep_time(),
+            self.check_expiry(),
             self.renew(),
             self.measure(),
         );
@@ -253,6 +258,7 @@ impl Drop for Turn {
     fn drop(&mut self) {
         // Another one tells it now, and will know better how publishers do.
         self.shared.metrics.open.set(0);
+        self.shared.metrics.set_expiry(ExpiryCounts::default());
         self.shared.metrics.forget_failing();
         self.shared.publishers.forget();
     }

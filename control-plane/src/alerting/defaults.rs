@@ -88,6 +88,18 @@ pub(crate) fn rules() -> Vec<Rule> {
             "Failed uploads occupy the spool until `wcdn files retry` or `wcdn files rm` is run.",
         ),
         rule(
+            "files-expiring",
+            Warning,
+            above(Figure::FilesExpiring, By::Nothing, 0.0, 0),
+            "`wcdn audit --action vault.expiring` lists the vaults. To keep the files, run `wcdn vaults update VAULT --renew`.",
+        ),
+        rule(
+            "renewals-overdue",
+            Critical,
+            above(Figure::RenewalsOverdue, By::Nothing, 0.0, 0),
+            "These files expire when the epoch ends. Check the publishers (`wcdn origins`), their wallets, storing.max_frost_per_day and storing.at_once.",
+        ),
+        rule(
             "publisher-failing",
             Critical,
             entries("publisher.failing", 1.0, HOUR),
@@ -160,7 +172,7 @@ mod tests {
     #[test]
     fn each_could_have_been_set_by_hand_and_says_what_to_do() {
         let rules = rules();
-        assert!((10..=16).contains(&rules.len()));
+        assert!((10..=21).contains(&rules.len()));
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
         assert_eq!(names.len(), rules.len());
         for rule in rules {

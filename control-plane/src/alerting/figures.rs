@@ -101,6 +101,10 @@ figures! {
     UploadsFailed = "uploads_failed", Count [] "uploads that were given up", "of the last day";
     UploadsRetained = "uploads_retained", Count [] "failed uploads in the spool",
         "that wait to be retried or deleted";
+    FilesExpiring = "files_expiring", Count [] "files that expire soon",
+        "within 14 days, in vaults that do not renew";
+    RenewalsOverdue = "renewals_overdue", Count [] "overdue renewals",
+        "files that are not renewed although a quarter of their last epoch has passed";
     BudgetSpent = "budget_spent", Percent [] "budget for storing",
         "of storing.max_frost_per_day, within the last day";
     CertificateDays = "certificate_days", Days [] "time until the certificate ends",

@@ -184,6 +184,9 @@ impl Sources {
         readings.put_all(Figure::UploadsWaiting, stored.uploads_waiting as f64);
         readings.put_all(Figure::UploadsRetained, stored.uploads_retained as f64);
         readings.put_all(Figure::UploadsFailed, stored.uploads_failed as f64);
+        let expiry = self.store.in_time(self.store.expiry_counts()).await?;
+        readings.put_all(Figure::FilesExpiring, expiry.files_expiring as f64);
+        readings.put_all(Figure::RenewalsOverdue, expiry.renewals_overdue as f64);
         let spent = percent(stored.spent_frost, self.max_frost);
         spent.into_iter().for_each(|spent| readings.put_all(Figure::BudgetSpent, spent));
         for (figure, by, all) in [

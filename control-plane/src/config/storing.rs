@@ -28,6 +28,10 @@ pub struct Storing {
     pub quilt_bytes: ByteSize,
     /// The most that publishers may be made to spend within a day, in FROST (10⁻⁹ WAL); 0 for no limit.
     pub max_frost_per_day: u64,
+    /// Whether every region fetches a new upload before its first request.
+    pub preload: bool,
+    /// Bytes of one owner's uploads that are preloaded per hour; 0 for no limit. The rest is fetched on demand.
+    pub preload_per_hour: ByteSize,
     /// What publishers want to be shown.
     pub tokens: Vec<PublisherToken>,
 }
@@ -67,6 +71,8 @@ impl Default for Storing {
             quilt_delay: Span::secs(5),
             quilt_bytes: ByteSize::mib(16),
             max_frost_per_day: 0,
+            preload: true,
+            preload_per_hour: ByteSize::mib(1_024),
             tokens: Vec::new(),
         }
     }

@@ -44,6 +44,7 @@ const FILES: &[(&str, &str)] = &files! {
     "0027_node_departures"
     "0028_vault_blobs"
     "0029_tenants"
+    "0031_expiry"
 };
 
 /// Each file as a migration: its number, and its name in words.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::{BY, Turn};
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
     },
     store::{
         now_ms,
-        uploaded::ends::{Ending, EndingFiles},
+        uploaded::ends::{Census, Ending, EndingFiles, ExpiryCounts, PAGE_ROWS},
     },
 };
 
@@ -29,7 +29,13 @@ const TOLD: [u32; 2] = [1, 14];
 const TRASH_MS: u64 = 30 * DAY_MS;
 
 /// Vaults that are told of an end at once.
-const VAULTS: u32 = 1_000;
+const VAULTS: usize = 1_000;
+
+/// The pause after an expiry check is at least this many times its duration, which limits the load on a large store.
+const CHECK_PAUSE_FACTOR: u32 = 20;
+
+/// A file that was stored this recently may not have been seen by a renewal round yet.
+const RENEWAL_GRACE_MS: u64 = 3_600_000;
 
 impl Turn {
     /// Looks at ends, for as long as the turn lasts.
@@ -39,7 +45,6 @@ impl Turn {
             epochs.mark_unchanged();
             if let Some(present) = self.shared.committees.epoch() {
                 self.expire(present).await;
-                self.tell_ends(present).await;
             }
             self.empty_trash().await;
             drop(timeout(ROUND, epochs.changed()).await);
@@ -60,27 +65,66 @@ impl Turn {
         }
     }
 
-    async fn tell_ends(&self, present: u32) {
-        let now = now_ms();
+    /// Counts the files that expire soon, and warns their vaults, for as long as the turn lasts.
+    pub(super) async fn check_expiry(&self) {
+        let mut epochs = self.shared.committees.watch();
+        loop {
+            epochs.mark_unchanged();
+            let (started, present) = (Instant::now(), self.shared.committees.epoch());
+            if let Some(present) = present {
+                let counts = self.warn_of_expiry(present).await;
+                self.surely("count", || self.store().set_expiry_counts(self.fence, counts)).await;
+                self.shared.metrics.set_expiry(counts);
+            }
+            let pause = ROUND.max(started.elapsed() * CHECK_PAUSE_FACTOR);
+            let next_epoch = async {
+                while self.shared.committees.epoch() == present && epochs.changed().await.is_ok() {}
+            };
+            let _is_due = timeout(pause, next_epoch).await.is_err();
+        }
+    }
+
+    async fn warn_of_expiry(&self, present: u32) -> ExpiryCounts {
+        let (now, committees, mut total) =
+            (now_ms(), &self.shared.committees, ExpiryCounts::default());
         for epoch in self.surely("look", || self.store().end_epochs(present)).await {
-            let Some(at_ms) = self.shared.committees.begins_at_ms(epoch) else { return };
+            let Some(at_ms) = committees.begins_at_ms(epoch) else { break };
             let is_near = |days: &u32| at_ms <= now.saturating_add(u64::from(*days) * DAY_MS);
-            let Some(days) = TOLD.into_iter().find(is_near) else { return };
-            let ending = Ending { epoch, at_ms, days };
-            let telling = || self.store().tell_end(self.fence, ending, VAULTS);
+            let Some(days) = TOLD.into_iter().find(is_near) else { break };
+            let last_epoch_ms = committees.begins_at_ms(epoch - 1).unwrap_or(at_ms);
+            let overdue_before_ms = overdue_before_ms(last_epoch_ms, at_ms, now);
+            let mut census = Census::new(Ending { epoch, at_ms, days }, overdue_before_ms);
+            let mut last = None;
             loop {
-                let told = self.surely("tell", telling).await;
-                if told.is_empty() {
+                let reading = || self.store().expiry_page(epoch, last.as_ref(), PAGE_ROWS);
+                let page = self.surely("look", reading).await;
+                census.add(&page);
+                last = page.last;
+                if last.is_none() {
                     break;
                 }
-                for EndingFiles { vault, files } in told {
-                    tracing::warn!(
-                        vault,
-                        files,
-                        days,
-                        "files end on Walrus, unless they are stored again"
-                    );
-                }
+            }
+            total.files_expiring += census.counts.files_expiring;
+            total.renewals_overdue += census.counts.renewals_overdue;
+            self.warn_vaults(&census, days).await;
+        }
+        total
+    }
+
+    async fn warn_vaults(&self, census: &Census, days: u32) {
+        loop {
+            let told =
+                self.surely("tell", || self.store().tell_end(self.fence, census, VAULTS)).await;
+            if told.is_empty() {
+                return;
+            }
+            for EndingFiles { vault, files } in told {
+                tracing::warn!(
+                    vault,
+                    files,
+                    days,
+                    "files end on Walrus, unless they are stored again"
+                );
             }
         }
     }
@@ -105,5 +149,24 @@ impl Turn {
             }
             tracing::info!(files, "the trash loses what was in it for 30 days");
         }
+    }
+}
+
+/// Returns the certification time before which a file's renewal is overdue, or 0 if none is.
+///
+/// Renewal starts with a blob's last epoch, and is overdue once a quarter of that epoch has passed.
+fn overdue_before_ms(last_epoch_ms: u64, expires_at_ms: u64, now_ms: u64) -> u64 {
+    let deadline_ms = last_epoch_ms.saturating_add(expires_at_ms.saturating_sub(last_epoch_ms) / 4);
+    if now_ms < deadline_ms { 0 } else { now_ms.saturating_sub(RENEWAL_GRACE_MS) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_renewal_is_overdue_after_a_quarter_of_the_last_epoch() {
+        let at = |day| overdue_before_ms(100 * DAY_MS, 116 * DAY_MS, day * DAY_MS);
+        assert_eq!([99, 103, 104].map(at), [0, 0, 104 * DAY_MS - RENEWAL_GRACE_MS]);
     }
 }

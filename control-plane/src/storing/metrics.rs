@@ -9,11 +9,16 @@ use prometheus_client::{
 };
 use wcdn_proto::OriginName;
 
+use crate::store::uploaded::ends::ExpiryCounts;
+
 /// The metrics of storing. Of several control planes one has something to tell.
 #[derive(Debug)]
 pub(super) struct StoringMetrics {
     /// What is to be stored.
     pub(super) open: Gauge,
+    pub(super) preloads_skipped: Counter,
+    files_expiring: Gauge,
+    renewals_overdue: Gauge,
     failures: Family<Failure, Counter>,
     frost: Family<Publisher, Counter>,
     seconds: Family<Publisher, Histogram>,
@@ -42,6 +47,9 @@ impl Default for StoringMetrics {
     fn default() -> Self {
         Self {
             open: Gauge::default(),
+            preloads_skipped: Counter::default(),
+            files_expiring: Gauge::default(),
+            renewals_overdue: Gauge::default(),
             failures: Family::default(),
             frost: Family::default(),
             seconds: Family::new_with_constructor(histogram),
@@ -54,6 +62,12 @@ impl StoringMetrics {
     pub(super) fn register(&self, registry: &mut Registry) {
         let help = "Files that are to be stored on Walrus";
         registry.register("storing_open", help, self.open.clone());
+        let help = "Uploaded blobs that were not preloaded into the regions";
+        registry.register("storing_preloads_skipped", help, self.preloads_skipped.clone());
+        let help = "Files that expire within 14 days, in vaults that do not renew";
+        registry.register("storing_files_expiring", help, self.files_expiring.clone());
+        let help = "Files that are not renewed although a quarter of their last epoch has passed";
+        registry.register("storing_renewals_overdue", help, self.renewals_overdue.clone());
         let help = "Times that a publisher did not store something, by reason";
         registry.register("storing_failures", help, self.failures.clone());
         let help = "What publishers were paid for storing, in FROST";
@@ -63,6 +77,11 @@ impl StoringMetrics {
         registry.register_with_unit("storing", help, Unit::Seconds, seconds);
         let help = "Whether a publisher fails again and again, as with an empty wallet";
         registry.register("storing_failing", help, self.failing.clone());
+    }
+
+    pub(super) fn set_expiry(&self, counts: ExpiryCounts) {
+        self.files_expiring.set(i64::try_from(counts.files_expiring).unwrap_or(i64::MAX));
+        self.renewals_overdue.set(i64::try_from(counts.renewals_overdue).unwrap_or(i64::MAX));
     }
 
     pub(super) fn stored(&self, publisher: &OriginName, took: Duration, frost: u64) {

@@ -1,5 +1,6 @@
 //! Regions fetch what was uploaded before anybody asks for it, and it is told which have.
 
+mod budget;
 mod queue;
 mod stall;
 
@@ -8,12 +9,13 @@ use std::{collections::BTreeSet, time::Duration};
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 use wcdn_proto::{
-    BlobId, Region,
+    BlobId, Position, Region,
     pb::admin::v1::{PreloadJob, PreloadedRegion},
 };
 
 pub(super) use self::queue::Regions;
 use self::{
+    budget::Budget,
     queue::{Lacking, Queue},
     stall::Stall,
 };
@@ -48,17 +50,61 @@ const HEARD_LOOK: Duration = Duration::from_millis(5);
 /// Between two looks at what some region lacks all the same.
 const LACKING: Duration = Duration::from_secs(60);
 
+/// Blobs of one owner that may wait for preloading. Further ones are fetched on demand.
+const MAX_BACKLOG: usize = 1_000;
+
+/// Blobs that are admitted, or marked as served without a preload, in one step.
+const BATCH: usize = 100;
+
 impl Turn {
     /// Has regions fetch what is certified, for as long as the turn lasts.
     pub(super) async fn follow_regions(&self) {
         let since = now_ms().saturating_sub(RECENT_MS);
         let recent = self.surely("look", || self.store().certified_since(since, RECENT)).await;
-        self.regions.add_recent(recent);
         tokio::join!(
+            self.resume_preloads(recent),
+            self.admit(),
+            self.preload(&self.regions.skipped, BATCH),
             join_all((0..PRELOADS).map(|_| self.preload(&self.regions.new, TOGETHER))),
             self.preload(&self.regions.again, AGAIN),
             self.follow_lacking(),
         );
+    }
+
+    /// Repeats the latest preloads of the previous turn, as far as one hour's budget goes.
+    async fn resume_preloads(&self, recent: Vec<BlobId>) {
+        let (mut budget, mut admitted) = (self.preload_budget(), Vec::new());
+        for blob in recent {
+            let uploader = self.surely("look", || self.store().uploader_of(&blob)).await;
+            if uploader.is_some_and(|(owner, bytes)| budget.take(&owner, bytes, Instant::now())) {
+                admitted.push(blob);
+            }
+        }
+        self.regions.add_recent(admitted);
+    }
+
+    /// Decides for each new upload whether it is preloaded or fetched on demand.
+    async fn admit(&self) {
+        let mut budget = self.preload_budget();
+        loop {
+            for wanted in self.regions.submitted.take(BATCH).await {
+                let uploader = self.surely("look", || self.store().uploader_of(&wanted.blob)).await;
+                let Some((owner, bytes)) = uploader else { continue };
+                if self.shared.config.preload
+                    && self.regions.backlog(&owner) < MAX_BACKLOG
+                    && budget.take(&owner, bytes, Instant::now())
+                {
+                    self.regions.add(wanted.blob, &owner);
+                } else {
+                    self.shared.metrics.preloads_skipped.inc();
+                    self.regions.skip(wanted.blob, &owner);
+                }
+            }
+        }
+    }
+
+    fn preload_budget(&self) -> Budget {
+        Budget::new(self.shared.config.preload_per_hour.bytes())
     }
 
     /// Has regions fetch what one of them lacks still, however long ago it was certified.
@@ -83,7 +129,12 @@ impl Turn {
             if blobs.is_empty() {
                 continue;
             }
-            let lacking = self.fetch(&blobs, queue).await;
+            let is_skipped =
+                !self.shared.config.preload || std::ptr::eq(queue, &self.regions.skipped);
+            let lacking = match is_skipped {
+                true => self.serve_on_demand(&blobs).await,
+                false => self.fetch(&blobs, queue).await,
+            };
             self.regions.tried(queue, wanted, &lacking);
         }
     }
@@ -128,9 +179,33 @@ impl Turn {
             drop(timeout(LOOK, updates.changed()).await);
         }
         preloads.lock().forget(&job);
+        self.finish(blobs, &noted, lacking).await
+    }
+
+    /// Marks blobs as served, without fetching them, in each region that has received their certification.
+    async fn serve_on_demand(&self, blobs: &[BlobId]) -> Lacking {
+        let head = self.until_heard().await;
+        let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
+        let ready =
+            nodes.iter().filter(|node| !matches!(node.state, State::Lost) && node.applied >= head);
+        let ready: BTreeSet<String> = ready.map(|node| node.who.region.to_string()).collect();
+        for region in &ready {
+            self.surely("note regions", || self.store().note_served(self.fence, region, blobs))
+                .await;
+        }
+        self.finish(blobs, &ready, Lacking::default()).await
+    }
+
+    /// Records the blobs that every region now serves, given the regions that were `noted`. Returns the others.
+    async fn finish(
+        &self,
+        blobs: &[BlobId],
+        noted: &BTreeSet<String>,
+        mut lacking: Lacking,
+    ) -> Lacking {
         let there = self.regions_there();
         // Nodes that had no session yet have heard nothing.
-        if there.is_empty() || !there.is_subset(&noted) {
+        if there.is_empty() || !there.is_subset(noted) {
             lacking.unasked.extend(blobs);
         }
         let everywhere: Vec<BlobId> =
@@ -142,8 +217,8 @@ impl Turn {
         lacking
     }
 
-    /// Waits for nodes that live to have heard of all that is in the log by now, though not for long.
-    async fn until_heard(&self) {
+    /// Waits for nodes that live to have heard of all that is in the log by now, though not for long. Returns that position.
+    async fn until_heard(&self) -> Position {
         let (head, end) = (self.shared.records.log.head(), Instant::now() + HEARD);
         let lacks = || {
             let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
@@ -152,6 +227,7 @@ impl Turn {
         while lacks() && Instant::now() < end {
             sleep(HEARD_LOOK).await;
         }
+        head
     }
 
     /// Regions with a node that is not lost.

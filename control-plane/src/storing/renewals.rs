@@ -7,13 +7,13 @@ use tokio::time::timeout;
 use wcdn_proto::BlobId;
 
 use super::{Turn, asking::Upload};
-use crate::store::{now_ms, uploaded::ends::Renewal};
+use crate::store::{
+    now_ms,
+    uploaded::ends::{PAGE_ROWS, Renewal},
+};
 
 /// Between two looks, unless an epoch begins: what could not be stored again is tried until it ends.
 const ROUND: Duration = Duration::from_secs(1_800);
-
-/// Blobs that are looked up at once.
-const FOUND: u32 = 1_000;
 
 /// What lasts until the next epoch is there already; one more is the least that is of use.
 const LEAST_EPOCHS: u32 = 2;
@@ -28,30 +28,36 @@ impl Turn {
         loop {
             epochs.mark_unchanged();
             if let Some(present) = self.shared.committees.epoch() {
-                self.renew_all(present.saturating_add(1)).await;
+                let next_epoch = present.saturating_add(1);
+                self.renew_all(next_epoch, next_epoch).await;
+                self.renew_all(0, next_epoch).await;
             }
             drop(timeout(ROUND, epochs.changed()).await);
         }
     }
 
-    async fn renew_all(&self, end: u32) {
+    /// Renews the blobs that end at `end_epoch`; 0 stands for links whose end is unknown.
+    async fn renew_all(&self, end_epoch: u32, next_epoch: u32) {
         let mut last = None;
         loop {
-            let looking = || self.store().renewals(end, last.as_ref(), FOUND);
-            let found = self.surely("look", looking).await;
-            let Some(next) = found.last().map(|renewal| renewal.blob) else { return };
+            let looking = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
+            let page = self.surely("look", looking).await;
+            let found = page.renewals(self.shared.config.epochs);
             // One that takes long must not keep the others until they have ended.
-            let renewing = |renewal| Box::pin(self.renew_one(renewal, end));
+            let renewing = |renewal| Box::pin(self.renew_one(renewal, end_epoch > 0, next_epoch));
             stream::iter(found).for_each_concurrent(self.shared.config.at_once, renewing).await;
-            last = Some(next);
+            last = page.last;
+            if last.is_none() {
+                return;
+            }
         }
     }
 
-    async fn renew_one(&self, renewal: Renewal, next_epoch: u32) {
+    async fn renew_one(&self, renewal: Renewal, has_end: bool, next_epoch: u32) {
         let Renewal { blob, .. } = &renewal;
         // Whoever uploads the same bytes now has them stored for as long, or longer.
         let Some(_claim) = self.claim(vec![*blob]) else { return };
-        if !renewal.has_end && !self.is_link_due(blob, next_epoch).await {
+        if !has_end && !self.is_link_due(blob, next_epoch).await {
             return;
         }
         let digest = self.surely("look", || self.store().digest_of(blob)).await;
@@ -63,7 +69,7 @@ impl Turn {
         let upload = Upload {
             blob: *blob,
             length: told.length,
-            epochs: renewal_epochs(renewal.epochs.or(self.shared.config.epochs)),
+            epochs: renewal_epochs(renewal.epochs),
             content,
             of: Vec::new(),
             payer: renewal.payer.clone(),
@@ -73,7 +79,9 @@ impl Turn {
         match self.ask(&upload).await {
             Ok(certificate) => {
                 let files = self.surely("look", || self.store().certified_in(blob)).await;
-                self.certify(told, files, &upload.payer, upload.epochs, certificate).await;
+                // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
+                self.record_certificate(told, files, &upload.payer, upload.epochs, certificate)
+                    .await;
             }
             Err(failure) => {
                 tracing::warn!(%blob, problem = failure.problem, "a blob is not stored again yet");

@@ -165,8 +165,21 @@ impl Turn {
         }
     }
 
-    /// Writes down that Walrus has something, so that edges hear of it. It is done once, however often that is tried.
+    /// Records that Walrus has stored an upload, and submits it for preloading.
     pub(super) async fn certify(
+        &self,
+        told: CertifiedBlob,
+        blobs: Vec<Certified>,
+        payer: &str,
+        epochs: u32,
+        certificate: Certificate,
+    ) {
+        self.record_certificate(told, blobs, payer, epochs, certificate).await;
+        self.regions.submit(told.id);
+    }
+
+    /// Writes down that Walrus has something, so that edges hear of it. It is done once, however often that is tried.
+    pub(super) async fn record_certificate(
         &self,
         told: CertifiedBlob,
         blobs: Vec<Certified>,
@@ -207,13 +220,12 @@ impl Turn {
             sleep(PAUSE).await;
         }
         tracing::debug!(blob = %told.id, %publisher, end_epoch, cost_frost, "blob certified");
-        self.regions.add(told.id);
     }
 
     /// Leaves it at what Walrus has. A region may have forgotten that.
     pub(super) async fn let_last(&self, blob: &OpenBlob) {
         self.surely("let last", || self.store().let_last(self.fence, blob)).await;
-        self.regions.add(blob.quilt.unwrap_or(blob.id.blob()));
+        self.regions.submit(blob.quilt.unwrap_or(blob.id.blob()));
         self.forget(&[blob]).await;
     }
 

@@ -1,12 +1,15 @@
 //! Until when Walrus has what was uploaded, and what is done before.
 
+mod page;
+
 use serde_json::json;
 use wcdn_proto::BlobId;
 
-use super::{DAMAGED, Epochs};
+pub(crate) use self::page::{Census, ExpiryCounts, PAGE_ROWS, Renewal};
+use super::DAMAGED;
 use crate::{
     model::audit::Draft,
-    store::{Store, StoreError, audit, jobs::Fence, names, number, row::from_row, sql},
+    store::{Store, StoreError, audit, jobs::Fence, names, number, sql},
 };
 
 /// Blobs that end together.
@@ -27,35 +30,6 @@ pub(crate) struct EndingFiles {
     pub(crate) files: u64,
 }
 
-/// A blob that is to be stored again.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Renewal {
-    pub(crate) blob: BlobId,
-    pub(crate) epochs: Epochs,
-    /// The ID of the vault that pays: one of those that have renewal enabled.
-    pub(crate) payer: String,
-    /// Whether it is known when it ends.
-    pub(crate) has_end: bool,
-}
-
-from_row! {
-    struct VaultRow {
-        id: String,
-        name: String,
-        files: i64,
-    }
-}
-
-from_row! {
-    struct RenewalRow {
-        place: Vec<u8>,
-        epochs: i64,
-        is_exact: i64,
-        payer: String,
-        end_epoch: i64,
-    }
-}
-
 const DAY_MS: u64 = 86_400_000;
 
 /// Rows that end in one transaction, in which others wait.
@@ -64,24 +38,29 @@ const AT_ONCE: i64 = 1_000;
 impl Store {
     /// The epochs after this one at whose beginning something ends, the next one first.
     pub(crate) async fn end_epochs(&self, after: u32) -> Result<Vec<u32>, StoreError> {
-        let epochs: Vec<i64> = sqlx::query_scalar(
-            "SELECT DISTINCT end_epoch FROM blobs WHERE state = 3 AND end_epoch > $1 ORDER BY end_epoch",
-        )
-        .bind(i64::from(after))
-        .fetch_all(&self.readers)
-        .await?;
-        epochs.into_iter().map(|epoch| u32::try_from(epoch).map_err(|_| DAMAGED)).collect()
+        // One index lookup for each epoch. DISTINCT would read every blob.
+        let mut epochs = Vec::new();
+        loop {
+            let next: Option<i64> = sqlx::query_scalar(
+                "SELECT end_epoch FROM blobs WHERE state = 3 AND end_epoch > $1 \
+                 ORDER BY end_epoch LIMIT 1",
+            )
+            .bind(i64::from(epochs.last().copied().unwrap_or(after)))
+            .fetch_optional(&self.readers)
+            .await?;
+            let Some(next) = next else { return Ok(epochs) };
+            epochs.push(u32::try_from(next).map_err(|_| DAMAGED)?);
+        }
     }
 
-    /// Writes down of some vaults that they have files which end then, and says which; none once all were told. Whoever
-    /// stored something for no longer than that knows, and whose files are stored again is told only when it is late.
+    /// Records an expiry warning for the next `most` vaults of a census, and returns them; none once all have been warned.
     pub(crate) async fn tell_end(
         &self,
         fence: Fence,
-        ending: Ending,
-        most: u32,
+        census: &Census,
+        most: usize,
     ) -> Result<Vec<EndingFiles>, StoreError> {
-        let Ending { epoch, at_ms, days } = ending;
+        let Ending { epoch, at_ms, days } = census.ending;
         let last: Option<String> =
             sqlx::query_scalar("SELECT vault FROM told WHERE epoch = $1 AND days = $2")
                 .bind(i64::from(epoch))
@@ -91,21 +70,14 @@ impl Store {
         if last.as_ref().is_some_and(String::is_empty) {
             return Ok(Vec::new());
         }
-        // It looks at every blob of the epoch, so nobody who writes waits for it.
-        let rows: Vec<VaultRow> = sqlx::query_as(
-            "SELECT v.id, v.name, COUNT(*) AS files FROM blobs b JOIN versions r ON r.blob = b.id \
-             JOIN files f ON f.id = r.file AND f.current = r.number JOIN vaults v ON v.id = f.vault \
-             WHERE b.state = 3 AND b.end_epoch = $1 AND b.certified_at_ms < $2 \
-             AND f.trashed_at_ms = 0 AND (v.renews = 0 OR $3 = 1) AND v.id > $4 \
-             GROUP BY v.id, v.name ORDER BY v.id LIMIT $5",
-        )
-        .bind(i64::from(epoch))
-        .bind(sql(at_ms.saturating_sub(u64::from(days) * DAY_MS)))
-        .bind(i64::from(days))
-        .bind(last.unwrap_or_default())
-        .bind(i64::from(most))
-        .fetch_all(&self.readers)
-        .await?;
+        let last = last.unwrap_or_default();
+        let vaults: Vec<_> =
+            census.vaults.iter().filter(|(id, _)| **id > last).take(most).collect();
+        let draft = |(id, EndingFiles { vault, files }): &(&String, &EndingFiles)| {
+            let detail = json!({"name": vault, "files": files, "endsAtMs": at_ms, "days": days});
+            Draft::system("vault.expiring", (*id).clone(), detail)
+        };
+        let drafts: Vec<Draft> = vaults.iter().map(draft).collect();
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         sqlx::query(
@@ -114,18 +86,42 @@ impl Store {
         )
         .bind(i64::from(epoch))
         .bind(i64::from(days))
-        .bind(rows.last().map(|row| row.id.clone()).unwrap_or_default())
+        .bind(vaults.last().map(|(id, _)| (*id).clone()).unwrap_or_default())
         .execute(&mut *tx)
         .await?;
-        let draft = |row: &VaultRow| {
-            let detail =
-                json!({"name": row.name, "files": row.files, "endsAtMs": at_ms, "days": days});
-            Draft::system("vault.expiring", row.id.clone(), detail)
-        };
-        audit::append(&mut tx, &rows.iter().map(draft).collect::<Vec<_>>()).await?;
+        audit::append(&mut tx, &drafts).await?;
         tx.commit().await?;
-        let files = |row: VaultRow| EndingFiles { vault: row.name, files: number(row.files) };
-        Ok(rows.into_iter().map(files).collect())
+        Ok(vaults.into_iter().map(|(_, files)| files.clone()).collect())
+    }
+
+    /// Saves the result of an expiry check. Another control plane may evaluate the alerts.
+    pub(crate) async fn set_expiry_counts(
+        &self,
+        fence: Fence,
+        counts: ExpiryCounts,
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        sqlx::query(
+            "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue) VALUES (1, $1, $2) \
+             ON CONFLICT (one) DO UPDATE SET files_expiring = excluded.files_expiring, \
+             renewals_overdue = excluded.renewals_overdue",
+        )
+        .bind(sql(counts.files_expiring))
+        .bind(sql(counts.renewals_overdue))
+        .execute(&mut *tx)
+        .await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Returns the result of the latest expiry check.
+    pub(crate) async fn expiry_counts(&self) -> Result<ExpiryCounts, StoreError> {
+        let row: Option<(i64, i64)> =
+            sqlx::query_as("SELECT files_expiring, renewals_overdue FROM expiry_counts")
+                .fetch_optional(&self.readers)
+                .await?;
+        let (expiring, overdue) = row.unwrap_or_default();
+        Ok(ExpiryCounts { files_expiring: number(expiring), renewals_overdue: number(overdue) })
     }
 
     /// What ends with the beginning of this epoch, or did before, has ended. How many blobs that were.
@@ -155,37 +151,6 @@ impl Store {
                 return Ok(count);
             }
         }
-    }
-
-    /// Blobs with files of vaults whose files are stored again, that end at the beginning of this epoch, or nobody knows
-    /// when; after `last`, in the order of their ids.
-    pub(crate) async fn renewals(
-        &self,
-        epoch: u32,
-        last: Option<&BlobId>,
-        most: u32,
-    ) -> Result<Vec<Renewal>, StoreError> {
-        let rows: Vec<RenewalRow> = sqlx::query_as(
-            "SELECT SUBSTR(b.content, 1, 32) AS place, MAX(ABS(b.epochs)) AS epochs, \
-             MIN(CASE WHEN b.epochs > 0 THEN 1 ELSE 0 END) AS is_exact, \
-             MAX(b.end_epoch) AS end_epoch, MIN(v.id) AS payer FROM blobs b \
-             JOIN versions r ON r.blob = b.id \
-             JOIN files f ON f.id = r.file AND f.current = r.number JOIN vaults v ON v.id = f.vault \
-             WHERE b.state = 3 AND b.spool = '' AND b.end_epoch IN (0, $1) AND f.trashed_at_ms = 0 \
-             AND v.renews = 1 AND SUBSTR(b.content, 1, 32) > $2 \
-             GROUP BY SUBSTR(b.content, 1, 32) ORDER BY place LIMIT $3",
-        )
-        .bind(i64::from(epoch))
-        .bind(last.map(|id| id.as_bytes().to_vec()).unwrap_or_default())
-        .bind(i64::from(most))
-        .fetch_all(&self.readers)
-        .await?;
-        let renewal = |row: RenewalRow| {
-            let blob = BlobId::try_from(&row.place[..]).map_err(|_| DAMAGED)?;
-            let epochs = Epochs(if row.is_exact == 1 { row.epochs } else { -row.epochs });
-            Ok(Renewal { blob, epochs, payer: row.payer, has_end: row.end_epoch > 0 })
-        };
-        rows.into_iter().map(renewal).collect()
     }
 
     /// Records the end epoch of a linked blob or quilt, for its files that have none.
@@ -222,3 +187,6 @@ impl Store {
         digest.map(|digest| digest[..].try_into().map_err(|_| DAMAGED)).transpose()
     }
 }
+
+#[cfg(test)]
+mod tests;

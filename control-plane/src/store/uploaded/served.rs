@@ -14,7 +14,7 @@ use crate::{
         file_change::Certified,
         webhook::Involved,
     },
-    store::{Store, StoreError, audit, jobs::Fence, now_ms, sql, statement::Statement},
+    store::{Store, StoreError, audit, jobs::Fence, now_ms, number, sql, statement::Statement},
 };
 
 /// What follows every id that begins with that of a blob: a file of a quilt has five bytes more.
@@ -68,6 +68,27 @@ impl Store {
             there.extend(found.map(|_| *blob));
         }
         Ok(there)
+    }
+
+    /// Returns the owner who last uploaded a blob or quilt, and the size of its files. `None` if they have been deleted.
+    pub(crate) async fn uploader_of(
+        &self,
+        blob: &BlobId,
+    ) -> Result<Option<(String, u64)>, StoreError> {
+        let mut rows: Vec<(i64, String, Vec<u8>, i64)> = sqlx::query_as(
+            "SELECT received_at_ms, owner, content, length FROM blobs \
+             WHERE state = 3 AND content >= $1 AND content < $2",
+        )
+        .bind(&blob.as_bytes()[..])
+        .bind(behind(blob))
+        .fetch_all(&self.readers)
+        .await?;
+        rows.sort_unstable();
+        // Several vaults can have a row for the same bytes.
+        let sizes: BTreeSet<_> =
+            rows.iter().map(|(_, _, content, size)| (content, *size)).collect();
+        let bytes = sizes.into_iter().map(|(_, size)| number(size)).fold(0, u64::saturating_add);
+        Ok(rows.pop().map(|(_, owner, ..)| (owner, bytes)))
     }
 
     /// Notes that a region has fetched blobs.

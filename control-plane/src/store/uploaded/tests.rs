@@ -16,7 +16,7 @@ use wcdn_proto::{BlobId, CertifiedBlob, ContentId, QuiltPatchId};
 
 use super::{
     attempts::Outcome,
-    ends::Ending,
+    ends::{Census, Ending},
     open::{Attempt, Begun, OpenBlob, Storer},
     *,
 };
@@ -347,7 +347,9 @@ async fn an_end_is_told_once_and_renewals_are_those_that_are_wanted(on: Backend)
             // As if it had been stored a day before that.
             let at_ms = now_ms() + (u64::from(days) + 1) * DAY_MS;
             let ending = Ending { epoch: 40, at_ms, days };
-            let told = scene.store.tell_end(scene.fence, ending, 1).await.unwrap();
+            let mut census = Census::new(ending, 0);
+            census.add(&scene.store.expiry_page(40, None, 10).await.unwrap());
+            let told = scene.store.tell_end(scene.fence, &census, 1).await.unwrap();
             told.into_iter().map(|files| (files.vault, files.files)).collect::<Vec<_>>()
         };
         let one = vec![("photos".to_owned(), 1)];
@@ -356,11 +358,12 @@ async fn an_end_is_told_once_and_renewals_are_those_that_are_wanted(on: Backend)
         assert_eq!(told(1).await, one, "whoever is to be stored again should have been");
         assert!(told(1).await.is_empty());
 
-        let renewals = scene.store.renewals(40, None, 10).await.unwrap();
+        let renewals = scene.store.expiry_page(40, None, 10).await.unwrap().renewals(26);
         assert_eq!(renewals.len(), usize::from(renews));
         for renewal in renewals {
-            assert_eq!((renewal.blob, renewal.epochs.or(26)), (blob(1), 5));
-            assert!(scene.store.renewals(40, Some(&renewal.blob), 10).await.unwrap().is_empty());
+            assert_eq!((renewal.blob, renewal.epochs), (blob(1), 5));
+            let rest = scene.store.expiry_page(40, Some(&renewal.blob), 10).await.unwrap();
+            assert_eq!(rest.last, None);
         }
         assert_eq!(scene.store.digest_of(&blob(1)).await.unwrap(), Some([1; 32]));
 
@@ -376,9 +379,10 @@ async fn an_end_that_nobody_knows_is_a_matter_of_asking(on: Backend) {
         scene.upload(&n.to_string(), n, 0).await;
         scene.certify(n, &[(n, ContentId::Blob(blob(n)))], end_epoch, 0).await;
     }
-    let renewals = scene.store.renewals(40, None, 10).await.unwrap();
-    let found: Vec<_> = renewals.iter().map(|it| (it.blob, it.has_end)).collect();
-    assert_eq!(found, [(blob(1), false), (blob(2), true)]);
+    for (end_epoch, n) in [(0, 1), (40, 2)] {
+        let renewals = scene.store.expiry_page(end_epoch, None, 10).await.unwrap().renewals(26);
+        assert_eq!(renewals.iter().map(|it| it.blob).collect::<Vec<_>>(), [blob(n)]);
+    }
     assert_eq!(scene.store.expire_blobs(scene.fence, 41).await.unwrap(), 2, "it may be there");
 }
 

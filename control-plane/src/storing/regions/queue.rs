@@ -4,6 +4,8 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
+    sync::atomic::{AtomicU64, Ordering::Relaxed},
     time::Duration,
 };
 
@@ -17,16 +19,22 @@ use wcdn_proto::BlobId;
 /// Blobs that regions are to fetch.
 #[derive(Debug, Default)]
 pub(in crate::storing) struct Regions {
+    /// New uploads, before the preload budget is applied.
+    pub(super) submitted: Queue,
+    /// Uploads that are not preloaded, and still have to be marked as served.
+    pub(super) skipped: Queue,
     /// They were stored in this turn, and no node has tried them in vain.
     pub(super) new: Queue,
     /// One has, or may have.
     pub(super) again: Queue,
 }
 
-/// Some of them, by how often they were tried: those first that were least often.
+/// Some of them, by how often they were tried: those first that were least often. Among those, owners take turns.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    waiting: Mutex<BTreeMap<u32, VecDeque<Wanted>>>,
+    /// By tries and owner. No entry is empty.
+    waiting: Mutex<BTreeMap<(u32, u64), VecDeque<Wanted>>>,
+    last_owner: AtomicU64,
     arrived: Notify,
 }
 
@@ -37,6 +45,8 @@ pub(super) struct Wanted {
     /// Before then it is not tried again.
     from: Instant,
     tries: u32,
+    /// Hash of the owner's name; 0 if it is not known.
+    owner: u64,
 }
 
 /// Blobs that some region has not got.
@@ -59,29 +69,46 @@ const TRIES: u32 = 60;
 const PAUSE: Duration = Duration::from_secs(5);
 
 impl Regions {
-    /// There is another one.
-    pub(in crate::storing) fn add(&self, blob: BlobId) {
-        self.new.push([Wanted { blob, from: Instant::now(), tries: 0 }]);
+    /// Queues a new upload for the decision whether to preload it.
+    pub(in crate::storing) fn submit(&self, blob: BlobId) {
+        self.submitted.push([Wanted::new(blob, "")]);
+    }
+
+    /// Queues an upload for preloading.
+    pub(super) fn add(&self, blob: BlobId, owner: &str) {
+        self.new.push([Wanted::new(blob, owner)]);
+    }
+
+    /// Queues an upload that is fetched on demand.
+    pub(super) fn skip(&self, blob: BlobId, owner: &str) {
+        self.skipped.push([Wanted::new(blob, owner)]);
+    }
+
+    /// Counts an owner's uploads that wait for their first preload.
+    pub(super) fn backlog(&self, owner: &str) -> usize {
+        self.new.waiting.lock().get(&(0, hash(owner))).map_or(0, VecDeque::len)
     }
 
     /// Walrus had these, the latest first, when the turn began: whoever had it before may not have told of them, or in vain.
     pub(super) fn add_recent(&self, blobs: Vec<BlobId>) {
         let from = Instant::now();
-        self.again.push(blobs.into_iter().map(|blob| Wanted { blob, from, tries: 1 }));
+        self.again.push(blobs.into_iter().map(|blob| Wanted { blob, from, tries: 1, owner: 0 }));
     }
 
     /// Some were tried for long, or whoever had the turn before did not come to them: each is tried once, unless it waits already.
     pub(super) fn add_lacking(&self, blobs: Vec<BlobId>) {
-        let waiting: BTreeSet<BlobId> =
-            [&self.new, &self.again].into_iter().flat_map(Queue::blobs).collect();
+        let waiting: BTreeSet<BlobId> = [&self.submitted, &self.skipped, &self.new, &self.again]
+            .into_iter()
+            .flat_map(Queue::blobs)
+            .collect();
         let (from, tries) = (Instant::now(), TRIES);
         let more = blobs.into_iter().filter(|blob| !waiting.contains(blob));
-        self.again.push(more.map(|blob| Wanted { blob, from, tries }));
+        self.again.push(more.map(|blob| Wanted { blob, from, tries, owner: 0 }));
     }
 
     /// Whether new ones wait for whoever is at some of this queue. Those who try again keep none waiting.
     pub(super) fn is_waited_for(&self, queue: &Queue) -> bool {
-        let has_untried = || queue.waiting.lock().get(&0).is_some_and(|new| !new.is_empty());
+        let has_untried = || queue.waiting.lock().keys().any(|(tries, _)| *tries == 0);
         std::ptr::eq(queue, &self.new) && has_untried()
     }
 
@@ -97,12 +124,22 @@ impl Regions {
     }
 }
 
+impl Wanted {
+    fn new(blob: BlobId, owner: &str) -> Self {
+        Self { blob, from: Instant::now(), tries: 0, owner: hash(owner) }
+    }
+}
+
+fn hash(owner: &str) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(owner)
+}
+
 impl Queue {
     fn push(&self, wanted: impl IntoIterator<Item = Wanted>) {
         let mut waiting = self.waiting.lock();
         let room = MOST.saturating_sub(waiting.values().map(VecDeque::len).sum());
         for it in wanted.into_iter().take(room) {
-            waiting.entry(it.tries).or_default().push_back(it);
+            waiting.entry((it.tries, it.owner)).or_default().push_back(it);
         }
         drop(waiting);
         self.arrived.notify_one();
@@ -124,15 +161,20 @@ impl Queue {
     }
 
     fn due(&self, most: usize) -> Vec<Wanted> {
-        let now = Instant::now();
-        for waiting in self.waiting.lock().values_mut() {
-            // Of those that were tried as often, who came first is due first.
-            let due = waiting.iter().take(most).take_while(|it| it.from <= now).count();
-            if due > 0 {
-                return waiting.drain(..due).collect();
-            }
+        let (now, mut waiting) = (Instant::now(), self.waiting.lock());
+        let last_owner = self.last_owner.load(Relaxed);
+        // Of those that were tried as often, who came first is due first.
+        let due =
+            waiting.iter_mut().filter(|(_, all)| all.front().is_some_and(|it| it.from <= now));
+        let next = due.min_by_key(|((tries, owner), _)| (*tries, *owner <= last_owner, *owner));
+        let Some((&key, all)) = next else { return Vec::new() };
+        let count = all.iter().take(most).take_while(|it| it.from <= now).count();
+        let taken = all.drain(..count).collect();
+        if all.is_empty() {
+            waiting.remove(&key);
         }
-        Vec::new()
+        self.last_owner.store(key.1, Relaxed);
+        taken
     }
 }
 
@@ -160,10 +202,22 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn owners_take_turns() {
+        let regions = Regions::default();
+        let (bulk, [single]) = (blobs::<300>(0), blobs(300));
+        bulk.iter().for_each(|blob| regions.add(*blob, "bulk"));
+        assert_eq!(taken(&regions.new, 20).await.len(), 20);
+        regions.add(single, "other");
+        assert_eq!((regions.backlog("bulk"), regions.backlog("other")), (280, 1));
+        assert_eq!(taken(&regions.new, 20).await, [(single, 0)]);
+        assert_eq!(taken(&regions.new, 1).await, [(bulk[20], 0)]);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn what_a_region_lacks_still_is_tried_once_and_does_not_wait_twice() {
         let regions = Regions::default();
         let [new, old] = blobs(0);
-        regions.add(new);
+        regions.add(new, "ann");
         regions.add_lacking(vec![old, new]);
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
         let tried = regions.again.take(9).await;
@@ -177,18 +231,18 @@ mod tests {
     async fn hundreds_that_no_region_can_fetch_keep_nothing_new_waiting() {
         let regions = Regions::default();
         let (hopeless, [new, next]) = (blobs::<300>(0), blobs(300));
-        hopeless.iter().for_each(|blob| regions.add(*blob));
+        hopeless.iter().for_each(|blob| regions.add(*blob, "ann"));
         let lacking = Lacking { failed: BTreeSet::from(hopeless), ..Lacking::default() };
         regions.tried(&regions.new, regions.new.take(300).await, &lacking);
         tokio::time::advance(PAUSE).await;
-        regions.add(new);
+        regions.add(new, "ann");
         assert_eq!(taken(&regions.new, 20).await, [(new, 0)], "and none of them beside it");
 
         // Of those that are tried again, what failed once comes before what always does.
         let tried = regions.again.take(299).await;
         regions.tried(&regions.again, tried, &lacking);
         let lacking = Lacking { failed: BTreeSet::from([next]), ..Lacking::default() };
-        regions.add(next);
+        regions.add(next, "ann");
         regions.tried(&regions.new, regions.new.take(1).await, &lacking);
         tokio::time::advance(PAUSE).await;
         assert_eq!(taken(&regions.again, 2).await, [(hopeless[299], 1), (next, 1)]);
@@ -200,11 +254,11 @@ mod tests {
         let regions = Regions::default();
         let [first, second] = blobs(0);
         let waited = || [&regions.new, &regions.again].map(|queue| regions.is_waited_for(queue));
-        regions.add(first);
+        regions.add(first, "ann");
         let lacking = Lacking { unasked: BTreeSet::from([first]), ..Lacking::default() };
         regions.tried(&regions.new, regions.new.take(1).await, &lacking);
         assert_eq!(waited(), [false, false]);
-        regions.add(second);
+        regions.add(second, "ann");
         assert_eq!(waited(), [true, false]);
     }
 
@@ -213,7 +267,7 @@ mod tests {
         let regions = Regions::default();
         let [latest, earlier, new] = blobs(0);
         regions.add_recent(vec![latest, earlier]);
-        regions.add(new);
+        regions.add(new, "ann");
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
         assert_eq!(taken(&regions.again, 9).await, [(latest, 1), (earlier, 1)]);
     }
@@ -222,11 +276,11 @@ mod tests {
     async fn what_no_node_was_asked_for_stays_with_what_is_new_and_comes_behind_it() {
         let regions = Regions::default();
         let [unasked, served, new] = blobs(0);
-        regions.add(unasked);
-        regions.add(served);
+        regions.add(unasked, "ann");
+        regions.add(served, "ann");
         let lacking = Lacking { unasked: BTreeSet::from([unasked]), ..Lacking::default() };
         regions.tried(&regions.new, regions.new.take(2).await, &lacking);
-        regions.add(new);
+        regions.add(new, "ann");
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
         // Nobody has to tell: it is due after a while.
         assert_eq!(taken(&regions.new, 9).await, [(unasked, 1)]);
