@@ -215,7 +215,10 @@ async fn what_walrus_has_is_certified_and_may_be_uploaded_later(on: Backend) {
     // Its bytes come after all, and may be wanted for longer.
     scene.add("b.txt", 7).await;
     let open = open().await;
-    assert_eq!(open.iter().map(|blob| (blob.id, blob.digest)).collect::<Vec<_>>(), [(id, [1; 32])]);
+    assert_eq!(
+        open.iter().map(|blob| (blob.id.blob(), blob.digest)).collect::<Vec<_>>(),
+        [(id, [1; 32])]
+    );
 }
 
 async fn what_went_from_here_to_the_account_is_known(on: Backend) {

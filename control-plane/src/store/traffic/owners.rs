@@ -2,7 +2,6 @@
 
 use std::{cmp::Reverse, collections::HashMap};
 
-use sqlx::AnyConnection;
 use wcdn_proto::BlobId;
 
 use crate::store::{ROWS, Store, StoreError, row::from_row, statement::Statement};
@@ -16,15 +15,6 @@ pub(crate) struct Owned {
     pub(crate) owner: String,
     /// The name of the file.
     pub(crate) file: String,
-}
-
-/// By what bytes are known.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum By {
-    /// What Walrus has them under.
-    Content,
-    /// The id that they have by themselves.
-    Blob,
 }
 
 from_row! {
@@ -50,24 +40,14 @@ impl Row {
     }
 }
 
-/// Selects rows of bytes by a column of `blobs`.
-macro_rules! select {
-    ($column:literal) => {
-        concat!(
-            "SELECT b.",
-            $column,
-            " AS id, f.name AS file, v.id AS vault, v.name AS vault_name, v.owner, \
-             b.id AS blob, b.digest, b.received_at_ms FROM blobs b \
-             JOIN files f ON f.id = COALESCE( \
-               (SELECT r.file FROM versions r JOIN files g ON g.id = r.file \
-                JOIN vaults w ON w.id = g.vault WHERE r.blob = b.id AND w.owner = b.owner LIMIT 1), \
-               (SELECT r.file FROM versions r WHERE r.blob = b.id LIMIT 1)) \
-             JOIN vaults v ON v.id = f.vault WHERE b.",
-            $column,
-            " IN "
-        )
-    };
-}
+/// Selects the rows of some contents, each with one of its files.
+const SELECT: &str = "SELECT b.content AS id, f.name AS file, v.id AS vault, v.name AS vault_name, \
+    v.owner, b.id AS blob, b.digest, b.received_at_ms FROM blobs b \
+    JOIN files f ON f.id = COALESCE( \
+      (SELECT r.file FROM versions r JOIN files g ON g.id = r.file \
+       JOIN vaults w ON w.id = g.vault WHERE r.blob = b.id AND w.owner = b.owner LIMIT 1), \
+      (SELECT r.file FROM versions r WHERE r.blob = b.id LIMIT 1)) \
+    JOIN vaults v ON v.id = f.vault WHERE b.content IN ";
 
 impl Store {
     /// Whose these are; those of nobody are missing.
@@ -75,7 +55,18 @@ impl Store {
         &self,
         contents: &[Vec<u8>],
     ) -> Result<HashMap<Vec<u8>, Owned>, StoreError> {
-        whose(&mut *self.readers.acquire().await?, By::Content, contents).await
+        let (mut connection, mut found) = (self.readers.acquire().await?, HashMap::new());
+        for ids in contents.chunks(ROWS) {
+            let mut select = Statement::new(&connection, SELECT);
+            select.list(ids.iter().cloned());
+            let mut rows: Vec<Row> = select.build_as().fetch_all(&mut *connection).await?;
+            rows.sort_by_key(|row| Reverse(row.precedence()));
+            for Row { id, file, vault, vault_name, owner, .. } in rows {
+                let file = String::from_utf8_lossy(&file).into_owned();
+                found.insert(id, Owned { vault, vault_name, owner, file });
+            }
+        }
+        Ok(found)
     }
 
     /// Where files are and what they are called now, by their ids; those that were deleted are missing.
@@ -100,28 +91,4 @@ impl Store {
         }
         Ok(found)
     }
-}
-
-/// The same in a transaction.
-pub(super) async fn whose(
-    on: &mut AnyConnection,
-    by: By,
-    ids: &[Vec<u8>],
-) -> Result<HashMap<Vec<u8>, Owned>, StoreError> {
-    let mut found = HashMap::new();
-    for ids in ids.chunks(ROWS) {
-        let text = match by {
-            By::Content => select!("content"),
-            By::Blob => select!("id"),
-        };
-        let mut select = Statement::new(on, text);
-        select.list(ids.iter().cloned());
-        let mut rows: Vec<Row> = select.build_as().fetch_all(&mut *on).await?;
-        rows.sort_by_key(|row| Reverse(row.precedence()));
-        for Row { id, file, vault, vault_name, owner, .. } in rows {
-            let file = String::from_utf8_lossy(&file).into_owned();
-            found.insert(id, Owned { vault, vault_name, owner, file });
-        }
-    }
-    Ok(found)
 }

@@ -48,8 +48,8 @@ async fn whoever_was_told_an_id_keeps_it_whoever_stores_the_vault_from_then_on(o
     scene.upload("told", 1, 0).await;
     is_stored_by(&scene, "tusky").await;
     scene.upload("not yet", 2, 0).await;
-    assert_eq!(ids(scene.open().await), [blob(1)]);
-    assert_eq!(ids(scene.open_at(Storer::Tusky).await), [blob(2)]);
+    assert_eq!(ids(scene.open().await), [key(1)]);
+    assert_eq!(ids(scene.open_at(Storer::Tusky).await), [key(2)]);
     is_stored_by(&scene, "").await;
     assert_eq!(scene.open().await.len(), 2);
     assert!(scene.open_at(Storer::Tusky).await.is_empty());
