@@ -26,7 +26,7 @@ use anyhow::ensure;
 use clap::{Parser, Subcommand, ValueEnum};
 
 use crate::{
-    claims::Claim,
+    claims::{Claim, scale},
     hits::{Plan, outcome::Outcome, row::Row},
     report::Report,
     target::Target,
@@ -59,6 +59,9 @@ struct Args {
     /// Who takes part.
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Target::ALL)]
     targets: Vec<Target>,
+    /// Files in the larger store of `scale`, a multiple of 50,000 [default: 5,000,000, or 50,000 with --quick].
+    #[arg(long, value_name = "COUNT")]
+    files: Option<u32>,
     /// One short round of everything, to see that it works.
     #[arg(long)]
     quick: bool,
@@ -119,6 +122,8 @@ enum Scenario {
     Uploads,
     /// How fast a million files are listed, from either store.
     Files,
+    /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
+    Scale,
     /// Hits by a name and by a link, beside those by an id; and memory for a million names.
     Names,
     /// What a hundred nodes tell in a day of a million blobs, into either store.
@@ -129,7 +134,8 @@ impl Scenario {
     /// What measures it, if it has targets.
     fn claim(self) -> Option<Claim> {
         Some(match self {
-            Self::Hits => return None,
+            // These have options of their own.
+            Self::Hits | Self::Scale => return None,
             Self::Id => claims::id::measure,
             Self::Memory => claims::memory::measure,
             Self::Zipf => claims::zipf::measure,
@@ -196,11 +202,18 @@ fn measure(args: &Args) -> anyhow::Result<()> {
     let mut report = Report::new(&plan);
     println!("{}\n", machine::description());
     for scenario in scenarios {
-        let Some(measure) = scenario.claim() else {
-            report.hits = hits(args, &plan)?;
-            continue;
+        let measured = match scenario.claim() {
+            Some(measure) => measure(args.quick),
+            None if *scenario == Scenario::Scale => {
+                let default = if args.quick { scale::QUICK_FILES } else { scale::FILES };
+                scale::measure(args.files.unwrap_or(default))
+            }
+            None => {
+                report.hits = hits(args, &plan)?;
+                continue;
+            }
         };
-        match measure(args.quick) {
+        match measured {
             Ok(all) => {
                 all.iter().for_each(|figures| println!("{figures}"));
                 report.figures.extend(all);
