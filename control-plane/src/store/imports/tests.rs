@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use sqlx::Row as _;
 use wcdn_proto::{BlobId, ContentId, QuiltPatchId, pb::admin::v1::VersionState};
 
 use super::*;
@@ -15,12 +14,13 @@ use crate::{
     },
     store::{
         files::delete,
-        testing::{Backend, TestStore, on_both},
+        testing::{Backend, TestStore, on_both, plan::explain},
         uploaded::open::Storer,
     },
 };
 
 on_both!(
+    no_step_of_an_import_looks_through_all_of_its_files,
     what_came_comes_no_second_time_and_what_is_new_does,
     what_was_under_way_comes_first_and_versions_one_after_the_other,
     a_name_that_is_taken_here_stays_what_it_is,
@@ -281,14 +281,26 @@ async fn whoever_has_a_link_removes_no_quilt_of_others_from_caches(on: Backend) 
 }
 
 /// Whoever changes something waits for it.
-#[tokio::test]
-async fn no_step_of_an_import_looks_through_all_of_its_files() {
-    let (_fresh, store) = Backend::Sqlite.store().await;
+async fn no_step_of_an_import_looks_through_all_of_its_files(on: Backend) {
+    let (_fresh, store) = crate::store::testing::plan::seeded(on).await;
     let (import, mut writer) = (new_import(false), store.write().await.unwrap());
+    if let Backend::Postgres = on {
+        let files = "INSERT INTO import_files SELECT $1, id, vault, name, '', 1, '', '', 1, 0, 0, 1, '' FROM files";
+        sqlx::query(files).bind(import.id.to_string()).execute(&mut *writer).await.unwrap();
+        for statement in [
+            "INSERT INTO imported SELECT 'tusky', id, id FROM files",
+            "ANALYZE import_files, imported",
+        ] {
+            sqlx::query(statement).execute(&mut *writer).await.unwrap();
+        }
+    }
     for (statement, by) in plan::steps(&writer, &import) {
-        let steps = statement.explained("EXPLAIN QUERY PLAN ").build();
-        let steps = steps.fetch_all(&mut *writer).await.unwrap();
-        let steps: Vec<String> = steps.iter().map(|step| step.get("detail")).collect();
+        let plan = explain(&mut writer, statement).await;
+        if let Backend::Postgres = on {
+            plan.assert_reads_at_most(300, &by);
+            continue;
+        }
+        let steps = plan.steps;
         assert!(steps.iter().any(|step| step.ends_with(by)), "{by} {steps:#?}");
         assert!(!steps.iter().any(|step| step.starts_with("SCAN ")), "{steps:#?}");
     }

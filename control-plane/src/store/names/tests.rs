@@ -9,7 +9,6 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use sqlx::Row as _;
 use wcdn_gossip::frame::SigningKey;
 use wcdn_proto::{BlobId, CertifiedBlob, Change};
 
@@ -27,12 +26,13 @@ use crate::{
         files::FileChange,
         jobs::Fence,
         log::{Committed, Most},
-        testing::{Backend, TestStore, on_both},
+        testing::{Backend, TestStore, on_both, plan},
         uploads::tests::{upload, whole},
     },
 };
 
 on_both!(
+    no_statement_looks_through_all_files,
     each_way_to_move_a_name_tells_where_it_leads_by_now,
     a_name_leads_to_the_latest_version_that_walrus_has_up_to_the_present_one,
     what_walrus_loses_and_has_again_moves_every_name_of_it,
@@ -334,16 +334,19 @@ async fn a_vault_has_changed_however_its_name_is_written(on: Backend) {
 }
 
 /// Whoever changes something waits for it.
-#[tokio::test]
-async fn no_statement_looks_through_all_files() {
-    let (_fresh, store) = Backend::Sqlite.store().await;
+async fn no_statement_looks_through_all_files(on: Backend) {
+    let (_fresh, store) = plan::seeded(on).await;
     let mut writer = store.write().await.unwrap();
     let places = [1, 2].map(|n: u8| (format!("vlt_{n}"), vec![n]));
     let statements = [leading(&writer, &places), with(&writer, &[vec![1], vec![2]])];
     for statement in statements {
-        let steps = statement.explained("EXPLAIN QUERY PLAN ").build();
-        let steps = steps.fetch_all(&mut *writer).await.unwrap();
-        let steps: Vec<String> = steps.iter().map(|step| step.get("detail")).collect();
+        let plan = plan::explain(&mut writer, statement).await;
+        if let Backend::Postgres = on {
+            // All 102 vaults fit in a few pages.
+            plan.assert_reads_at_most(300, &on);
+            continue;
+        }
+        let steps = plan.steps;
         assert!(steps.iter().any(|step| step.starts_with("SEARCH f ")), "{steps:#?}");
         let tables = ["f", "v", "r", "s", "c", "b"];
         let mut scanned = steps.iter().filter_map(|step| step.strip_prefix("SCAN "));

@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
-use sqlx::Row as _;
 
 use super::*;
-use crate::store::uploaded::served::unserved;
+use crate::store::{testing::plan, uploaded::served::unserved};
 
-on_both!(a_version_is_told_to_be_everywhere_once);
+on_both!(
+    what_a_region_lacks_is_found_without_looking_through_all_versions,
+    a_version_is_told_to_be_everywhere_once
+);
 
 /// What webhooks are to hear, by the names of files and the numbers of their versions.
 async fn told(store: &Store) -> Vec<(String, u64)> {
@@ -26,16 +28,13 @@ async fn told(store: &Store) -> Vec<(String, u64)> {
 }
 
 /// It is looked for every minute, however many versions there are.
-#[tokio::test]
-async fn what_a_region_lacks_is_found_without_looking_through_all_versions() {
-    let (_fresh, store) = Backend::Sqlite.store().await;
+async fn what_a_region_lacks_is_found_without_looking_through_all_versions(on: Backend) {
+    let (_fresh, store) = plan::seeded(on).await;
     let mut readers = store.readers.acquire().await.unwrap();
-    let steps = unserved(&readers, 10).explained("EXPLAIN QUERY PLAN ").build();
-    let steps = steps.fetch_all(&mut *readers).await.unwrap();
-    let steps: Vec<String> = steps.iter().map(|step| step.get("detail")).collect();
-    let is_small = |step: &String| step.starts_with("SEARCH r USING INDEX versions_unserved");
-    assert!(steps.iter().any(is_small), "{steps:#?}");
-    assert!(!steps.iter().any(|step| step.starts_with("SCAN ")), "{steps:#?}");
+    let select = unserved(&readers, 10);
+    let plan = plan::explain(&mut readers, select).await;
+    assert!(plan.steps.iter().any(|step| step.contains("versions_unserved")), "{plan:#?}");
+    plan.assert_reads_at_most(10, &on);
 }
 
 async fn a_version_is_told_to_be_everywhere_once(on: Backend) {
