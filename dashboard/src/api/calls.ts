@@ -131,5 +131,10 @@ export async function request<Name extends Operation>(
   }
   const { client } = useSession.getState();
   // What can be left out for this call can be so in `takes`; a type variable cannot tell.
-  return client.call(name, ...([takes, { signal }] as unknown as Taken<Name>));
+  const answer = await client.call(name, ...([takes, { signal }] as unknown as Taken<Name>));
+  if (name !== "listFiles") return answer;
+  // A search reads a limited number of files per request, so an empty page need not be the last.
+  const { items, next } = answer as Page<unknown>;
+  if (items.length > 0 || !next) return answer;
+  return request(name, { ...takes, cursor: next } as Takes<Name>, signal);
 }
