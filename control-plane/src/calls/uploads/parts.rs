@@ -43,6 +43,7 @@ pub(crate) async fn begin(
         // Before anybody sends a gigabyte for nothing.
         let vault = head::read(records, caller, said.clone()).await?.vault;
         head::could_be_held(&vault, length)?;
+        intake.check_share(&vault, length.unwrap_or(0)).await?;
     }
     let (id, key) = (Spool::name(), caller.key.id.to_string());
     let kind = if is_part { Kind::Part } else { Kind::Whole };
