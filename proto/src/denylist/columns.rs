@@ -70,6 +70,11 @@ impl Columns {
         self.count > 1
     }
 
+    /// Whether the IDs are in the first column.
+    pub(super) fn starts_with_id(&self) -> bool {
+        self.id == 0
+    }
+
     /// What a line below them says.
     pub(super) fn read(&self, line: &str) -> Result<Item, InvalidLine> {
         let cells = cells(line, self.separator)?;

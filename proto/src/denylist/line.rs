@@ -126,10 +126,16 @@ pub(super) fn parse(
         return Ok(Line::Nothing);
     }
     if let Some(rest) = line.strip_prefix('#') {
+        // In a table that does not start with its IDs, `#` can be part of a cell, such as a ticket number.
+        if let Some(Ok(item)) = columns.filter(|it| !it.starts_with_id()).map(|it| it.read(line)) {
+            return Ok(Line::Items(vec![item]));
+        }
         // A table may number its rows, and call that column so.
-        let is_head = is_above && rest.trim_start().starts_with(columns::SEPARATORS);
-        let head = if is_head { Columns::of(line) } else { None };
-        return Ok(head.map_or(Line::Remark, Line::Columns));
+        let is_numbered = rest.trim_start().starts_with(columns::SEPARATORS);
+        let is_head = |head: &Columns| {
+            is_above && (is_numbered || !rest.starts_with(' ') && !head.starts_with_id())
+        };
+        return Ok(Columns::of(line).filter(is_head).map_or(Line::Remark, Line::Columns));
     }
     if line == "---" {
         return Ok(Line::Mark);
