@@ -101,7 +101,7 @@ pub(crate) struct OutputArgs {
 pub(crate) enum Command {
     /// Store files and folders on Walrus, and serve them in every region
     #[command(after_long_help = help::UPLOAD)]
-    Upload(UploadArgs),
+    Upload(Box<UploadArgs>),
     /// Fetch a file, and open it where it is encrypted
     #[command(after_long_help = help::DOWNLOAD)]
     Download(DownloadArgs),

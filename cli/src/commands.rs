@@ -58,7 +58,7 @@ pub(crate) async fn run(
     match command {
         // What can be wrong with the arguments is told before there is a connection.
         Command::Upload(args) => {
-            let asked = upload::Upload::read(args)?;
+            let asked = upload::Upload::read(*args)?;
             asked.make(&mut connect().await?, output).await
         }
         Command::Files(args) => files::run(&mut connect().await?, output, *args).await,

@@ -123,6 +123,14 @@ pub(crate) fn plain(text: &str) -> String {
     visible.map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
+/// Quotes an argument of a suggested command for a POSIX shell, if it needs that.
+pub(crate) fn quoted(argument: &str) -> String {
+    match argument.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c)) {
+        true => argument.to_owned(),
+        false => format!("'{}'", argument.replace('\'', "'\\''")),
+    }
+}
+
 /// Formats an amount of FROST (10⁻⁹ WAL) in WAL.
 pub(crate) fn wal(frost: u64) -> String {
     format!("{}.{:04} WAL", frost / 1_000_000_000, frost % 1_000_000_000 / 100_000)

@@ -186,6 +186,18 @@ pub(crate) struct UploadArgs {
     /// What to call it: of one file, or of standard input
     #[arg(long, value_name = "NAME")]
     pub(crate) name: Option<String>,
+    /// Skip files and folders that match this gitignore pattern; can be repeated
+    #[arg(long, value_name = "PATTERN")]
+    pub(crate) exclude: Vec<String>,
+    /// After all uploads succeed, move files that are absent locally and not excluded to the trash; implies --wait
+    #[arg(long)]
+    pub(crate) delete: bool,
+    /// List the uploads, exclusions and deletions, and change nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Upload sensitive files, such as .env, without asking on a terminal
+    #[arg(long, short)]
+    pub(crate) yes: bool,
     /// A tag for each; can be given several times
     #[arg(long = "tag", value_name = "TAG")]
     pub(crate) tags: Vec<String>,

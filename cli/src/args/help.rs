@@ -46,10 +46,18 @@ pinned, nothing is purged, unless by --force.
 
 pub(crate) const UPLOAD: &str = "\
 JSON: {files: [{id, vault, name, version, blobId, status, problem, size, contentType, urls, served, …}],
-failed: [{name, problem}]}, each file as `wcdn files show` has it.
+failed: [{name, problem}]}, each file as `wcdn files show` has it; with --delete also deleted: [{id, name}]. With --dry-run:
+{dryRun, files: [{name, path, size}], excluded: [path], deleted}. A summary goes to standard error.
 
 A folder's files are named from it on, with \"/\" between: dist/app.js; with a slash at its end (dist/) from
 within it: app.js. Hidden files are sent, too; links to files are followed, those to folders are not.
+
+Patterns of --exclude are relative to each source folder. A .wcdnignore file lists more patterns, like .gitignore. Before
+.git/, .env files or private keys go to an unencrypted vault, the command asks on a terminal; in a script it warns.
+
+HTML, _redirects and _headers are sent after the other files are served. Without --wait, they are sent anyway, with a
+warning, if storing makes no progress for 20 seconds. --delete affects only the folder that a source is uploaded to: for
+dist/ that is --prefix or the whole vault, and for dist it is dist/.
 
 An upload of a name that is there is a new version of that file; the same bytes once more are none. The same
 command goes on where it was broken off, at any control plane of the network.
@@ -57,13 +65,14 @@ command goes on where it was broken off, at any control plane of the network.
 Files for an encrypted vault are encrypted here. With --encrypt they go nowhere else, whatever the control plane says.
 
   wcdn upload dist/ --vault site --wait
+  wcdn upload dist/ --vault site --exclude '*.map' --delete --dry-run
   pg_dump app | wcdn upload - --name backup.sql --vault backups";
 
 pub(crate) const DOWNLOAD: &str = "\
 JSON: {id, path, bytes}.
 
-The nearest edge is asked, and the next one goes on where it fails. What it has not checked is not taken. A file stands under
-its name once all of it is there.
+The nearest edge is asked, and the next one goes on where it fails. The bytes are verified against the file's digest or
+blob ID before any of them is written, so --range downloads the whole file unless it is encrypted.
 
 Without --output nothing that lies here is replaced: others chose the name.
 

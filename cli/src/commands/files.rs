@@ -3,6 +3,7 @@
 mod many;
 pub(super) mod print;
 mod retry;
+pub(super) mod signed;
 
 use wcdn_proto::pb::admin::v1::{
     Change, File, GetFileRequest, ListFilesRequest, ListVersionsRequest, Tags, UpdateFileRequest,
@@ -39,7 +40,8 @@ pub(super) async fn run(
         C::List { list: args } => list(client, output, args).await,
         C::Show { file } => {
             let file = get(client, file).await?;
-            print::one(output, file, None)?;
+            let signed = signed_url(client, output, &file).await;
+            print::one(output, file, None, signed)?;
             Ok(Outcome::Done)
         }
         C::Versions { file } => {
@@ -62,7 +64,8 @@ pub(super) async fn run(
         C::Tag { file, add, remove } => {
             let told = tag(client, file, &add, &remove).await?;
             let file = client.present(FILE, told.file, "no file")?;
-            print::one(output, file, None)?;
+            let signed = signed_url(client, output, &file).await;
+            print::one(output, file, None, signed)?;
             Ok(Outcome::Done)
         }
         C::Trash { files, wait } => many::trash(client, output, files, &wait).await,
@@ -133,6 +136,11 @@ async fn update(
     client.call(FILE, question, rpc).await
 }
 
+/// Signs a URL only if the output has a place for it.
+async fn signed_url(client: &mut Client, output: &Output, file: &File) -> Option<String> {
+    if output.is_json() || output.is_quiet() { None } else { signed::for_file(client, file).await }
+}
+
 /// Shows what a file is by now, and the change by which edges hear of it.
 async fn changed(
     client: &mut Client,
@@ -142,7 +150,8 @@ async fn changed(
     wait: &WaitArgs,
 ) -> Result<Outcome, Failure> {
     let file = client.present(FILE, file, "no file")?;
-    let show = |change: Option<&Change>| print::one(output, file, change);
+    let signed = signed_url(client, output, &file).await;
+    let show = |change: Option<&Change>| print::one(output, file, change, signed);
     moved::tell(client, output, change, wait, show).await
 }
 

@@ -4,7 +4,7 @@
 //! - `live`: each second
 //! - `tables`: as JSON, as tables for spreadsheets, and as tables for people
 
-mod amounts;
+pub(super) mod amounts;
 mod live;
 mod tables;
 

@@ -1,22 +1,41 @@
-//! Files and folders on their way to a vault.
+//! `wcdn upload`: sends the assets, then the pages once the assets are served, and last moves stale files to the trash.
 
+mod cost;
+mod dry_run;
+mod exclude;
 mod found;
+mod inspect;
+mod pool;
 mod print;
+mod prune;
 mod sending;
+mod sensitive;
 mod site_rules;
 mod source;
+mod stdin;
+mod summary;
 mod waiting;
 
 use std::{
-    cell::{Cell, RefCell},
+    collections::{HashMap, HashSet},
     time::Duration,
 };
 
-use futures_util::future::join_all;
-use tokio::time::{MissedTickBehavior, interval};
-use wcdn_proto::{ByteSize, pb::admin::v1::File};
+use tokio::time::Instant;
+use wcdn_proto::pb::admin::v1::{File, UploadTerms, Vault, VersionState};
 
-use self::{found::Found, sending::Job, source::Target};
+use self::{
+    found::{Found, Selection},
+    inspect::Inspection,
+    pool::Pool,
+    prune::Stale,
+    source::Target,
+    waiting::Wait,
+};
+use super::{
+    confirm::confirm,
+    files::{print::path, signed},
+};
 use crate::{
     args::UploadArgs,
     client::Client,
@@ -24,44 +43,53 @@ use crate::{
     outcome::Outcome,
     output::{Output, complain},
     progress::Progress,
-    text,
+    text::{count, quoted},
 };
 
-/// Between two looks at how far it is, on a terminal.
-const LOOK: Duration = Duration::from_millis(200);
+/// Time without progress after which pages stop waiting for their assets, unless the user asked to wait.
+const STALL: Duration = Duration::from_secs(20);
+
+/// Sensitive files that a warning lists.
+const MAX_LISTED: usize = 50;
 
 /// Files that can be sent.
 pub(super) struct Upload {
     args: UploadArgs,
-    found: Vec<Found>,
+    selection: Selection,
+    inspection: Inspection,
 }
 
-/// What became of them.
+/// The results so far.
 #[derive(Debug, Default)]
 struct Done {
     files: Vec<File>,
     /// Each with its name.
     failed: Vec<(String, Failure)>,
-    /// What would befall every other as well.
-    fatal: Option<Failure>,
-}
-
-/// What all jobs share.
-struct Shared<'a> {
-    left: RefCell<std::slice::Iter<'a, Found>>,
-    /// What files are sealed to, if the vault is encrypted.
-    target: Option<&'a Target>,
-    done: RefCell<Done>,
-    /// Bytes of files that were dealt with.
-    passed: Cell<u64>,
-    /// How much each job has sent of its present file.
-    at: Vec<Cell<u64>>,
+    /// Names of the pages that were not sent because their assets are not live.
+    withheld: Vec<String>,
+    /// Present with `--delete`.
+    trashed: Option<Vec<Stale>>,
+    /// IDs of the files that Walrus had before this command.
+    stored_before: HashSet<String>,
+    /// Upload tokens by file ID.
+    tokens: HashMap<String, String>,
+    terms: Option<UploadTerms>,
+    /// The signed URL to offer, if the vault is not public.
+    signed: Option<String>,
+    /// Bytes of the files that were sent or rejected.
+    passed: u64,
+    /// Whether every upload was attempted.
+    is_sent: bool,
 }
 
 impl Upload {
-    /// Finds what there is to be sent.
-    pub(super) fn read(args: UploadArgs) -> Result<Self, UploadError> {
-        Ok(Self { found: found::find(&args)?, args })
+    /// Finds and inspects the files.
+    pub(super) fn read(mut args: UploadArgs) -> Result<Self, UploadError> {
+        // The old pages need the old files until the new pages are live.
+        args.wait |= args.delete;
+        let selection = found::find(&args)?;
+        let inspection = inspect::inspect(selection.found.values());
+        Ok(Self { args, selection, inspection })
     }
 
     /// Sends all, and prints what each became.
@@ -70,122 +98,228 @@ impl Upload {
         client: &mut Client,
         output: &Output,
     ) -> Result<Outcome, Failure> {
+        if self.args.dry_run {
+            return self.rehearse(client, output).await;
+        }
         let target = Target::of(client, &self.args).await?;
-        let progress = Progress::new(output.is_quiet());
-        let (mut done, is_interrupted) = self.send(client, target.as_ref(), &progress).await;
-        progress.clear();
-        let waited = match self.args.wait && !is_interrupted {
-            true => waiting::wait(client, output, &mut done.files, self.args.timeout).await,
-            false => Ok(if is_interrupted { Outcome::Interrupted } else { Outcome::Done }),
+        let vault = signed::vault(client, &self.args.vault).await;
+        let can_read = !vault.as_ref().is_err_and(Failure::is_forbidden);
+        // Only `--delete` cannot do without it. Otherwise the upload reports what is wrong.
+        let vault = if self.args.delete { Some(vault?) } else { vault.ok() };
+        if self.warn(target.is_some(), vault.as_ref()) && !self.args.yes {
+            confirm(
+                "These files will be public, and cannot be removed from Walrus.",
+                "nothing was uploaded",
+            )?;
+        }
+        let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.found);
+        let pool = Pool {
+            args: &self.args,
+            target: target.as_ref(),
+            needs_tokens: !can_read && !self.inspection.pages.is_empty(),
+            progress: &progress,
+            total: (files.len(), files.values().map(Found::size).sum()),
         };
-        // Whatever happened, the caller learns what is known.
-        print::done(output, &done)?;
-        if is_interrupted {
-            complain("interrupted; the same command goes on where it was");
-        }
-        let (failed, of) = (done.failed.len(), self.found.len());
-        match done.fatal {
-            Some(failure) => Err(failure),
-            None if failed > 0 && !is_interrupted => {
-                Err(Failure::NotAll { failed, of, what: "files were not uploaded" })
+        let (terms, trashed) = (vault.as_ref().map(terms), self.args.delete.then(Vec::new));
+        let mut done = Done { terms, trashed, ..Done::default() };
+        let work = Box::pin(async {
+            let ended = self.run(client, pool, &mut done).await;
+            if !output.is_quiet() && done.terms.is_some_and(|it| signed::is_needed(it.access())) {
+                done.files.sort_by(|one, other| one.name.cmp(&other.name));
+                done.signed = Some(signed::offer(client, &done.files).await);
             }
-            None => waited,
-        }
+            ended
+        });
+        let ended = tokio::select! {
+            ended = work => ended,
+            _signal = tokio::signal::ctrl_c() => Ok(Outcome::Interrupted),
+        };
+        progress.clear();
+        self.report(output, done, ended)
     }
 
-    /// What became of all; and whether somebody had no patience.
-    async fn send(
+    async fn rehearse(&self, client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+        let is_encrypted = Target::recipients(client, &self.args).await?.is_some();
+        self.warn(is_encrypted, signed::vault(client, &self.args.vault).await.ok().as_ref());
+        let stale = match self.args.delete {
+            true => prune::stale(client, &self.args.vault, &self.selection).await?,
+            false => Vec::new(),
+        };
+        dry_run::print(output, self, &stale)?;
+        Ok(Outcome::Done)
+    }
+
+    /// Warns of ignored rules and sensitive files. Returns whether sensitive files would be published.
+    fn warn(&self, is_encrypted: bool, vault: Option<&Vault>) -> bool {
+        let Inspection { sensitive, ignored_rules, .. } = &self.inspection;
+        if is_encrypted {
+            return false;
+        }
+        // Only websites have rules.
+        for warning in ignored_rules.iter().filter(|_| vault.is_none_or(|vault| vault.site)) {
+            complain(&format!("warning: {warning}"));
+        }
+        for file in sensitive.iter().take(MAX_LISTED) {
+            complain(&format!("warning: sensitive: {file}"));
+        }
+        if sensitive.len() > MAX_LISTED {
+            complain(&format!("warning: and {} more", sensitive.len() - MAX_LISTED));
+        }
+        if !sensitive.is_empty() {
+            complain(&format!(
+                "warning: {} is not encrypted, so its files are public and permanent on Walrus; skip sensitive files \
+                 with --exclude or .wcdnignore",
+                self.args.vault
+            ));
+        }
+        !sensitive.is_empty()
+    }
+
+    async fn run(
         &self,
-        client: &Client,
-        target: Option<&Target>,
-        progress: &Progress,
-    ) -> (Done, bool) {
-        let jobs = self.found.len().min(self.args.jobs.into());
-        let shared = Shared {
-            left: RefCell::new(self.found.iter()),
-            target,
-            done: RefCell::default(),
-            passed: Cell::new(0),
-            at: vec![Cell::new(0); jobs],
+        client: &mut Client,
+        pool: Pool<'_>,
+        done: &mut Done,
+    ) -> Result<Outcome, Failure> {
+        let Inspection { assets, pages, .. } = &self.inspection;
+        let (progress, mut limit) = (pool.progress, self.args.timeout.duration());
+        pool.send(client, assets, done).await?;
+        // No browser loads the files of an encrypted vault.
+        if !pages.is_empty() && !assets.is_empty() && pool.target.is_none() {
+            let began = Instant::now();
+            let may_send = self.hold_pages(client, pool, done).await?;
+            limit = limit.saturating_sub(began.elapsed());
+            if !may_send {
+                done.withheld = pages.iter().map(|page| page.name.clone()).collect();
+            }
+        }
+        if done.withheld.is_empty() {
+            Pool { needs_tokens: false, ..pool }.send(client, pages, done).await?;
+        }
+        done.is_sent = true;
+        if !self.args.wait {
+            return Ok(Outcome::Done);
+        }
+        let wait = Wait { tokens: None, progress, limit, stall: Duration::MAX, is_optional: false };
+        let is_in_time = wait.run(client, &mut done.files).await?;
+        if !is_in_time || !done.files.iter().all(is_stored) || !done.withheld.is_empty() {
+            return Ok(Outcome::Incomplete);
+        }
+        if let Some(trashed) = done.trashed.as_mut().filter(|_| done.failed.is_empty()) {
+            let stale = prune::stale(client, &self.args.vault, &self.selection).await?;
+            prune::trash(client, &stale, trashed).await?;
+        }
+        Ok(Outcome::Done)
+    }
+
+    /// Waits until the assets are served, and returns whether the pages may be sent.
+    ///
+    /// A website keeps its old pages only if the command fails anyway.
+    async fn hold_pages(
+        &self,
+        client: &mut Client,
+        pool: Pool<'_>,
+        done: &mut Done,
+    ) -> Result<bool, Failure> {
+        let is_site = done.terms.is_some_and(|terms| terms.site);
+        if is_site && !done.failed.is_empty() {
+            return Ok(false);
+        }
+        let wait = Wait {
+            tokens: pool.needs_tokens.then_some(&done.tokens),
+            progress: pool.progress,
+            limit: self.args.timeout.duration(),
+            stall: STALL,
+            is_optional: !self.args.wait,
         };
-        let working = join_all(shared.at.iter().map(|at| self.work(client, &shared, at)));
-        let is_interrupted = tokio::select! {
-            _all = working => false,
-            _signal = tokio::signal::ctrl_c() => true,
-            () = self.watch(&shared, progress) => false,
-        };
-        let mut done = shared.done.into_inner();
+        match wait.run(client, &mut done.files).await {
+            Err(failure) if self.args.wait => return Err(failure),
+            Err(failure) => complain(&format!("warning: {}", failure.line())),
+            Ok(_is_in_time) => {}
+        }
+        match done.files.iter().filter(|file| !is_stored(file)).count() {
+            0 => {}
+            _ if is_site && self.args.wait => return Ok(false),
+            missing => complain(&format!(
+                "warning: uploading the HTML and rule files with {} not stored yet, so a page may go live before a file \
+                 that it needs{}",
+                count(missing as u64, "other file"),
+                if is_site { "; --wait prevents that" } else { "" }
+            )),
+        }
+        Ok(true)
+    }
+
+    /// Prints what is known, whatever happened, and returns the command's result.
+    fn report(
+        &self,
+        output: &Output,
+        mut done: Done,
+        ended: Result<Outcome, Failure>,
+    ) -> Result<Outcome, Failure> {
         done.files.sort_by(|one, other| one.name.cmp(&other.name));
         done.failed.sort_by(|one, other| one.0.cmp(&other.0));
-        (done, is_interrupted)
-    }
-
-    /// One job: it takes the next file as long as there is one.
-    async fn work(&self, client: &Client, shared: &Shared<'_>, at: &Cell<u64>) {
-        let mut job = match client.another().await {
-            Ok(client) => Job { client, args: &self.args, target: shared.target, at },
-            Err(failure) => return shared.end(failure),
-        };
-        while let Some(found) = shared.next() {
-            let sent = job.send(found).await;
-            at.set(0);
-            shared.take(found, sent);
+        let is_interrupted = matches!(ended, Ok(Outcome::Interrupted));
+        summary::offer(&done);
+        print::done(output, &done)?;
+        if is_interrupted && !done.is_sent {
+            complain("interrupted; the same command goes on where it was");
+        } else if self.args.wait && ended.is_ok() {
+            report_unstored(&done.files);
         }
-    }
-
-    /// Tells how far it is, without an end.
-    async fn watch(&self, shared: &Shared<'_>, progress: &Progress) {
-        let mut looks = interval(LOOK);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        for look in 0_u64.. {
-            looks.tick().await;
-            match look % 5 {
-                0 if look > 0 => progress.elapsed(&self.line(shared)),
-                _ => progress.changed(&self.line(shared)),
+        if !done.withheld.is_empty() {
+            complain(&format!(
+                "{} withheld, because other files of the website are not live; run the same command again to upload them",
+                count(done.withheld.len() as u64, "HTML or rule file")
+            ));
+        }
+        let is_complete = matches!(ended, Ok(Outcome::Done)) && done.failed.is_empty();
+        if !is_complete && done.trashed.as_ref().is_some_and(Vec::is_empty) {
+            complain("--delete moved nothing to the trash, because the command did not complete");
+        }
+        if !output.is_quiet() {
+            for file in done.trashed.iter().flatten() {
+                complain(&format!("moved to the trash: {}", file.name));
             }
+            summary::print(&done, self.selection.excluded.len());
         }
-    }
-
-    fn line(&self, shared: &Shared<'_>) -> String {
-        let sent = shared.at.iter().fold(shared.passed.get(), |sum, at| sum + at.get());
-        let all: u64 = self.found.iter().map(Found::size).sum();
-        let (done, count) = (shared.done.borrow(), text::count(self.found.len() as u64, "file"));
-        let failed = match done.failed.len() {
-            0 => String::new(),
-            failed => format!(", {failed} failed"),
-        };
-        let mib = |bytes| ByteSize::mib(bytes >> 20);
-        format!("{} of {count}{failed}: {} of {}", done.files.len(), mib(sent), mib(all))
+        let (failed, of) = (done.failed.len() + done.withheld.len(), self.selection.found.len());
+        match ended {
+            Ok(_) if !done.failed.is_empty() && (done.is_sent || !is_interrupted) => {
+                Err(Failure::NotAll { failed, of, what: "files were not uploaded" })
+            }
+            ended => ended,
+        }
     }
 }
 
-impl<'a> Shared<'a> {
-    fn next(&self) -> Option<&'a Found> {
-        if self.done.borrow().fatal.is_some() { None } else { self.left.borrow_mut().next() }
-    }
-
-    fn take(&self, found: &Found, sent: Result<File, Failure>) {
-        self.passed.set(self.passed.get() + found.size());
-        match sent {
-            Ok(file) => self.done.borrow_mut().files.push(file),
-            Err(failure) if is_of_one_file(&failure) => {
-                self.done.borrow_mut().failed.push((found.name.clone(), failure));
+/// Names the files that failed, and counts those that are still in progress.
+fn report_unstored(files: &[File]) {
+    for file in files.iter().filter(|file| !is_stored(file) && !waiting::is_on_its_way(file)) {
+        let problem = file.current.as_ref().map_or("", |current| &current.problem);
+        let retry = match waiting::state(file) {
+            VersionState::Failed => {
+                format!("; to try again, run: wcdn files retry {}", quoted(&path(file)))
             }
-            Err(failure) => self.end(failure),
-        }
+            _ => String::new(),
+        };
+        complain(&format!("{} is not on Walrus: {problem}{retry}", path(file)));
     }
-
-    /// Sends no other file.
-    fn end(&self, failure: Failure) {
-        self.done.borrow_mut().fatal.get_or_insert(failure);
+    let settled = files.iter().filter(|file| waiting::is_settled(file)).count();
+    if settled < files.len() {
+        let of = count(files.len() as u64, "file");
+        complain(&format!(
+            "{settled} of {of} have come to their end, and the others go on; see them by: wcdn files"
+        ));
     }
 }
 
-/// Whether others may be taken all the same.
-fn is_of_one_file(failure: &Failure) -> bool {
-    const REASONS: [&str; 4] =
-        ["FILE_TOO_LARGE", "MEDIA_TYPE_REFUSED", "FILE_INFECTED", "FILE_UNSCANNABLE"];
-    matches!(failure, Failure::Upload(_))
-        || failure.is_about("name")
-        || REASONS.iter().any(|reason| failure.is_refused_for(reason))
+fn is_stored(file: &File) -> bool {
+    waiting::state(file) == VersionState::Certified
+}
+
+/// Returns the terms that follow from the vault alone. The response to an upload replaces them.
+fn terms(vault: &Vault) -> UploadTerms {
+    let Vault { access, site, batch, renew, .. } = *vault;
+    UploadTerms { access, site, batch, renew, ..UploadTerms::default() }
 }

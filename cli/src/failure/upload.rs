@@ -18,6 +18,17 @@ pub(crate) enum UploadError {
     NoFile { path: PathBuf },
     #[error("there is no file in what was named")]
     Nothing,
+    #[error("every file is excluded; check --exclude and .wcdnignore")]
+    AllExcluded,
+    #[error("invalid pattern in {place}: {problem}")]
+    Pattern { place: String, problem: String },
+    #[error(
+        "{} has no files to upload, so --delete would empty its destination; check the path, --exclude and .wcdnignore",
+        path.display()
+    )]
+    EmptySource { path: PathBuf },
+    #[error("--delete needs a folder to compare the vault with, such as dist/")]
+    NoFolder,
     #[error("the name of {} is no text in UTF-8; rename it", path.display())]
     NoText { path: PathBuf },
     #[error("standard input has no name; give it one by --name")]

@@ -11,6 +11,7 @@ use wcdn_proto::{
     pb::admin::v1::{Change, File, Version, VersionState},
 };
 
+use super::signed::BLOB_URLS;
 use crate::{
     outcome::Outcome,
     output::Output,
@@ -143,18 +144,23 @@ pub(super) fn versions(
 }
 
 /// Shows one; to those who asked for quiet only its id.
-pub(super) fn one(output: &Output, file: File, change: Option<&Change>) -> io::Result<()> {
+pub(super) fn one(
+    output: &Output,
+    file: File,
+    change: Option<&Change>,
+    signed: Option<String>,
+) -> io::Result<()> {
     if output.is_json() {
         let (file, change) = (file.into(), change.map(ChangeDocument::from));
         output.document(&ChangedDocument { file, change })
     } else if output.is_quiet() {
         output.line(&text::plain(&file.id))
     } else {
-        lines(output, &FileDocument::from(file))
+        lines(output, &FileDocument::from(file), signed.as_deref())
     }
 }
 
-fn lines(output: &Output, file: &FileDocument) -> io::Result<()> {
+fn lines(output: &Output, file: &FileDocument, signed: Option<&str>) -> io::Result<()> {
     let time = |time: &Option<String>| time.clone().unwrap_or_default();
     let version = &file.current;
     let served =
@@ -190,8 +196,14 @@ fn lines(output: &Output, file: &FileDocument) -> io::Result<()> {
         ("uploaded by", version.uploaded_by.clone()),
         ("in the trash", time(&file.trashed_at)),
     ] {
+        if let Some(signed) = signed.filter(|_| what == "by name") {
+            output.line(&text::plain(&format!("{:<15} {signed}", "signed URL")))?;
+        }
         let value = if value.is_empty() { NOTHING } else { &value };
         output.line(&text::plain(&format!("{what:<15} {value}")))?;
+    }
+    if signed.is_some() && !version.urls.is_empty() {
+        output.line(&format!("{:<15} {BLOB_URLS}", "blob-ID URLs"))?;
     }
     for (region, url) in &version.urls {
         output.line(&text::plain(&format!("{region:<15} {url}")))?;
@@ -220,7 +232,7 @@ pub(in crate::commands) fn url_by_name(file: &File) -> &str {
 }
 
 /// That of the first region.
-fn first(urls: &HashMap<String, String>) -> Option<&str> {
+pub(super) fn first(urls: &HashMap<String, String>) -> Option<&str> {
     urls.iter().min_by_key(|(region, _)| *region).map(|(_, url)| url.as_str())
 }
 

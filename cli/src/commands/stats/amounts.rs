@@ -3,7 +3,7 @@
 use wcdn_proto::pb::admin::v1::Figures;
 
 /// Bytes, rounded.
-pub(super) fn bytes(count: u64) -> String {
+pub(in crate::commands) fn bytes(count: u64) -> String {
     const UNITS: [&str; 5] = ["B", "KiB", "MiB", "GiB", "TiB"];
     let (mut unit, mut tenths) = (0, u128::from(count) * 10);
     while tenths >= 10_240 && unit + 1 < UNITS.len() {

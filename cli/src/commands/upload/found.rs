@@ -1,15 +1,20 @@
 //! The files that are to be sent, and what each is called.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     fs::{self, File, Metadata},
-    io::{self, BufRead as _, Read, Seek as _, SeekFrom},
+    io::{self, Read, Seek as _, SeekFrom},
     os::unix::{ffi::OsStrExt as _, fs::MetadataExt as _},
     path::{Path, PathBuf},
 };
 
 use tokio::task::spawn_blocking;
+use wcdn_proto::composed;
 
+use super::{
+    exclude::{IGNORE_FILE, Rules},
+    stdin::Stdin,
+};
 use crate::{args::UploadArgs, failure::UploadError, output::complain, text::count};
 
 /// Something to be sent.
@@ -31,20 +36,35 @@ pub(super) struct Stamp {
     changed: [i64; 4],
 }
 
-/// What is to be sent, by name: as they are called they are sent.
+/// The result of scanning the sources.
 #[derive(Debug, Default)]
-struct Finding {
-    found: BTreeMap<String, Found>,
+pub(super) struct Selection {
+    /// The files to upload, by their names in NFC, as the vault stores them.
+    pub(super) found: BTreeMap<String, Found>,
+    /// Paths that a pattern excludes. Those of folders end with a slash.
+    pub(super) excluded: Vec<PathBuf>,
+    /// Names in NFC of the entries that exist locally and are not uploaded.
+    pub(super) skipped: BTreeSet<String>,
+    /// The sources that are folders.
+    pub(super) folders: Vec<Folder>,
     /// What is neither a file nor a link to one.
     left_out: Vec<PathBuf>,
 }
 
-/// All files that were named, and those in folders.
+/// A source folder.
+#[derive(Debug)]
+pub(super) struct Folder {
+    /// What the names of its files start with, in NFC: empty, or ending with a slash.
+    pub(super) prefix: String,
+    pub(super) rules: Rules,
+}
+
+/// All files that were named, and those in folders, except for the excluded ones.
 ///
 /// # Errors
 /// What is not there, has no name, or has that of another.
-pub(super) fn find(args: &UploadArgs) -> Result<Vec<Found>, UploadError> {
-    let mut finding = Finding::default();
+pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
+    let (mut finding, mut parents) = (Selection::default(), BTreeMap::new());
     let folder = args.prefix.trim_matches('/');
     if args.name.is_some() && args.paths.len() > 1 {
         return Err(UploadError::ManyNames);
@@ -53,19 +73,35 @@ pub(super) fn find(args: &UploadArgs) -> Result<Vec<Found>, UploadError> {
         if path.as_os_str() == "-" {
             let name = args.name.clone().ok_or(UploadError::NoName)?;
             // Else a download that failed would replace a file by nothing. What is looked at here is read later.
-            if io::stdin().lock().fill_buf().is_ok_and(<[u8]>::is_empty) {
+            if Stdin::default().read(&mut [0]).is_ok_and(|read| read == 0) {
                 return Err(UploadError::EmptyInput);
             }
             finding.add(folder, name, path, None)?;
             continue;
         }
         let about = metadata(path)?;
+        // Of several sources, a shell may have chosen some with a wildcard.
+        if about.is_file() || args.paths.len() > 1 && !means_inside(path) {
+            let parent = path.parent().unwrap_or(path);
+            let rules = match parents.entry(parent) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => new.insert(Rules::new(parent, &args.exclude)?),
+            };
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            if rules.excludes(&name, about.is_dir()) {
+                finding.exclude(path, &joined(folder, &name), about.is_dir());
+                continue;
+            }
+        }
         if about.is_dir() {
             if args.name.is_some() {
                 return Err(UploadError::ManyNames);
             }
             let inner = if means_inside(path) { String::new() } else { named(path)? };
-            finding.walk(path, &joined(folder, &inner))?;
+            let files = finding.walk(path, &joined(folder, &inner), &args.exclude)?;
+            if files == 0 && args.delete {
+                return Err(UploadError::EmptySource { path: path.clone() });
+            }
         } else if about.is_file() {
             let name = args.name.clone().map_or_else(|| named(path), Ok)?;
             finding.add(folder, name, path, Some(Stamp::of(&about)))?;
@@ -80,9 +116,12 @@ pub(super) fn find(args: &UploadArgs) -> Result<Vec<Found>, UploadError> {
         };
         complain(&format!("left out: {}{more}: neither a file nor a link to one", first.display()));
     }
+    finding.excluded.sort();
     match finding.found.is_empty() {
-        true => Err(UploadError::Nothing),
-        false => Ok(finding.found.into_values().collect()),
+        true if finding.excluded.is_empty() => Err(UploadError::Nothing),
+        true => Err(UploadError::AllExcluded),
+        false if args.delete && finding.folders.is_empty() => Err(UploadError::NoFolder),
+        false => Ok(finding),
     }
 }
 
@@ -92,33 +131,54 @@ fn means_inside(folder: &Path) -> bool {
     text.ends_with(b"/") || text.ends_with(b"/.") || folder.file_name().is_none()
 }
 
-impl Finding {
-    /// Adds all that is in a folder. Links to folders are not followed: they could lead around in a circle.
-    fn walk(&mut self, top: &Path, name: &str) -> Result<(), UploadError> {
-        let mut folders = vec![(top.to_owned(), name.to_owned())];
-        while let Some((folder, name)) = folders.pop() {
+impl Selection {
+    /// Adds the files in a folder, and returns their number. Links to folders are not followed, because they could form a cycle.
+    fn walk(&mut self, top: &Path, name: &str, patterns: &[String]) -> Result<usize, UploadError> {
+        let (mut rules, mut files) = (Rules::new(top, patterns)?, 0);
+        let mut folders = vec![(top.to_owned(), String::new())];
+        while let Some((folder, within)) = folders.pop() {
             let unreadable = |cause| UploadError::Unreadable { path: folder.clone(), cause };
             for entry in fs::read_dir(&folder).map_err(unreadable)? {
                 let entry = entry.map_err(unreadable)?;
                 let path = entry.path();
                 let kind = entry.file_type().map_err(unreadable)?;
+                let relative = joined(&within, &entry.file_name().to_string_lossy());
+                let full = joined(name, &relative);
+                if entry.file_name() == IGNORE_FILE || rules.excludes(&relative, kind.is_dir()) {
+                    self.exclude(&path, &full, kind.is_dir());
+                    continue;
+                }
                 if kind.is_dir() {
-                    let inner = joined(&name, &named(&path)?);
+                    let inner = joined(&within, &named(&path)?);
+                    rules.enter(&path, &inner)?;
                     folders.push((path, inner));
                     continue;
                 }
                 match fs::metadata(&path) {
                     Ok(about) if about.is_file() => {
-                        self.add(&name, named(&path)?, &path, Some(Stamp::of(&about)))?;
+                        let stamp = Some(Stamp::of(&about));
+                        self.add(&joined(name, &within), named(&path)?, &path, stamp)?;
+                        files += 1;
+                    }
+                    Err(cause) if !kind.is_symlink() => {
+                        return Err(UploadError::Unreadable { path, cause });
                     }
                     // A link to a folder or to nothing, a socket, a pipe.
-                    Ok(_) => self.left_out.push(path),
-                    Err(_) if kind.is_symlink() => self.left_out.push(path),
-                    Err(cause) => return Err(UploadError::Unreadable { path, cause }),
+                    _ => {
+                        self.skipped.insert(composed(&full).into_owned());
+                        self.left_out.push(path);
+                    }
                 }
             }
         }
-        Ok(())
+        let prefix = if name.is_empty() { String::new() } else { format!("{}/", composed(name)) };
+        self.folders.push(Folder { prefix, rules });
+        Ok(files)
+    }
+
+    fn exclude(&mut self, path: &Path, name: &str, is_folder: bool) {
+        self.skipped.insert(composed(name).into_owned());
+        self.excluded.push(if is_folder { path.join("") } else { path.to_owned() });
     }
 
     fn add(
@@ -129,14 +189,15 @@ impl Finding {
         stamp: Option<Stamp>,
     ) -> Result<(), UploadError> {
         let (name, path) = (joined(folder, &name), path.to_owned());
-        match self.found.get(&name) {
+        let key = composed(&name).into_owned();
+        match self.found.get(&key) {
             // Named twice.
             Some(known) if known.path == path => Ok(()),
             Some(known) => {
                 Err(UploadError::SameName { name, one: known.path.clone(), other: path })
             }
             None => {
-                self.found.insert(name.clone(), Found { name, path, stamp });
+                self.found.insert(key, Found { name, path, stamp });
                 Ok(())
             }
         }
@@ -147,6 +208,11 @@ impl Found {
     /// Of its bytes; 0 of what comes from a pipe.
     pub(super) fn size(&self) -> u64 {
         self.stamp.map_or(0, |stamp| stamp.size)
+    }
+
+    /// Whether resuming it is pointless: sending it again takes no longer than asking for the offset, or it comes from a pipe.
+    pub(super) fn is_small(&self) -> bool {
+        self.size() <= 1 << 20
     }
 
     /// The same for the same file under the same options, so that what broke off goes on.
@@ -182,7 +248,7 @@ impl Found {
     /// Its bytes from one on, if it is as it was.
     pub(super) fn open(&self, from: u64) -> Result<Box<dyn Read + Send>, UploadError> {
         if self.stamp.is_none() {
-            return Ok(Box::new(io::stdin()));
+            return Ok(Box::new(Stdin::default()));
         }
         self.unchanged()?;
         let mut file = File::open(&self.path).map_err(|cause| self.unreadable(cause))?;

@@ -4,7 +4,7 @@ use std::io;
 
 use serde::Serialize;
 
-use super::Done;
+use super::{Done, prune::Stale};
 use crate::{
     commands::files::print::{FileDocument, blob, path, size, state, url, url_by_name},
     output::{Output, complain},
@@ -15,6 +15,9 @@ use crate::{
 struct Document<'a> {
     files: Vec<FileDocument>,
     failed: Vec<FailedDocument<'a>>,
+    /// Present with `--delete`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deleted: Option<&'a [Stale]>,
 }
 
 #[derive(Debug, Serialize)]
@@ -33,7 +36,10 @@ pub(super) fn done(output: &Output, done: &Done) -> io::Result<()> {
         let files = files.iter().cloned().map(FileDocument::from).collect();
         let failed =
             failed.iter().map(|(name, failure)| FailedDocument { name, problem: failure.line() });
-        return output.document(&Document { files, failed: failed.collect() });
+        let problem = || "not uploaded, because files that it may need are not live".to_owned();
+        let withheld = done.withheld.iter().map(|name| FailedDocument { name, problem: problem() });
+        let (failed, deleted) = (failed.chain(withheld).collect(), done.trashed.as_deref());
+        return output.document(&Document { files, failed, deleted });
     }
     let mut table = Table::new(["FILE", "SIZE", "STATE", "BLOB", "URL", "BY NAME"]);
     for file in files {

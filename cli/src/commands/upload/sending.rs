@@ -9,16 +9,12 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use wcdn_proto::pb::admin::v1::{
-    File, GetUploadRequest, UploadFileRequest, UploadHead, upload_file_request::Part,
+    File, GetUploadRequest, UploadFileRequest, UploadHead, UploadTerms, upload_file_request::Part,
 };
 
-use super::{
-    found::Found,
-    source::{Source, Target},
-};
+use super::{found::Found, pool::Pool, source::Source};
 use crate::{
-    args::UploadArgs,
-    client::{Admin, Client},
+    client::{Admin, Client, Throttle},
     failure::{Failure, UploadError},
 };
 
@@ -43,29 +39,42 @@ const PATIENCE: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(super) struct Job<'a> {
     pub(super) client: Client,
-    pub(super) args: &'a UploadArgs,
-    /// What files were sealed to when the first was sent, if they are.
-    pub(super) target: Option<&'a Target>,
+    pub(super) pool: Pool<'a>,
     /// How much of the present file is sent, for whoever watches.
     pub(super) at: &'a Cell<u64>,
 }
 
+/// An upload that the control plane has acknowledged.
+#[derive(Debug)]
+pub(super) struct Sent {
+    pub(super) file: File,
+    /// Absent if an earlier command uploaded the file, or if the control plane is older.
+    pub(super) terms: Option<UploadTerms>,
+    /// Empty if the upload had none.
+    pub(super) token: String,
+}
+
 /// How far a file is that was begun before.
-enum Standing {
+pub(super) enum Standing {
     At(u64),
     Done(Box<File>),
 }
 
 impl Job<'_> {
     /// Sends a file, and goes on with it after it broke off.
-    pub(super) async fn send(&mut self, found: &Found) -> Result<File, Failure> {
+    pub(super) async fn send(&mut self, found: &Found) -> Result<Sent, Failure> {
         let (mut source, mut furthest, mut trouble) = (None, 0, None);
+        let mut throttle = Throttle::default();
         loop {
             let sent = self.once(found, &mut source, &mut furthest, &mut trouble).await;
             let failure = match sent {
                 Ok(file) => return Ok(file),
                 Err(failure) => failure,
             };
+            if let Some(delay) = throttle.delay(&failure) {
+                sleep(delay).await;
+                continue;
+            }
             let since = *trouble.get_or_insert_with(Instant::now);
             // What came through a pipe is gone.
             let is_over = found.stamp.is_none() || since.elapsed() > PATIENCE;
@@ -88,25 +97,29 @@ impl Job<'_> {
         source: &mut Option<Source<'f>>,
         furthest: &mut u64,
         trouble: &mut Option<Instant>,
-    ) -> Result<File, Failure> {
+    ) -> Result<Sent, Failure> {
+        let is_first = source.is_none();
         let known = match source.take() {
             Some(known) => known,
-            None => Source::new(&mut self.client, found, self.target, self.args).await?,
+            None => Source::new(&mut self.client, found, &self.pool).await?,
         };
         let source = &*source.insert(known);
-        let offset = match standing(&mut self.client, &source.token).await? {
-            Standing::Done(file) => return Ok(*file),
+        let token = if is_first && found.is_small() { "" } else { &source.token };
+        let offset = match standing(&mut self.client, token).await? {
+            Standing::Done(file) => {
+                return Ok(Sent { file: *file, terms: None, token: source.token.clone() });
+            }
             Standing::At(offset) => offset,
         };
         if offset > *furthest {
             (*furthest, *trouble) = (offset, None);
         }
         let head = UploadHead {
-            vault: self.args.vault.clone(),
+            vault: self.pool.args.vault.clone(),
             name: source.found.name.clone(),
             size: source.size(),
-            tags: self.args.tags.clone(),
-            epochs: self.args.epochs,
+            tags: self.pool.args.tags.clone(),
+            epochs: self.pool.args.epochs,
             token: source.token.clone(),
             offset,
             ..UploadHead::default()
@@ -115,7 +128,7 @@ impl Job<'_> {
     }
 
     /// Sends a file from an offset on.
-    async fn stream(&mut self, source: &Source<'_>, head: UploadHead) -> Result<File, Failure> {
+    async fn stream(&mut self, source: &Source<'_>, head: UploadHead) -> Result<Sent, Failure> {
         // Before the control plane waits for it.
         let bytes = source.open(head.offset).await?;
         let (parts, taken) = mpsc::channel::<UploadFileRequest>(AHEAD);
@@ -138,12 +151,14 @@ impl Job<'_> {
                 timeout(ANSWER, sent).await.map_err(|_elapsed| overdue(ANSWER))??
             }
         };
-        answer.file.ok_or(Failure::Nonsense { what: WHAT, address, wrong: "no file" })
+        let file =
+            answer.file.ok_or(Failure::Nonsense { what: WHAT, address, wrong: "no file" })?;
+        Ok(Sent { file, terms: answer.terms, token: source.token.clone() })
     }
 }
 
 /// How much the control plane has of what is sent under this token.
-async fn standing(client: &mut Client, token: &str) -> Result<Standing, Failure> {
+pub(super) async fn standing(client: &mut Client, token: &str) -> Result<Standing, Failure> {
     if token.is_empty() {
         return Ok(Standing::At(0));
     }

@@ -10,16 +10,13 @@ use std::{
 use blake3::{Hash, Hasher};
 use tokio::task::spawn_blocking;
 
-use super::found::Found;
+use super::{found::Found, pool::Pool};
 use crate::{
     args::UploadArgs,
     client::Client,
     failure::{Failure, SecrecyError, UploadError},
     secrecy::{Identity, Recipients, Sealer, Seed, target},
 };
-
-/// The largest file that has no name for its upload: to ask how much of it is there would take as long as to send it anew.
-const SMALL: u64 = 1 << 20;
 
 /// What files are sealed to.
 pub(super) struct Target {
@@ -63,17 +60,27 @@ impl Target {
         client: &mut Client,
         args: &UploadArgs,
     ) -> Result<Option<Self>, Failure> {
+        match Self::recipients(client, args).await? {
+            Some(to) => Ok(Some(Self { to, root: Identity::open()?.uploads() })),
+            None => Ok(None),
+        }
+    }
+
+    /// Returns the vault's public keys, with the errors of [`Self::of`]. It does not create an identity.
+    pub(super) async fn recipients(
+        client: &mut Client,
+        args: &UploadArgs,
+    ) -> Result<Option<Recipients>, Failure> {
         let to = match target(client, &args.vault).await {
             // The upload tells of it, and sends nothing then.
-            Err(failure) if failure.is_unknown() && !args.encrypt => None,
+            Err(failure) if failure.is_unknown() && !args.encrypt && !args.dry_run => None,
             to => to?,
         };
         match to {
-            Some(to) => Ok(Some(Self { to, root: Identity::open()?.uploads() })),
             None if args.encrypt => {
                 Err(SecrecyError::NotEncrypted { vault: args.vault.clone() }.into())
             }
-            None => Ok(None),
+            to => Ok(to),
         }
     }
 
@@ -99,10 +106,10 @@ impl<'a> Source<'a> {
     pub(super) async fn new(
         client: &mut Client,
         found: &'a Found,
-        target: Option<&Target>,
-        args: &UploadArgs,
+        pool: &Pool<'_>,
     ) -> Result<Self, Failure> {
-        let is_small = found.stamp.is_none_or(|stamp| stamp.size <= SMALL);
+        let Pool { target, args, needs_tokens, .. } = *pool;
+        let is_small = found.is_small() && (!needs_tokens || found.stamp.is_none());
         let Some(target) = target else {
             let token = if is_small { String::new() } else { found.token(args) };
             return Ok(Self { found, token, sealing: None });

@@ -1,136 +1,232 @@
-//! Until Walrus has what was uploaded, and every region has fetched it.
+//! Waiting until Walrus has the uploaded files and every region has fetched them.
 
-use std::time::Duration;
+use std::{cell::RefCell, collections::HashMap, time::Duration};
 
-use tokio::time::{MissedTickBehavior, interval, timeout};
-use wcdn_proto::{
-    Span,
-    pb::admin::v1::{File, VersionState, WatchFileRequest},
-};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+use wcdn_proto::pb::admin::v1::{File, ListFilesRequest, VersionState, WatchFileRequest};
 
+use super::sending::{Standing, standing};
 use crate::{
     client::{Admin, Client},
     commands::files::print::path,
     failure::Failure,
-    outcome::Outcome,
-    output::{Output, complain},
     progress::Progress,
     text::count,
 };
 
 const WHAT: &str = "the file";
 
-/// Files that are waited for, one after the other: most are there when their turn comes.
+/// Files whose state one request returns.
+const BATCH: usize = 500;
+
+/// First and longest interval between two polls of the same files.
+const POLL: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
+
+/// Interval between checks of the deadlines; progress is reported at every fifth.
+const TICK: Duration = Duration::from_millis(200);
+
+/// A wait for a set of files.
 #[derive(Debug)]
-struct Wait<'a> {
-    client: &'a mut Client,
-    files: &'a mut [File],
-    progress: Progress,
-    /// How many have come to their end, good or bad.
-    settled: usize,
+pub(super) struct Wait<'a> {
+    /// The upload tokens by file ID, for a key that cannot read files.
+    pub(super) tokens: Option<&'a HashMap<String, String>>,
+    pub(super) progress: &'a Progress,
+    pub(super) limit: Duration,
+    /// Time without progress after which the wait ends early.
+    pub(super) stall: Duration,
+    /// Whether it may end early while Walrus lacks some of the files.
+    pub(super) is_optional: bool,
 }
 
-/// Waits for all, and tells what does not become of them.
-pub(super) async fn wait(
-    client: &mut Client,
-    output: &Output,
-    files: &mut [File],
-    limit: Span,
-) -> Result<Outcome, Failure> {
-    let progress = Progress::new(output.is_quiet());
-    let mut waiting = Wait { client, files, progress, settled: 0 };
-    let ended = tokio::select! {
-        biased;
-        signal = tokio::signal::ctrl_c() => match signal {
-            Ok(()) => Ok(Some(Outcome::Interrupted)),
-            Err(error) => Err(error.into()),
-        },
-        settled = timeout(limit.duration(), waiting.all()) => match settled {
-            Ok(settled) => settled.map(|()| None),
-            Err(_elapsed) => Ok(Some(Outcome::Incomplete)),
-        }
-    };
-    waiting.progress.clear();
-    let (settled, of) = (waiting.settled, count(files.len() as u64, "file"));
-    if let Some(early) = ended? {
-        complain(&format!(
-            "{settled} of {of} have come to their end, and the others go on; see them by: wcdn files"
-        ));
-        return Ok(early);
-    }
-    let mut outcome = Outcome::Done;
-    for file in files.iter().filter(|file| state(file) != VersionState::Certified) {
-        let problem = file.current.as_ref().map_or("", |current| &current.problem);
-        complain(&format!("{} is not on Walrus: {problem}", path(file)));
-        outcome = Outcome::Incomplete;
-    }
-    Ok(outcome)
+/// The files with their latest known state.
+struct Tracked<'a> {
+    files: &'a mut [File],
+    /// Indexes of the files that may still change.
+    pending: Vec<usize>,
+    progressed_at: Instant,
 }
 
 impl Wait<'_> {
-    async fn all(&mut self) -> Result<(), Failure> {
-        for at in 0..self.files.len() {
-            self.one(at).await?;
-            self.settled += 1;
-        }
-        Ok(())
+    /// Updates `files` until each is served everywhere or has failed, and returns whether that happened in time.
+    ///
+    /// # Cancel safety
+    /// `files` have their latest known state.
+    pub(super) async fn run(
+        &self,
+        client: &mut Client,
+        files: &mut [File],
+    ) -> Result<bool, Failure> {
+        let pending = (0..files.len()).filter(|at| !is_settled(&files[*at])).collect();
+        let tracked = RefCell::new(Tracked { files, pending, progressed_at: Instant::now() });
+        let ended = tokio::select! {
+            biased;
+            followed = self.follow(client, &tracked) => followed.map(|()| true),
+            () = self.expire(&tracked) => Ok(false),
+        };
+        self.progress.clear();
+        ended
     }
 
-    /// Watches again after the control plane broke off. What bounds the tries is how long the caller is willing to wait.
-    async fn one(&mut self, at: usize) -> Result<(), Failure> {
-        loop {
-            match self.watch(at).await {
-                Ok(()) if !is_on_its_way(&self.files[at]) => return Ok(()),
-                Err(failure) if !failure.may_heal() => return Err(failure),
-                Ok(()) | Err(_) => self.client.turn().await,
+    /// Reports progress, and returns when the time is up.
+    async fn expire(&self, tracked: &RefCell<Tracked<'_>>) {
+        let (began, mut ticks) = (Instant::now(), interval(TICK));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        for tick in 0_u64.. {
+            ticks.tick().await;
+            let tracked = tracked.borrow();
+            let is_stalled = tracked.progressed_at.elapsed() >= self.stall
+                && (self.is_optional || !tracked.files.iter().any(is_on_its_way));
+            if is_stalled || began.elapsed() >= self.limit {
+                return;
+            }
+            match tick % 5 {
+                0 if tick > 0 => self.progress.elapsed(&tracked.line()),
+                _ => self.progress.changed(&tracked.line()),
             }
         }
     }
 
-    /// One stream, to its end.
-    async fn watch(&mut self, at: usize) -> Result<(), Failure> {
-        let question = WatchFileRequest { file: self.files[at].id.clone() };
-        let rpc = async |admin: &mut Admin, request| admin.files.watch_file(request).await;
-        let mut stream = self.client.open(WHAT, question, rpc).await?;
-        let mut seconds = interval(Duration::from_secs(1));
-        seconds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        seconds.tick().await;
+    /// Follows the files to their end. After a dropped connection it retries; the caller's deadline bounds that.
+    async fn follow(
+        &self,
+        client: &mut Client,
+        tracked: &RefCell<Tracked<'_>>,
+    ) -> Result<(), Failure> {
+        let (mut can_list, mut pause) = (true, POLL[0]);
         loop {
-            tokio::select! {
-                message = self.client.next(WHAT, &mut stream) => match message? {
-                    Some(message) => {
-                        self.files[at] = self.client.present(WHAT, message.file, "no file")?;
-                        self.progress.changed(&self.line(at));
-                    }
-                    None => return Ok(()),
-                },
-                _ = seconds.tick() => self.progress.elapsed(&self.line(at)),
+            let batch = tracked.borrow().batch();
+            let Some((at, id)) = batch.first() else { return Ok(()) };
+            let step = match self.tokens {
+                Some(tokens) => by_token(client, tracked, *at, tokens.get(id)).await,
+                None if can_list && batch.len() > 1 => {
+                    poll(client, tracked, &batch).await.map(|is_listed| can_list = is_listed)
+                }
+                None => watch(client, tracked, *at, id).await,
+            };
+            match step {
+                Err(failure) if failure.may_heal() => client.turn().await,
+                Err(failure) => return Err(failure),
+                Ok(()) if tracked.borrow().pending.first() == Some(at) => {
+                    sleep(pause).await;
+                    pause = POLL[1].min(pause * 3 / 2);
+                }
+                Ok(()) => {}
             }
         }
     }
+}
 
-    fn line(&self, at: usize) -> String {
-        let (file, of) = (&self.files[at], count(self.files.len() as u64, "file"));
+/// Refreshes many files with one request. Returns false if the control plane is too old to list files by ID.
+async fn poll(
+    client: &mut Client,
+    tracked: &RefCell<Tracked<'_>>,
+    batch: &[(usize, String)],
+) -> Result<bool, Failure> {
+    let mut wanted: HashMap<&String, usize> = batch.iter().map(|(at, id)| (id, *at)).collect();
+    let request = ListFilesRequest {
+        page_size: 1_000,
+        vault: tracked.borrow().files[0].vault_id.clone(),
+        ids: batch.iter().map(|(_, id)| id.clone()).collect(),
+        ..ListFilesRequest::default()
+    };
+    let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
+    let page = client.call(WHAT, request, rpc).await?;
+    for file in page.files {
+        let Some(at) = wanted.remove(&file.id) else { return Ok(false) };
+        tracked.borrow_mut().update(at, file);
+    }
+    // A file that was moved, trashed or deleted meanwhile is not listed.
+    if let Some((id, at)) = wanted.into_iter().next().filter(|_| page.next_page_token.is_empty()) {
+        watch(client, tracked, at, id).await?;
+    }
+    Ok(true)
+}
+
+/// Follows one file until its stream ends.
+async fn watch(
+    client: &mut Client,
+    tracked: &RefCell<Tracked<'_>>,
+    at: usize,
+    id: &str,
+) -> Result<(), Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.files.watch_file(request).await;
+    let mut stream = client.open(WHAT, WatchFileRequest { file: id.to_owned() }, rpc).await?;
+    while let Some(message) = client.next(WHAT, &mut stream).await? {
+        tracked.borrow_mut().update(at, client.present(WHAT, message.file, "no file")?);
+    }
+    let mut tracked = tracked.borrow_mut();
+    if !is_on_its_way(&tracked.files[at]) {
+        tracked.settle(at);
+    }
+    Ok(())
+}
+
+/// Refreshes one file through its upload, which the key that uploaded it may read.
+async fn by_token(
+    client: &mut Client,
+    tracked: &RefCell<Tracked<'_>>,
+    at: usize,
+    token: Option<&String>,
+) -> Result<(), Failure> {
+    match standing(client, token.map_or("", String::as_str)).await? {
+        Standing::Done(file) => tracked.borrow_mut().update(at, *file),
+        // It has failed or was replaced.
+        Standing::At(_) => tracked.borrow_mut().settle(at),
+    }
+    Ok(())
+}
+
+impl Tracked<'_> {
+    /// Returns the indexes and IDs of the oldest pending files.
+    fn batch(&self) -> Vec<(usize, String)> {
+        self.pending.iter().take(BATCH).map(|at| (*at, self.files[*at].id.clone())).collect()
+    }
+
+    fn update(&mut self, at: usize, file: File) {
+        if is_settled(&file) {
+            self.settle(at);
+        } else if is_on_its_way(&self.files[at]) && !is_on_its_way(&file) {
+            self.progressed_at = Instant::now();
+        }
+        self.files[at] = file;
+    }
+
+    fn settle(&mut self, at: usize) {
+        if let Ok(position) = self.pending.binary_search(&at) {
+            self.pending.remove(position);
+            self.progressed_at = Instant::now();
+        }
+    }
+
+    fn line(&self) -> String {
+        let (settled, of) = (self.files.len() - self.pending.len(), self.files.len() as u64);
+        let line = format!("{settled} of {} are there", count(of, "file"));
+        let Some(file) = self.pending.first().map(|at| &self.files[*at]) else { return line };
         let current = file.current.clone().unwrap_or_default();
         let standing = match current.state() {
             VersionState::Certified => {
-                format!(
-                    "in {} of {}",
-                    current.served.len(),
-                    count(current.urls.len() as u64, "region")
-                )
+                let regions = count(current.urls.len() as u64, "region");
+                format!("in {} of {regions}", current.served.len())
             }
             _ if current.problem.is_empty() => "not on Walrus yet".to_owned(),
             _ => current.problem,
         };
-        format!("{} of {of} are there; {}: {standing}", self.settled, path(file))
+        format!("{line}; {}: {standing}", path(file))
     }
 }
 
-fn state(file: &File) -> VersionState {
+pub(super) fn state(file: &File) -> VersionState {
     file.current.as_ref().map_or(VersionState::Unspecified, |current| current.state())
 }
 
-fn is_on_its_way(file: &File) -> bool {
+pub(super) fn is_on_its_way(file: &File) -> bool {
     matches!(state(file), VersionState::Received | VersionState::Storing)
+}
+
+/// Whether a file is served in every region, or never will be.
+pub(super) fn is_settled(file: &File) -> bool {
+    match file.current.as_ref().filter(|it| it.state() == VersionState::Certified) {
+        Some(current) => current.urls.keys().all(|region| current.served.contains(region)),
+        None => !is_on_its_way(file),
+    }
 }

@@ -1,0 +1,55 @@
+//! The signed URL that commands offer for files in a vault that is not public.
+
+use wcdn_proto::pb::admin::v1::{CreateLinkRequest, File, GetVaultRequest, Vault, VaultAccess};
+
+use super::print::{first, path};
+use crate::{
+    client::{Admin, Client},
+    failure::Failure,
+    text,
+};
+
+/// The label of blob-ID URLs.
+pub(in crate::commands) const BLOB_URLS: &str =
+    "public and permanent: anyone who has one can download the file, and it cannot be revoked";
+
+pub(in crate::commands) async fn vault(client: &mut Client, vault: &str) -> Result<Vault, Failure> {
+    const WHAT: &str = "the vault";
+    let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
+    let response = client.call(WHAT, GetVaultRequest { vault: vault.to_owned() }, rpc).await?;
+    client.present(WHAT, response.vault, "no vault")
+}
+
+pub(in crate::commands) fn is_needed(access: VaultAccess) -> bool {
+    matches!(access, VaultAccess::Key | VaultAccess::Private)
+}
+
+/// Returns the offer for one file; `None` if its vault is public or unknown.
+pub(super) async fn for_file(client: &mut Client, file: &File) -> Option<String> {
+    let access = vault(client, &file.vault_id).await.ok()?.access();
+    match is_needed(access) {
+        true if file.trashed_at_ms > 0 => Some("none while the file is in the trash".to_owned()),
+        true => Some(offer(client, std::slice::from_ref(file)).await),
+        false => None,
+    }
+}
+
+/// Returns a signed URL for a single file. For several files, or if the key may not sign, returns the command that creates one.
+pub(in crate::commands) async fn offer(client: &mut Client, files: &[File]) -> String {
+    if let [file] = files {
+        let (vault, path) = (file.vault.clone(), file.name.clone());
+        let request = CreateLinkRequest { vault, path, ..CreateLinkRequest::default() };
+        let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
+        if let Ok(link) = client.call("the link", request, rpc).await {
+            let until = text::time(link.until_ms).unwrap_or_default();
+            return format!("{} (expires {until})", first(&link.urls).unwrap_or(&link.path));
+        }
+    }
+    let example = files.first().map(path).unwrap_or_default();
+    let others = if files.len() > 1 {
+        "; a folder, written with / at its end, covers all its files"
+    } else {
+        ""
+    };
+    format!("run `wcdn link {}`{others}", text::quoted(&example))
+}

@@ -1,0 +1,140 @@
+//! What an upload cost, or is likely to cost.
+
+use std::collections::HashSet;
+
+use wcdn_proto::pb::admin::v1::{UploadTerms, Version, VersionState};
+use wcdn_walrus::Encoding;
+
+use crate::text::{self, count, wal};
+
+/// How many times cheaper batching must be to get a hint.
+const MUCH_CHEAPER: u64 = 3;
+
+/// The versions that an upload had to pay for, each content once.
+#[derive(Debug)]
+pub(super) struct Purchases<'a> {
+    versions: Vec<&'a Version>,
+    /// Absent if the price is unknown.
+    terms: Option<UploadTerms>,
+    encoding: Encoding,
+}
+
+impl<'a> Purchases<'a> {
+    pub(super) fn new(
+        versions: impl Iterator<Item = &'a Version>,
+        terms: Option<UploadTerms>,
+    ) -> Self {
+        let mut seen = HashSet::new();
+        let versions: Vec<_> =
+            versions.filter(|it| it.digest.is_empty() || seen.insert(&it.digest)).collect();
+        let shards = versions.first().and_then(|it| u16::try_from(it.n_shards).ok());
+        let encoding = Encoding::new(shards.unwrap_or(0)).unwrap_or(Encoding::PUBLIC);
+        Self { versions, terms: terms.filter(|terms| terms.frost_per_mib > 0), encoding }
+    }
+
+    /// Describes the cost, and which part of it is an estimate or unknown.
+    pub(super) fn describe(&self) -> String {
+        let is_open =
+            |it: &&Version| matches!(it.state(), VersionState::Received | VersionState::Storing);
+        let (open, closed): (Vec<&Version>, Vec<_>) =
+            self.versions.iter().copied().partition(is_open);
+        let paid: u64 = closed.iter().map(|it| it.cost_frost).sum();
+        let estimated = closed.iter().map(|it| it.estimated_cost_frost).sum();
+        let pending = count(open.len() as u64, "file");
+        match self.terms {
+            _ if self.versions.is_empty() => format!("{}; all content was stored already", wal(0)),
+            _ if open.is_empty() => text::cost(paid, estimated),
+            Some(terms) => {
+                let total = paid.saturating_add(self.estimate(&open, terms, terms.batch));
+                format!("about {} (estimated at list prices; {pending} not stored yet)", wal(total))
+            }
+            None if closed.is_empty() => {
+                "not known yet; `wcdn files show` prints it once a file is stored".to_owned()
+            }
+            None => format!("{} so far; not known yet for {pending}", text::cost(paid, estimated)),
+        }
+    }
+
+    /// Returns the list prices without and with batching, if the vault does not batch and that would be much cheaper.
+    pub(super) fn batching_saves(&self) -> Option<(u64, u64)> {
+        let terms = self.terms.filter(|terms| !terms.batch)?;
+        let [apart, batched] =
+            [false, true].map(|batch| self.estimate(&self.versions, terms, batch));
+        (batched > 0 && apart / batched >= MUCH_CHEAPER).then_some((apart, batched))
+    }
+
+    fn estimate(&self, versions: &[&Version], terms: UploadTerms, batch: bool) -> u64 {
+        let price = |size: u64| {
+            let encoded = self.encoding.encoded_len(size).unwrap_or(u64::MAX);
+            encoded.div_ceil(1 << 20).saturating_mul(terms.frost_per_mib)
+        };
+        // A quilt has a column for each file, and some for its index.
+        let capacity = usize::from(self.encoding.columns()) * 9 / 10;
+        let (mut blobs, mut quilt) = (Vec::new(), (0, 0));
+        for size in versions.iter().map(|version| version.size) {
+            if !batch || size > terms.batch_bytes {
+                blobs.push(size);
+                continue;
+            }
+            if quilt.0 == capacity || quilt.1 + size > terms.batch_bytes {
+                blobs.push(std::mem::take(&mut quilt).1);
+            }
+            quilt = (quilt.0 + 1, quilt.1 + size);
+        }
+        blobs.extend((quilt.0 > 0).then_some(quilt.1));
+        blobs.into_iter().map(price).fold(0, u64::saturating_add)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn terms(batch: bool) -> Option<UploadTerms> {
+        Some(UploadTerms {
+            batch,
+            frost_per_mib: 2_620_000,
+            batch_bytes: 16 << 20,
+            ..UploadTerms::default()
+        })
+    }
+
+    fn version(digest: u8, size: u64, state: VersionState, cost_frost: u64) -> Version {
+        Version {
+            digest: vec![digest].into(),
+            size,
+            state: state.into(),
+            cost_frost,
+            ..Version::default()
+        }
+    }
+
+    #[test]
+    fn the_cost_says_what_is_paid_estimated_or_unknown() {
+        let paid = version(1, 10, VersionState::Certified, 200_000_000);
+        let open = version(2, 10, VersionState::Storing, 0);
+        let describe = |versions: &[&Version], terms| {
+            Purchases::new(versions.iter().copied(), terms).describe()
+        };
+        assert_eq!(describe(&[&paid, &paid], terms(false)), "0.2000 WAL");
+        let estimate = "about 0.3650 WAL (estimated at list prices; 1 file not stored yet)";
+        assert_eq!(describe(&[&paid, &open], terms(false)), estimate);
+        assert_eq!(describe(&[&paid, &open], None), "0.2000 WAL so far; not known yet for 1 file");
+        assert!(describe(&[&open], None).starts_with("not known yet"));
+        assert_eq!(describe(&[], terms(false)), "0.0000 WAL; all content was stored already");
+    }
+
+    #[test]
+    fn batching_is_suggested_only_for_several_small_files() {
+        let saves = |files: u8, size: u64, batch| {
+            let versions: Vec<_> =
+                (0..files).map(|n| version(n, size, VersionState::Received, 0)).collect();
+            Purchases::new(versions.iter(), terms(batch)).batching_saves()
+        };
+        assert_eq!(saves(20, 13, false), Some((3_301_200_000, 165_060_000)));
+        assert_eq!(
+            [saves(20, 13, true), saves(2, 13, false), saves(20, 50 << 20, false)],
+            [None; 3]
+        );
+    }
+}

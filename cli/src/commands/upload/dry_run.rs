@@ -1,0 +1,68 @@
+//! `--dry-run`: lists what an upload would do.
+
+use std::{borrow::Cow, io};
+
+use serde::Serialize;
+use wcdn_proto::{ByteSize, composed};
+
+use super::{Upload, prune::Stale};
+use crate::{
+    commands::stats::amounts::bytes,
+    output::{Output, complain},
+    table::Table,
+    text::{NOTHING, count},
+};
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Document<'a> {
+    dry_run: bool,
+    files: Vec<FileDocument<'a>>,
+    excluded: Vec<Cow<'a, str>>,
+    deleted: &'a [Stale],
+}
+
+#[derive(Debug, Serialize)]
+struct FileDocument<'a> {
+    name: Cow<'a, str>,
+    path: Cow<'a, str>,
+    /// Unknown for standard input.
+    size: Option<u64>,
+}
+
+pub(super) fn print(output: &Output, upload: &Upload, deleted: &[Stale]) -> io::Result<()> {
+    let files = upload.inspection.assets.iter().chain(&upload.inspection.pages);
+    let files = files.map(|found| FileDocument {
+        name: composed(&found.name),
+        path: found.path.to_string_lossy(),
+        size: found.stamp.map(|stamp| stamp.size),
+    });
+    let excluded = upload.selection.excluded.iter().map(|path| path.to_string_lossy()).collect();
+    let document = Document { dry_run: true, files: files.collect(), excluded, deleted };
+    if output.is_json() {
+        output.document(&document)?;
+    } else {
+        let mut table = Table::new(["ACTION", "SIZE", "FILE"]);
+        for file in &document.files {
+            let size = file.size.map_or(NOTHING.to_owned(), |size| ByteSize::new(size).to_string());
+            table.row(["upload".into(), size.into(), (&file.name).into()]);
+        }
+        for path in &document.excluded {
+            table.row(["exclude".into(), NOTHING.into(), path.into()]);
+        }
+        for file in deleted {
+            table.row(["delete".into(), NOTHING.into(), (&file.name).into()]);
+        }
+        output.uncut_table(&table)?;
+    }
+    if !output.is_quiet() {
+        complain(&format!(
+            "dry run, nothing was changed: {} ({}) to upload, {} excluded, {} to move to the trash",
+            count(document.files.len() as u64, "file"),
+            bytes(document.files.iter().filter_map(|file| file.size).sum()),
+            document.excluded.len(),
+            deleted.len()
+        ));
+    }
+    Ok(())
+}

@@ -1,0 +1,143 @@
+//! The patterns of `--exclude` and `.wcdnignore`, in gitignore syntax.
+
+use std::{
+    collections::HashMap,
+    env, io,
+    path::{Component, Path, PathBuf},
+};
+
+use ignore::gitignore::{Gitignore, GitignoreBuilder};
+use wcdn_proto::composed;
+
+use crate::{failure::UploadError, files};
+
+/// Name of the files that list patterns.
+pub(super) const IGNORE_FILE: &str = ".wcdnignore";
+
+/// Size limit of such a file.
+const MAX_IGNORE_FILE: u64 = 1 << 20;
+
+/// The exclusion rules of one source folder. Paths are relative to that folder, with `/` between their parts.
+#[derive(Debug)]
+pub(super) struct Rules {
+    /// The `--exclude` patterns, which take precedence over files.
+    flags: Gitignore,
+    /// Path from the working directory to the folder; empty if the folder is not below it.
+    lead: PathBuf,
+    /// The patterns of each `.wcdnignore`, by its folder. These paths start with `lead`.
+    files: HashMap<PathBuf, Gitignore>,
+}
+
+impl Rules {
+    /// Compiles `patterns`, and reads the `.wcdnignore` files from the working directory down to `folder`.
+    pub(super) fn new(folder: &Path, patterns: &[String]) -> Result<Self, UploadError> {
+        let below = below_working_directory(folder);
+        let lead = below.as_deref().map(normalized).unwrap_or_default();
+        let typed = format!("{}/", normalized(folder).display());
+        let mut flags = GitignoreBuilder::new(".");
+        for pattern in patterns {
+            let pattern = composed(pattern);
+            add(&mut flags, &pattern, "--exclude")?;
+            // A shell completes `dist/maps` for what is `/maps` within the source `dist`.
+            let completed = pattern.strip_prefix("./").unwrap_or(&pattern).strip_prefix(&typed);
+            if let Some(rest) = completed.filter(|rest| !rest.is_empty() && typed != "/") {
+                add(&mut flags, &format!("/{rest}"), "--exclude")?;
+            }
+        }
+        let mut rules = Self { flags: build(&flags, "--exclude")?, lead, files: HashMap::new() };
+        for parent in below.iter().flat_map(|below| below.ancestors().skip(1)) {
+            rules.read(parent, normalized(parent))?;
+        }
+        rules.enter(folder, "")?;
+        Ok(rules)
+    }
+
+    /// Reads the `.wcdnignore` of a subfolder, if it has one.
+    pub(super) fn enter(&mut self, folder: &Path, relative: &str) -> Result<(), UploadError> {
+        self.read(folder, self.lead.join(&*composed(relative)))
+    }
+
+    /// Whether the patterns exclude this entry. Its parent folders are not checked.
+    pub(super) fn excludes(&self, relative: &str, is_folder: bool) -> bool {
+        let relative = composed(relative);
+        let path = self.lead.join(&*relative);
+        let by_files = path.ancestors().skip(1).filter_map(|folder| {
+            Some(self.files.get(folder)?.matched(path.strip_prefix(folder).ok()?, is_folder))
+        });
+        let mut verdicts = [self.flags.matched(&*relative, is_folder)].into_iter().chain(by_files);
+        match verdicts.find(|verdict| !verdict.is_none()) {
+            Some(verdict) => verdict.is_ignore(),
+            None => false,
+        }
+    }
+
+    /// Whether a file would be excluded if it existed, by itself or with one of its folders.
+    pub(super) fn would_exclude(&self, relative: &str) -> bool {
+        let mut folders = relative.match_indices('/').filter_map(|(at, _)| relative.get(..at));
+        folders.any(|folder| self.excludes(folder, true)) || self.excludes(relative, false)
+    }
+
+    fn read(&mut self, folder: &Path, key: PathBuf) -> Result<(), UploadError> {
+        let path = folder.join(IGNORE_FILE);
+        if path.symlink_metadata().is_err() {
+            return Ok(());
+        }
+        let unreadable = |cause| UploadError::Unreadable { path: path.clone(), cause };
+        let about = path.metadata().map_err(unreadable)?;
+        if !about.is_file() || about.len() > MAX_IGNORE_FILE {
+            return Err(unreadable(io::Error::other("it must be a text file of at most 1 MiB")));
+        }
+        let text = files::text(&path, MAX_IGNORE_FILE).map_err(unreadable)?;
+        let mut builder = GitignoreBuilder::new(".");
+        for (line, number) in text.lines().zip(1..) {
+            add(&mut builder, &composed(line), &format!("{} line {number}", path.display()))?;
+        }
+        self.files.insert(key, build(&builder, &path.display().to_string())?);
+        Ok(())
+    }
+}
+
+/// Adds a pattern. One that can never match is an error, because the files it was meant for would be published.
+fn add(builder: &mut GitignoreBuilder, pattern: &str, place: &str) -> Result<(), UploadError> {
+    let invalid = |problem: &str| UploadError::Pattern {
+        place: place.to_owned(),
+        problem: format!("{pattern:?}: {problem}"),
+    };
+    if pattern.starts_with('#') && place != "--exclude" {
+        return Ok(());
+    }
+    if pattern.contains(|c: char| c.is_control() && c != '\t' || c == '\u{feff}') {
+        return Err(invalid("it has a control character; save the patterns as UTF-8"));
+    }
+    let unescaped = pattern.replace("\\\\", "");
+    let mut escaped = unescaped.split('\\').skip(1);
+    if escaped.any(|rest| rest.starts_with(|c: char| c.is_alphanumeric() || "._".contains(c))) {
+        return Err(invalid("write / between folders; \\ only escapes special characters"));
+    }
+    let pattern = match pattern.strip_prefix("./") {
+        Some(rest) => format!("/{rest}"),
+        None if pattern.starts_with('#') => format!("\\{pattern}"),
+        None => pattern.to_owned(),
+    };
+    builder.add_line(None, &pattern).map(drop).map_err(|error| invalid(&error.to_string()))
+}
+
+fn build(builder: &GitignoreBuilder, place: &str) -> Result<Gitignore, UploadError> {
+    let invalid = |problem| UploadError::Pattern { place: place.to_owned(), problem };
+    builder.build().map_err(|error| invalid(error.to_string()))
+}
+
+fn below_working_directory(folder: &Path) -> Option<PathBuf> {
+    let relative = match folder.is_absolute() {
+        true => folder.strip_prefix(env::current_dir().ok()?).ok()?,
+        false => folder,
+    };
+    let parts = relative.components().filter(|part| *part != Component::CurDir);
+    parts.map(|part| matches!(part, Component::Normal(_)).then_some(part)).collect()
+}
+
+/// Returns a path in NFC, without `.` parts or a trailing slash.
+fn normalized(path: &Path) -> PathBuf {
+    let path: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
+    composed(&path.to_string_lossy()).as_ref().into()
+}

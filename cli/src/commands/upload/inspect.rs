@@ -1,0 +1,86 @@
+//! Checks of the files before anything is sent: which are pages, which look sensitive, and which rules edges will ignore.
+
+use std::{collections::BTreeSet, fs, io::Read as _, path::Path};
+
+use super::{found::Found, sensitive, site_rules};
+
+/// Bytes at the start of a file that are inspected.
+const HEAD: u64 = 64 << 10;
+
+/// The files in upload order, and what was noticed about them.
+#[derive(Debug, Default)]
+pub(super) struct Inspection {
+    /// Everything but the pages.
+    pub(super) assets: Vec<Found>,
+    /// HTML and rule files, which may refer to the assets.
+    pub(super) pages: Vec<Found>,
+    /// A path and a reason for each sensitive file or folder.
+    pub(super) sensitive: BTreeSet<String>,
+    /// A warning for each ignored line of a rule file.
+    pub(super) ignored_rules: Vec<String>,
+}
+
+pub(super) fn inspect<'a>(files: impl Iterator<Item = &'a Found>) -> Inspection {
+    let mut inspection = Inspection::default();
+    for found in files {
+        let is_rules = is_rule_file(&found.name);
+        let head = head(found, if is_rules { 16 * wcdn_site::MAX_FILE as u64 } else { HEAD });
+        inspection.ignored_rules.extend(site_rules::warnings(&found.name, &head));
+        inspection.sensitive.extend(describe_secret(found, &head));
+        match is_page(&found.name, &head) {
+            true => inspection.pages.push(found.clone()),
+            false => inspection.assets.push(found.clone()),
+        }
+    }
+    inspection
+}
+
+/// Reads the start of a file. An unreadable file is reported when it is uploaded.
+fn head(found: &Found, limit: u64) -> Vec<u8> {
+    let mut head = Vec::new();
+    if let Ok(file) = found.open(0) {
+        drop(file.take(limit).read_to_end(&mut head));
+    }
+    head
+}
+
+/// Checks the local path, the name in the vault, the target of a symbolic link, and the content.
+fn describe_secret(found: &Found, head: &[u8]) -> Option<String> {
+    let path = found.path.to_string_lossy();
+    let target = fs::read_link(&found.path).unwrap_or_default();
+    let (place, reason) = sensitive::by_name(&path, head)
+        .or_else(|| sensitive::by_name(&found.name, head))
+        .or_else(|| Some((&*path, sensitive::by_name(&target.to_string_lossy(), head)?.1)))
+        .or_else(|| Some((&*path, sensitive::by_content(head)?)))?;
+    Some(format!("{} ({reason})", if place == "-" { &found.name } else { place }))
+}
+
+fn is_rule_file(name: &str) -> bool {
+    [wcdn_site::REDIRECTS, wcdn_site::HEADERS].contains(&name)
+}
+
+fn is_page(name: &str, head: &[u8]) -> bool {
+    let Some(extension) = Path::new(name).extension() else {
+        let text = head.strip_prefix(b"\xef\xbb\xbf").unwrap_or(head).trim_ascii_start();
+        let starts =
+            |tag: &[u8]| text.get(..tag.len()).is_some_and(|it| it.eq_ignore_ascii_case(tag));
+        return is_rule_file(name) || starts(b"<!doctype html") || starts(b"<html");
+    };
+    ["html", "htm", "xhtml", "shtml"].iter().any(|it| extension.eq_ignore_ascii_case(it))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pages_are_html_files_and_rule_files() {
+        for name in ["index.html", "a/B.HTM", "c.xhtml", "_redirects", "_headers"] {
+            assert!(is_page(name, b""), "{name}");
+        }
+        assert!(is_page("about", b"\xef\xbb\xbf\n<!DOCTYPE html>"));
+        for name in ["app.js", "html", "a.html.map", "docs/_headers"] {
+            assert!(!is_page(name, b"text"), "{name}");
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! Recognition of files that were probably not meant to be published.
+
+const VCS: &str = "version control data";
+const KEY: &str = "private key";
+const CREDENTIALS: &str = "credentials";
+
+/// Folders of which everything is sensitive.
+const FOLDERS: [(&str, &[&str]); 2] = [
+    (VCS, &[".git", ".hg", ".svn", ".bzr", ".jj"]),
+    (CREDENTIALS, &[".ssh", ".aws", ".azure", ".gnupg", ".kube", ".docker", ".sui", ".terraform"]),
+];
+
+/// Whole file names, or with a leading or trailing `*` their ends or beginnings.
+const FILES: [(&str, &[&str]); 5] = [
+    ("environment file", &[".env*", "*.env", ".dev.vars"]),
+    // In a worktree or submodule it is a file.
+    (VCS, &[".git"]),
+    (
+        KEY,
+        &[
+            "id_rsa*",
+            "id_dsa*",
+            "id_ecdsa*",
+            "id_ed25519*",
+            "*.key",
+            "*.ppk",
+            "*.p8",
+            "*.p12",
+            "*.pfx",
+            "*.jks",
+            "*.keystore",
+        ],
+    ),
+    (
+        CREDENTIALS,
+        &[
+            ".netrc",
+            "_netrc",
+            ".npmrc",
+            ".pypirc",
+            ".pgpass",
+            ".htpasswd",
+            ".my.cnf",
+            ".s3cfg",
+            ".git-credentials",
+            ".dockercfg",
+            ".vault-token",
+            "credentials",
+            "credentials.json",
+            "credentials.toml",
+            "credentials.yml",
+            "credentials.yaml",
+            "secrets.json",
+            "secrets.toml",
+            "secrets.yml",
+            "secrets.yaml",
+            "client_secret*",
+            "kubeconfig",
+            "wp-config.php",
+            "*.kdbx",
+            "*.tfstate",
+            "*.tfstate.backup",
+            "*.tfvars",
+        ],
+    ),
+    ("local history", &[".ds_store", ".bash_history", ".zsh_history", ".psql_history"]),
+];
+
+/// Markers of secrets, each with the number of letters and digits that must follow it.
+const MARKERS: [(&str, usize, &str); 7] = [
+    ("AGE-SECRET-KEY-1", 40, KEY),
+    ("suiprivkey1", 40, KEY),
+    ("PuTTY-User-Key-File-", 1, KEY),
+    ("aws_secret_access_key", 8, CREDENTIALS),
+    ("AWS_SECRET_ACCESS_KEY", 8, CREDENTIALS),
+    ("WCDN_API_KEY=wcdn_", 10, CREDENTIALS),
+    ("sk_live_", 20, CREDENTIALS),
+];
+
+/// Returns the sensitive part of a path (a folder, or the whole path) and the reason.
+pub(super) fn by_name<'a>(path: &'a str, head: &[u8]) -> Option<(&'a str, &'static str)> {
+    for (end, _) in path.match_indices('/') {
+        let folder = path.get(..=end)?;
+        let name = folder.rsplit('/').nth(1)?.to_lowercase();
+        if let Some(reason) = find(&FOLDERS, &name) {
+            return Some((folder, reason));
+        }
+    }
+    let name = path.rsplit('/').next()?.to_lowercase();
+    // A PEM file may hold only public parts. The check of the content finds a private key beside them.
+    let text = String::from_utf8_lossy(head.get(..4096).unwrap_or(head));
+    let is_public =
+        name.ends_with(".pub") || text.contains("CERTIFICATE-----") || text.contains("PUBLIC KEY");
+    match find(&FILES, &name).or(name.ends_with(".pem").then_some(KEY))? {
+        KEY if is_public => None,
+        reason => Some((path, reason)),
+    }
+}
+
+/// Returns the reason if the first bytes of a file contain a secret. Code that only mentions a marker does not count.
+pub(super) fn by_content(head: &[u8]) -> Option<&'static str> {
+    // Without its zero bytes, UTF-16 reads as ASCII.
+    let text = String::from_utf8_lossy(head).replace('\0', "");
+    let mut bodies = ["PRIVATE KEY-----", "PRIVATE KEY BLOCK-----"].into_iter().flat_map(|end| {
+        let ends = text.match_indices(end);
+        ends.filter_map(|(at, end)| Some((text.get(..at)?, text.get(at + end.len()..)?)))
+    });
+    let is_pem = bodies.any(|(before, after)| {
+        let is_begin = before.rsplit("-----").next().is_some_and(|it| it.starts_with("BEGIN"));
+        // In JSON, line ends are escaped.
+        let body = after.trim_start_matches("\\r").trim_start_matches("\\n").trim_start();
+        is_begin && body.starts_with(|c: char| c.is_ascii_alphanumeric())
+    });
+    let has_value = |rest: &str, length: usize| {
+        let value = rest.trim_start_matches([' ', '=', ':', '"', '\'']);
+        let is_digit = |c: &char| c.is_ascii_alphanumeric() || "/+".contains(*c);
+        value.chars().take(length).take_while(is_digit).count() == length
+    };
+    let marked = MARKERS.into_iter().find(|(marker, length, _)| {
+        text.split(marker).skip(1).any(|rest| has_value(rest, *length))
+    });
+    if is_pem { Some(KEY) } else { marked.map(|(.., reason)| reason) }
+}
+
+fn find(table: &[(&'static str, &[&str])], name: &str) -> Option<&'static str> {
+    let matches = |pattern: &&str| match (pattern.strip_prefix('*'), pattern.strip_suffix('*')) {
+        (Some(end), _) => name.ends_with(end),
+        (_, Some(start)) => name.starts_with(start),
+        _ => name == *pattern,
+    };
+    table.iter().find(|(_, patterns)| patterns.iter().any(matches)).map(|(reason, _)| *reason)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_are_recognized_by_name() {
+        assert_eq!(by_name("site/.git/objects/ab", b""), Some(("site/.git/", VCS)));
+        for name in [
+            ".env",
+            "a/.ENV.local",
+            "prod.env",
+            "id_ed25519",
+            "tls.pem",
+            ".aws/config",
+            "sui.keystore",
+            ".npmrc",
+        ] {
+            assert!(by_name(name, b"").is_some(), "{name}");
+        }
+        for name in
+            [".well-known/a", ".gitignore", "env.js", "id_rsa.pub", "monkey", "credentials.html"]
+        {
+            assert_eq!(by_name(name, b""), None, "{name}");
+        }
+        assert_eq!(by_name("ca.pem", b"-----BEGIN CERTIFICATE-----\nMIIB"), None);
+    }
+
+    #[test]
+    fn secrets_are_recognized_by_content() {
+        let begin = |kind: &str| format!("-----BEGIN {kind}-----");
+        let pem = format!("{}\r\nb3BlbnNzaA", begin("OPENSSH PRIVATE KEY"));
+        let utf16: Vec<u8> = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(by_content(&utf16), Some(KEY));
+        for text in [
+            pem,
+            format!("{{\"private_key\": \"{}\\nMIIE\"}}", begin("PRIVATE KEY")),
+            format!("{}\n\nlQOYBF", begin("PGP PRIVATE KEY BLOCK")),
+            format!("AGE-SECRET-KEY-1{}", "Q".repeat(58)),
+            format!("aws_secret_access_key = {}", "a".repeat(40)),
+        ] {
+            assert!(by_content(text.as_bytes()).is_some(), "{text}");
+        }
+        for text in [
+            format!("const header = \"{}\\n\" + body;", begin("RSA PRIVATE KEY")),
+            format!("{}\nMIIB", begin("PUBLIC KEY")),
+            "key.startsWith('suiprivkey1')".to_owned(),
+        ] {
+            assert_eq!(by_content(text.as_bytes()), None, "{text}");
+        }
+    }
+}

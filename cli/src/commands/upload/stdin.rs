@@ -1,0 +1,39 @@
+//! Standard input whose beginning can be read again: to inspect it, and to retry a rate-limited upload.
+
+use std::{
+    io::{self, Read},
+    sync::{Mutex, PoisonError},
+};
+
+/// Bytes that are kept. An upload is rejected before it has read this many.
+const KEPT: usize = 32 << 20;
+
+/// The bytes read so far, up to [`KEPT`], and their total number.
+static SEEN: Mutex<(Vec<u8>, usize)> = Mutex::new((Vec::new(), 0));
+
+/// A reader that starts at the first byte of standard input.
+#[derive(Debug, Default)]
+pub(super) struct Stdin {
+    at: usize,
+}
+
+impl Read for Stdin {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let mut seen = SEEN.lock().unwrap_or_else(PoisonError::into_inner);
+        let (kept, total) = &mut *seen;
+        let read = if self.at < kept.len() {
+            (&kept[self.at..]).read(into)?
+        } else if self.at == *total {
+            let read = io::stdin().read(into)?;
+            if *total < KEPT {
+                kept.extend_from_slice(&into[..read]);
+            }
+            *total += read;
+            read
+        } else {
+            return Err(io::Error::other("it cannot be read a second time"));
+        };
+        self.at += read;
+        Ok(read)
+    }
+}
