@@ -40,6 +40,8 @@ mod sign_in;
 mod stage;
 #[path = "rest/tusky.rs"]
 mod tusky;
+#[path = "rest/upload_limits.rs"]
+mod upload_limits;
 #[path = "rest/uploads.rs"]
 mod uploads;
 #[path = "rest/uploads_full.rs"]

@@ -11,6 +11,12 @@ pub(crate) use self::name::FileName;
 use super::vault::{VaultId, id};
 use crate::model::author::Author;
 
+/// Maximum number of tags of a file or a vault.
+pub(crate) const MAX_TAGS: usize = 50;
+
+/// Maximum number of metadata fields of a file.
+pub(crate) const MAX_FIELDS: usize = 50;
+
 id! {
     /// The id of a file.
     FileId, "fil"

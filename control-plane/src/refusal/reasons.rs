@@ -73,6 +73,13 @@ impl From<FileRefused> for Refusal {
             FileRefused::VaultFull { most } => Self::VaultFull { most },
             FileRefused::KeyFull { most } => Self::KeyFull { most },
             FileRefused::QuiltShared => Self::QuiltShared,
+            FileRefused::TooMany { field, most } => {
+                let problem = format!(
+                    "would have more than {most} entries together with those that the file already has; \
+                     upload without new entries, or remove some from the file first"
+                );
+                Self::invalid(field, problem)
+            }
             FileRefused::Superseded => Self::UploadBusy,
         }
     }

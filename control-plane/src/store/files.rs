@@ -48,6 +48,8 @@ pub(crate) enum FileRefused {
     KeyFull { most: u64 },
     /// The move would expose other private files.
     QuiltShared,
+    /// The upload would add tags or metadata fields beyond the limit.
+    TooMany { field: &'static str, most: usize },
     /// It is of an upload to which somebody else writes by now.
     Superseded,
 }
@@ -90,8 +92,13 @@ from_row! {
 /// Selects rows of files `f` with the version `r` that they are, whose bytes are `b`.
 macro_rules! select {
     ($rest:literal) => {
+        select!("f.tags, f.metadata", $rest)
+    };
+    ($tags_and_metadata:literal, $rest:literal) => {
         concat!(
-            "SELECT f.id, f.vault, v.name AS vault_name, v.encrypted, f.name, f.tags, f.metadata, f.latest, \
+            "SELECT f.id, f.vault, v.name AS vault_name, v.encrypted, f.name, ",
+            $tags_and_metadata,
+            ", f.latest, \
              f.created_at_ms, f.changed_at_ms, f.trashed_at_ms, f.revision, r.number, r.blob, \
              b.length, r.media_type, r.created_at_ms AS version_at_ms, r.created_by AS version_by, \
              b.state, b.digest, b.cid, b.content, b.problem, b.publisher, b.end_epoch, b.cost_frost, \
@@ -227,6 +234,8 @@ impl Store {
     ) -> Result<Vec<Version>, StoreError> {
         let before = if before == 0 { i64::MAX } else { i64::from(before) };
         let rows: Vec<Row> = sqlx::query_as(select!(
+            // A version needs neither, and every row would repeat them.
+            "'' AS tags, '' AS metadata",
             "JOIN blobs b ON b.id = r.blob WHERE f.id = $1 AND r.number < $2 \
              ORDER BY r.number DESC LIMIT $3"
         ))

@@ -6,17 +6,20 @@ use wcdn_proto::{ContentId, pb::admin::v1 as admin};
 
 use super::{MAX_NAME, unreadable};
 use crate::{
-    model::{file::FileName, file_change::Selector, key::is_legible, vault::Reach},
+    model::{
+        file::{FileName, MAX_FIELDS, MAX_TAGS},
+        file_change::Selector,
+        key::is_legible,
+        vault::Reach,
+    },
     refusal::Refusal,
     store::vaults::composed,
 };
 
-/// Tags of a file or a vault, and characters of one.
-const MAX_TAGS: usize = 50;
+/// Characters of a tag.
 const MAX_TAG: usize = 100;
 
-/// Fields of metadata, and characters of their names and values.
-const MAX_FIELDS: usize = 50;
+/// Characters of the name and of the value of a metadata field.
 const MAX_FIELD: usize = 100;
 const MAX_VALUE: usize = 1_000;
 

@@ -10,7 +10,7 @@ use crate::{
     model::{
         audit::{Class, Draft},
         blob_key::BlobKey,
-        file::{File, FileId, NewVersion},
+        file::{File, FileId, MAX_FIELDS, MAX_TAGS, NewVersion},
         import::Link,
         media_type,
         turn::Fence,
@@ -53,6 +53,22 @@ struct Known {
     is_latest: bool,
     tags: Vec<String>,
     metadata: BTreeMap<String, String>,
+}
+
+impl Known {
+    /// Checks the limits on tags and metadata after a merge with those of `new`. A file that is already above a limit can be
+    /// uploaded again as long as nothing is added.
+    fn exceeded_by(&self, new: &NewVersion) -> Option<FileRefused> {
+        let tags = new.tags.iter().filter(|tag| !self.tags.contains(tag)).count();
+        let fields = new.metadata.keys().filter(|name| !self.metadata.contains_key(*name)).count();
+        [
+            ("tags", self.tags.len(), tags, MAX_TAGS),
+            ("metadata", self.metadata.len(), fields, MAX_FIELDS),
+        ]
+        .into_iter()
+        .find(|(_, existing, added, most)| *added > 0 && existing + added > *most)
+        .map(|(field, _, _, most)| FileRefused::TooMany { field, most })
+    }
 }
 
 impl Store {
@@ -116,6 +132,9 @@ impl Store {
             return Ok(Err(FileRefused::NoVault));
         };
         let known = known(&mut tx, new).await?;
+        if let Some(refused) = known.as_ref().and_then(|known| known.exceeded_by(new)) {
+            return Ok(Err(refused));
+        }
         let is_same = known.as_ref().is_some_and(|known| known.blob.blob() == new.blob.id);
         let more = if is_same { 0 } else { new.blob.length };
         let most = vault.settings.max_bytes;
