@@ -4,6 +4,8 @@
 
 #[path = "program/backup.rs"]
 mod backup;
+#[path = "program/memory.rs"]
+mod memory;
 #[path = "program/migrate.rs"]
 mod migrate;
 #[path = "program/postgres.rs"]

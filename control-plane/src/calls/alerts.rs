@@ -9,7 +9,10 @@ use wcdn_proto::pb::admin::v1 as admin;
 pub(crate) use self::channels::{
     delete as delete_channel, list as list_channels, set as set_channel, test as test_channel,
 };
-use super::{page, parse};
+use super::{
+    page::{Page, invalid_token},
+    parse,
+};
 use crate::{
     alerting::{Alerting, book::silences, figures::Figure, rule::Rule},
     auth::Caller,
@@ -27,17 +30,16 @@ pub(crate) async fn list(
     _: &Caller,
     request: admin::ListAlertsRequest,
 ) -> Result<admin::ListAlertsResponse, Refusal> {
-    let (before, size) = page::read(request.page_size, &request.page_token)?;
-    let before = String::from_utf8(before).ok();
-    let before = before.filter(|id| id.is_empty() || id.parse::<AlertId>().is_ok());
-    let before = before.ok_or_else(|| Refusal::invalid("page_token", "is none of this list"))?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    if !page.cursor().is_empty() && page.text_cursor()?.parse::<AlertId>().is_err() {
+        return Err(invalid_token());
+    }
     let store = &records.store;
-    // One more tells whether there is another page.
-    let mut alerts = store.in_time(store.alerts(request.ended, &before, size + 1)).await?;
-    let is_last = alerts.len() <= size as usize;
-    alerts.truncate(size as usize);
-    let last = alerts.last().filter(|_| !is_last);
-    let next_page_token = last.map(|last| page::token(last.id.as_bytes())).unwrap_or_default();
+    while let Some(rows) = page.next_batch() {
+        let alerts = store.in_time(store.alerts(request.ended, &page.text_cursor()?, rows)).await?;
+        page.extend(alerts.into_iter().map(|alert| (alert.id.clone().into_bytes(), alert)));
+    }
+    let (mut alerts, next_page_token) = page.finish();
     let (known, now) = (store.in_time(store.silences()).await?, now_ms());
     for alert in alerts.iter_mut().filter(|alert| alert.ended_at_ms == 0) {
         let watched = Watched { rule: alert.rule.clone(), subject: alert.subject.clone() };

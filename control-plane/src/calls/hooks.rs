@@ -236,6 +236,7 @@ impl HookCall<'_> {
         };
         let budget = access.limiter.key(&hook.id, hook.bounds.per_minute).await;
         within_budget(budget.as_ref())?;
+        parse::entries::check_json(body)?;
         let asked = serde_json::from_slice(body).map_err(|error| {
             Refusal::invalid("body", format!("is not what a hook takes: {error}"))
         });

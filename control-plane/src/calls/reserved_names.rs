@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::{page, parse};
+use super::{page::Page, parse};
 use crate::{auth::Caller, records::Records, refusal::Refusal};
 
 pub(crate) async fn list(
@@ -10,16 +10,16 @@ pub(crate) async fn list(
     _: &Caller,
     request: admin::ListReservedNamesRequest,
 ) -> Result<admin::ListReservedNamesResponse, Refusal> {
-    let (after, size) = page::read(request.page_size, &request.page_token)?;
-    let after = String::from_utf8(after).ok().filter(|after| !after.contains('\0'));
-    let after = after.ok_or_else(|| Refusal::invalid("page_token", "is not from this list"))?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
     parse::searched([("owner", &request.owner)])?;
-    let listing = records.store.reserved_names(&request.owner, &after, size + 1);
-    let mut names = records.store.in_time(listing).await?;
-    let has_more = names.len() > size as usize;
-    names.truncate(size as usize);
-    let next = names.last().filter(|_| has_more).map(|last| page::token(last.name.as_bytes()));
-    Ok(admin::ListReservedNamesResponse { names, next_page_token: next.unwrap_or_default() })
+    while let Some(rows) = page.next_batch() {
+        let after = page.text_cursor()?;
+        let listing = records.store.reserved_names(&request.owner, &after, rows);
+        let names = records.store.in_time(listing).await?;
+        page.extend(names.into_iter().map(|name| (name.name.clone().into_bytes(), name)));
+    }
+    let (names, next_page_token) = page.finish();
+    Ok(admin::ListReservedNamesResponse { names, next_page_token })
 }
 
 pub(crate) async fn release(

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::{changes::append, names, page, parse};
+use super::{changes::append, names, page::Page, parse};
 use crate::{
     auth::Caller,
     model::{
@@ -113,9 +113,7 @@ pub(crate) async fn list(
     caller: &Caller,
     request: admin::ListVaultsRequest,
 ) -> Result<admin::ListVaultsResponse, Refusal> {
-    let (after, size) = page::read(request.page_size, &request.page_token)?;
-    let after = String::from_utf8(after);
-    let after = after.map_err(|_| Refusal::invalid("page_token", "is none of this list"))?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
     parse::searched([("query", &request.query), ("owner", &request.owner), ("tag", &request.tag)])?;
     let query = VaultQuery {
         reach: caller.reach(&records.store).await?,
@@ -123,17 +121,12 @@ pub(crate) async fn list(
         owner: request.owner,
         tag: request.tag,
     };
-    // One more tells whether there is another page.
-    let mut vaults =
-        records.store.in_time(records.store.list_vaults(&query, &after, size + 1)).await?;
-    let next_page_token = match vaults.len() > size as usize {
-        true => {
-            vaults.truncate(size as usize);
-            vaults.last().map(|last| page::token(last.name.as_bytes())).unwrap_or_default()
-        }
-        false => String::new(),
-    };
-    let vaults = vaults.iter().map(Vault::to_wire).collect();
+    while let Some(rows) = page.next_batch() {
+        let after = page.text_cursor()?;
+        let vaults = records.store.in_time(records.store.list_vaults(&query, &after, rows)).await?;
+        page.extend(vaults.iter().map(|vault| (vault.name.clone().into_bytes(), vault.to_wire())));
+    }
+    let (vaults, next_page_token) = page.finish();
     Ok(admin::ListVaultsResponse { vaults, next_page_token })
 }
 

@@ -132,8 +132,6 @@ pub(crate) const ACTIONS: [&str; 84] = [
 ];
 
 impl Class {
-    pub(crate) const ALL: [Self; 3] = [Self::Authentication, Self::Operation, Self::System];
-
     /// As one word.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
@@ -145,8 +143,6 @@ impl Class {
 }
 
 impl Outcome {
-    pub(crate) const ALL: [Self; 3] = [Self::Done, Self::Refused, Self::Failed];
-
     /// As one word.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
