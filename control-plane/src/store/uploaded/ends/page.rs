@@ -17,7 +17,6 @@ use crate::store::{
 pub(crate) const PAGE_ROWS: u32 = 1_000;
 
 /// The files whose current version is in a range of blobs.
-#[derive(Debug)]
 pub(crate) struct ExpiryPage {
     rows: Vec<Row>,
     /// The last blob of the range, even if no file uses it. `None` after the last page.
