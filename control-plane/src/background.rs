@@ -230,7 +230,7 @@ impl Background {
             }
             let changes = forget_changes(&self.records.store, before_ms, now_ms, fence).await;
             self.report("prune_changes", changes);
-            let entries = forget_audit(&self.records.store, before(audit.retention), fence).await;
+            let entries = self.forget_audit(before(audit.retention), fence).await;
             self.report("prune_audit", entries);
             let telling = self.records.store.tell_ends_of_keys(now_ms, fence);
             self.report("ends_of_keys", self.records.store.in_time(telling).await);
@@ -239,12 +239,23 @@ impl Background {
 
     /// A few at a time, so that changes get their turn.
     async fn forget(&self, retention: Retention, fence: Fence) -> Result<(), LogError> {
+        let log = &self.records.log;
         loop {
-            match self.records.log.prune(retention, fence).await? {
+            match log.paced(log.prune(retention, fence)).await? {
                 0 => return Ok(()),
                 count => self.metrics.pruned_frames.inc_by(count),
             };
         }
+    }
+
+    /// A few at a time, and whole days: each time is an entry.
+    async fn forget_audit(&self, before_ms: u64, fence: Fence) -> Result<(), StoreError> {
+        let Records { store, log, .. } = &self.records;
+        let before_ms = before_ms - before_ms % DAY_MS;
+        store.in_time(store.reserve_freed_names()).await?;
+        while log.paced(async { store.in_time(store.prune_audit(before_ms, fence)).await }).await? {
+        }
+        Ok(())
     }
 }
 
@@ -265,14 +276,6 @@ async fn forget_changes(
     Ok(())
 }
 
-/// A few at a time, and whole days: each time is an entry.
-async fn forget_audit(store: &Store, before_ms: u64, fence: Fence) -> Result<(), StoreError> {
-    let before_ms = before_ms - before_ms % DAY_MS;
-    store.in_time(store.reserve_freed_names()).await?;
-    while store.in_time(store.prune_audit(before_ms, fence)).await? {}
-    Ok(())
-}
-
 fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
@@ -289,9 +292,9 @@ mod tests {
         let take = async || store.take_job("prune", "test", Duration::ZERO).await.unwrap().unwrap();
         let (lost, fence) = (take().await, take().await);
         let superseded = |done| matches!(done, Err(StoreError::Superseded { job: "prune" }));
-        assert!(superseded(forget_audit(&store, u64::MAX, lost).await));
+        assert!(superseded(store.prune_audit(u64::MAX, lost).await.map(drop)));
         assert!(superseded(forget_changes(&store, u64::MAX, u64::MAX, lost).await));
-        assert!(forget_audit(&store, u64::MAX, fence).await.is_ok());
+        assert!(store.prune_audit(u64::MAX, fence).await.is_ok());
         assert!(forget_changes(&store, u64::MAX, u64::MAX, fence).await.is_ok());
     }
 }

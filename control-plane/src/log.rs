@@ -7,8 +7,10 @@
 //! Other control planes may write to the same store. What they committed is read as it is heard of, and
 //! before own changes that come after it, so that memory and everybody who is told see one order.
 
+mod bulk;
 mod follow;
 mod names;
+mod pacer;
 
 use std::{
     fmt,
@@ -19,6 +21,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::BoxFuture;
 use parking_lot::RwLock;
 use tokio::{
     sync::{Notify, mpsc, oneshot, watch},
@@ -28,7 +31,7 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_gossip::frame::{Frame, SigningKey};
 use wcdn_proto::{Position, pb::edge::v1::OriginPool};
 
-use self::writer::Writer;
+use self::{pacer::Pacer, writer::Writer};
 use crate::{
     metrics::Metrics,
     model::{
@@ -72,6 +75,8 @@ pub(crate) struct Log {
     state: Arc<RwLock<LogState>>,
     key_changes: Arc<AtomicU64>,
     most: Most,
+    pacer: Arc<Pacer>,
+    queue: Arc<bulk::Queue>,
 }
 
 /// Why the log did not do what it was asked for.
@@ -138,7 +143,14 @@ impl Log {
             state: Arc::clone(&state),
             key_changes: Arc::clone(&key_changes),
             most: limits.most,
+            pacer: Arc::default(),
+            queue: Arc::default(),
         };
+        let pacer = Arc::clone(&log.pacer);
+        let on_commit: OnCommit = Box::new(move |commit| {
+            pacer.observe(commit.changes);
+            on_commit(commit);
+        });
         metrics.head(state.read().position());
         metrics.store_up.set(1);
         let wake = Arc::new(Notify::new());
@@ -164,6 +176,19 @@ impl Log {
             }
         })?;
         answered.await.map_err(|_| LogError::Closed)?
+    }
+
+    /// Runs one small batch of bulk work, after earlier batches and their pauses. Batches must not be nested.
+    pub(crate) fn paced<'a, T>(
+        &'a self,
+        batch: impl Future<Output = T> + Send + 'a,
+    ) -> BoxFuture<'a, T> {
+        Box::pin(self.pacer.run(batch))
+    }
+
+    /// Runs bulk jobs and publishes moved names, until the future is dropped.
+    pub(crate) async fn run_background(self, store: Store) {
+        tokio::join!(self.run_jobs(&store), self.clone().tell_of_names(store.clone()));
     }
 
     /// Begins a new log if this one ends before what is known of it; says where it ends then.

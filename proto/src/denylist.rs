@@ -36,7 +36,7 @@ use self::{
     columns::Columns,
     line::{Item, Line},
 };
-use crate::{ContentId, MAX_BLOCKS, Removable, naming::Kind, written::Decoder};
+use crate::{ContentId, MAX_BLOCKS, Removable, VaultUrl, naming::Kind, written::Decoder};
 
 /// Bytes of a line, as the format has it.
 const MAX_LINE: usize = 2 << 20;
@@ -96,6 +96,17 @@ pub struct DamagedLine {
     pub problem: InvalidLine,
 }
 
+/// A line with a named or signed URL.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedUrl {
+    /// The line number, from 1.
+    pub line: u64,
+    /// The URL.
+    pub url: VaultUrl,
+    /// The reason on that line, or an empty string.
+    pub reason: String,
+}
+
 /// A list that names more than can be withheld, or does not come to an end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DenylistTooLarge {
@@ -123,6 +134,8 @@ pub struct DenylistReader {
     /// Bytes so far.
     read: usize,
     header: Header,
+    /// The named and signed URLs so far. `None` if the caller cannot resolve them.
+    urls: Option<Vec<ListedUrl>>,
 }
 
 /// Whether what was read may turn out to be a header.
@@ -138,6 +151,11 @@ enum Header {
 }
 
 impl DenylistReader {
+    /// Creates a reader that collects named and signed URLs. The default reader reports them as damaged lines.
+    pub fn with_urls() -> Self {
+        Self { urls: Some(Vec::new()), ..Self::default() }
+    }
+
     /// Reads on.
     ///
     /// # Errors
@@ -153,13 +171,25 @@ impl DenylistReader {
     ///
     /// # Errors
     /// As of [`Self::push`].
-    pub fn end(mut self) -> Result<Denylist, DenylistTooLarge> {
+    pub fn end(self) -> Result<Denylist, DenylistTooLarge> {
+        self.end_with_urls().map(|(list, _)| list)
+    }
+
+    /// Returns the list, and the URLs that a reader created by [`Self::with_urls`] collected.
+    ///
+    /// # Errors
+    /// Same as [`Self::push`].
+    pub fn end_with_urls(mut self) -> Result<(Denylist, Vec<ListedUrl>), DenylistTooLarge> {
         let rest = self.decoder.end();
         self.split(&rest)?;
         if !self.line.is_empty() || self.is_too_long {
             self.end_line()?;
         }
-        Ok(self.list)
+        Ok((self.list, self.urls.unwrap_or_default()))
+    }
+
+    fn names_nothing(&self) -> bool {
+        self.list.names_nothing() && self.urls.as_ref().is_none_or(Vec::is_empty)
     }
 
     fn split(&mut self, mut text: &[u8]) -> Result<(), DenylistTooLarge> {
@@ -209,7 +239,7 @@ impl DenylistReader {
     }
 
     fn take(&mut self, text: &str) -> Result<(), DenylistTooLarge> {
-        let is_above = self.list.names_nothing();
+        let is_above = self.names_nothing();
         match line::parse(text, self.columns.as_ref(), is_above) {
             Ok(Line::Nothing) => {}
             Ok(Line::Remark) => self.list.remarks += 1,
@@ -217,7 +247,13 @@ impl DenylistReader {
             Ok(Line::Columns(columns)) => self.begin_table(columns),
             Ok(Line::Items(items)) => {
                 for item in items {
-                    self.list.say(item)?;
+                    match (item, &mut self.urls) {
+                        (Item::DenyUrl(url, reason), Some(urls)) if urls.len() < MAX_BLOCKS => {
+                            urls.push(ListedUrl { line: self.list.lines, url, reason });
+                        }
+                        (Item::DenyUrl(..), Some(_)) => return Err(DenylistTooLarge::Ids),
+                        (item, _) => self.list.say(item, text)?,
+                    }
                 }
             }
             Err(problem) => {
@@ -234,7 +270,7 @@ impl DenylistReader {
     /// What stands above is a title, unless somebody meant to name something there.
     fn begin_table(&mut self, columns: Columns) {
         let names_nothing = |line: &DamagedLine| Removable::within(&line.text).next().is_none();
-        if self.list.names_nothing() && self.list.damaged_lines.iter().all(names_nothing) {
+        if self.names_nothing() && self.list.damaged_lines.iter().all(names_nothing) {
             self.list.begin_anew([]);
             // Columns without rows are what a failed export leaves.
             self.list.remarks = 0;
@@ -244,7 +280,7 @@ impl DenylistReader {
 
     /// Nothing above it is of the list, unless it names something: that is not thrown away.
     fn end_header(&mut self) {
-        let is_header = self.list.names_nothing() && self.read <= MAX_HEADER;
+        let is_header = self.names_nothing() && self.read <= MAX_HEADER;
         match std::mem::replace(&mut self.header, Header::Over) {
             Header::Possible if is_header => self.list.begin_anew([]),
             Header::Strange(line) if is_header => self.list.begin_anew([line]),
@@ -282,7 +318,7 @@ impl Denylist {
         self.blocks.len() + self.cids.len()
     }
 
-    fn say(&mut self, item: Item) -> Result<(), DenylistTooLarge> {
+    fn say(&mut self, item: Item, text: &str) -> Result<(), DenylistTooLarge> {
         match item {
             Item::Deny(content, reason) => {
                 match content {
@@ -300,13 +336,14 @@ impl Denylist {
                     Removable::Ipfs(cid) => self.cids.remove(&cid),
                 };
             }
+            Item::DenyUrl(..) => drop(self.damage(text, InvalidLine::VaultName)),
             Item::NotServed(kind) => self.not_served.add(kind),
         }
         Ok(())
     }
 
     fn damage(&mut self, text: &str, problem: InvalidLine) -> DamagedLine {
-        let text = text.trim().chars().take(MAX_SHOWN).collect();
+        let text = VaultUrl::redact(text.trim()).chars().take(MAX_SHOWN).collect();
         let line = DamagedLine { number: self.lines, text, problem };
         self.damaged += 1;
         if self.damaged_lines.len() < MAX_TOLD {

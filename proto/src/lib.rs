@@ -8,6 +8,7 @@
 //! - [`Scope`], [`KeyState`]: what API keys may do, and what nodes know of them
 //! - [`audit`]: who did what, as a chain
 //! - [`Name`], [`link`]: what names in vaults lead to, and who may follow them
+//! - [`VaultUrl`]: a named or signed URL, before a control plane resolves it
 //! - [`Denylist`]: lists of what is not to be served
 //! - [`removal_slot`]: where an id stands in the table of removals
 //! - [`latency`]: how long viewers wait, so that it can be added up
@@ -44,13 +45,14 @@ mod size;
 mod slot;
 mod span;
 mod text;
+mod vault_url;
 pub mod written;
 
 pub use blob::{BlobId, InvalidBlobId};
 pub use certified::CertifiedBlob;
 pub use content::{ContentId, InvalidContentId, MAX_BLOCKS, MAX_PINS};
 pub use denylist::{
-    DamagedLine, Denylist, DenylistReader, DenylistTooLarge, InvalidLine, NotServed,
+    DamagedLine, Denylist, DenylistReader, DenylistTooLarge, InvalidLine, ListedUrl, NotServed,
 };
 pub use event::{Change, Event, Events, InvalidEvents, Purge};
 pub use heads::{HEAD_BOUNDS_MS, HEAD_CLASSES, head_class, head_quantile_ms};
@@ -66,3 +68,4 @@ pub use scope::{InvalidScope, Scope, Scopes};
 pub use size::{ByteSize, InvalidByteSize};
 pub use slot::{REMOVAL_SLOTS, removal_slot};
 pub use span::{InvalidSpan, Span};
+pub use vault_url::VaultUrl;

@@ -1,5 +1,6 @@
 //! Calls that change something everywhere.
 
+pub(crate) mod bulk;
 mod purge;
 
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 pub(crate) use self::view::{View, encoded};
 use super::{
-    changes::append,
+    changes::bulk,
     page::{Page, invalid_token},
     parse,
     streams::{Responses, Sender, Streams},
@@ -19,7 +19,6 @@ use crate::{
     auth::Caller,
     intake::Intake,
     model::{
-        change::Action,
         file::{File, FileId, FileName},
         file_change::Deletion,
         member::Role,
@@ -269,10 +268,7 @@ pub(crate) async fn delete(
     }
     let change = match ids.is_empty() {
         true => None,
-        false => {
-            let action = Action::DeleteFiles(Deletion::Files(ids));
-            Some(append(records, action, caller, None).await?)
-        }
+        false => Some(bulk::delete_files(records, caller, Deletion::Files(ids), None).await?),
     };
     Ok(admin::DeleteFilesResponse { results, change })
 }

@@ -34,6 +34,7 @@ const READ: Operation = Operation::GetFile;
 /// # Errors
 /// Those of the log. Edges are told all the same, a little later.
 pub(crate) async fn tell(records: &Records, caller: &Caller) -> Result<admin::Change, Refusal> {
+    records.log.drain_names(&records.store).await?;
     let request = Request { action: Action::MoveNames, by: caller.author(), token: None };
     Ok(records.log.append(request).await?.to_wire())
 }

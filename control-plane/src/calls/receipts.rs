@@ -8,8 +8,16 @@ use tokio::{
 };
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::streams::{Responses, Sender, Streams};
-use crate::{auth::Caller, nodes::Nodes, records::Records, refusal::Refusal};
+use super::{
+    changes::bulk,
+    streams::{Responses, Sender, Streams},
+};
+use crate::{
+    auth::Caller,
+    nodes::{Nodes, tracker::State},
+    records::Records,
+    refusal::Refusal,
+};
 
 /// Between two messages, unless the second one settles it, so that a receipt of many nodes does not become many messages.
 const COALESCE: Duration = Duration::from_millis(20);
@@ -85,6 +93,10 @@ fn unknown(id: &str) -> Refusal {
 
 /// The receipt of a change that is no longer open.
 async fn kept(records: &Records, nodes: &Nodes, id: &str) -> Result<admin::Receipt, Refusal> {
+    // In this order: the transaction that records the change also deletes the job.
+    if let Some(change) = bulk::running(records, id).await? {
+        return Ok(pending(nodes, change));
+    }
     match records.store.change(id).await? {
         Some((_, Some(mut receipt))) => {
             nodes.tracker.lock().bring_up(&mut receipt);
@@ -93,6 +105,19 @@ async fn kept(records: &Records, nodes: &Nodes, id: &str) -> Result<admin::Recei
         Some((change, None)) => Ok(nodes.tracker.lock().late_receipt(change, Instant::now())),
         None => Err(unknown(id)),
     }
+}
+
+/// Returns the receipt of a bulk job that is still running.
+fn pending(nodes: &Nodes, change: admin::Change) -> admin::Receipt {
+    let known = nodes.tracker.lock().nodes(Instant::now());
+    let nodes =
+        known.into_iter().filter(|node| node.state != State::Lost).map(|node| admin::NodeReceipt {
+            node: node.who.node.to_string(),
+            region: node.who.region.to_string(),
+            state: admin::NodeState::Pending.into(),
+            ..admin::NodeReceipt::default()
+        });
+    admin::Receipt { change: Some(change), nodes: nodes.collect(), settled: false, complete: false }
 }
 
 async fn follow(

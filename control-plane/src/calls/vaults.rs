@@ -2,11 +2,10 @@
 
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::{changes::append, names, page::Page, parse};
+use super::{changes::bulk, names, page::Page, parse};
 use crate::{
     auth::Caller,
     model::{
-        change::Action,
         file_change::Deletion,
         vault::{Access, LEFT_TO_TUSKY, Vault, VaultId, VaultSettings},
     },
@@ -191,7 +190,7 @@ pub(crate) async fn empty(
     request: admin::EmptyVaultRequest,
 ) -> Result<admin::EmptyVaultResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let changes = emptied(records, caller, &vault).await?;
+    let changes = emptied(records, caller, &vault, false).await?;
     Ok(admin::EmptyVaultResponse { files: vault.files, changes })
 }
 
@@ -201,7 +200,15 @@ pub(crate) async fn delete(
     request: admin::DeleteVaultRequest,
 ) -> Result<admin::DeleteVaultResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let changes = if request.files { emptied(records, caller, &vault).await? } else { Vec::new() };
+    let changes = match request.files {
+        true => emptied(records, caller, &vault, true).await?,
+        false => Vec::new(),
+    };
+    let (store, running) = (&records.store, changes.iter().any(bulk::is_running));
+    // A bulk job deletes the vault itself.
+    if running || request.files && store.in_time(store.vault(vault.id.as_str())).await?.is_none() {
+        return Ok(admin::DeleteVaultResponse { files: vault.files, changes });
+    }
     let by = caller.author();
     records.store.in_time(records.store.remove_vault(&vault.id, &by)).await??;
     tell(records, caller).await;
@@ -209,18 +216,19 @@ pub(crate) async fn delete(
     Ok(admin::DeleteVaultResponse { files, changes })
 }
 
-/// Deletes every file of a vault, in as many changes as it takes.
+/// Deletes every file of a vault. Returns the change, if there were files.
 async fn emptied(
     records: &Records,
     caller: &Caller,
     vault: &Vault,
+    removes_vault: bool,
 ) -> Result<Vec<admin::Change>, Refusal> {
-    let mut changes = Vec::new();
-    while find(records, caller, vault.id.as_str()).await?.files > 0 {
-        let action = Action::DeleteFiles(Deletion::OfVault(vault.id.clone()));
-        changes.push(append(records, action, caller, None).await?);
+    if vault.files == 0 {
+        return Ok(Vec::new());
     }
-    Ok(changes)
+    let (deletion, removes) =
+        (Deletion::OfVault(vault.id.clone()), removes_vault.then(|| vault.id.clone()));
+    Ok(vec![bulk::delete_files(records, caller, deletion, removes).await?])
 }
 
 /// # Errors

@@ -139,7 +139,7 @@ pub async fn start(
 
     let registered = registry.sub_registry_with_prefix("wcdn");
     let jobs = Jobs::new(store.clone(), &config.gossip.node, background.clone(), rest.clone());
-    jobs.spawn(log.clone().tell_of_names(store.clone()));
+    jobs.spawn(log.clone().run_background(store.clone()));
     jobs.spawn(store.clone().build_indexes());
     let health = Monitor::start(&config, store.clone(), log.clone(), registered, &jobs);
     let registered = registry.sub_registry_with_prefix("wcdn_control");

@@ -3,7 +3,7 @@
 //! Whoever moves names and waits for a receipt has the log tell of them at once. Some do not wait, and some end before they come to
 //! that: what they leave is told here, by whichever control plane looks next.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -18,6 +18,9 @@ use crate::{
 
 /// Between two looks of each control plane. What moves meanwhile is told together.
 const LOOK: Duration = Duration::from_secs(1);
+
+/// Maximum number of batches that one caller waits for, in case others move names faster than they are published.
+const MAX_DRAINED: usize = 40;
 
 impl Log {
     /// Looks again and again.
@@ -38,13 +41,28 @@ impl Log {
         }
     }
 
+    /// Publishes a backlog of names that callers moved, in small batches, so that the change that a caller requests next is small.
+    pub(crate) async fn drain_names(&self, store: &Store) -> Result<(), LogError> {
+        for _ in 0..MAX_DRAINED {
+            if !store.in_time(store.has_name_backlog()).await? {
+                break;
+            }
+            self.publish_name_batch().await?;
+        }
+        Ok(())
+    }
+
+    async fn publish_name_batch(&self) -> Result<(), LogError> {
+        let by = Author::program("control-plane");
+        let request = Request { action: Action::MoveNames, by, token: None };
+        self.paced(self.append(request)).await.map(drop)
+    }
+
     async fn tell_of_waiting(&self, store: &Store) -> Result<(), LogError> {
         loop {
-            let counting = store.in_time(store.count_moved(MOST_MOVED)).await;
-            let waiting = counting.map_err(|error| LogError::Store(Arc::new(error)))?;
+            let waiting = store.in_time(store.count_moved(MOST_MOVED)).await?;
             if waiting > 0 {
-                let by = Author::program("control-plane");
-                self.append(Request { action: Action::MoveNames, by, token: None }).await?;
+                self.publish_name_batch().await?;
             }
             // What is too much for one change does not wait for the next look.
             if waiting < u64::from(MOST_MOVED) {

@@ -1,5 +1,7 @@
 //! What may be asked of the log, and what it became there.
 
+pub(crate) mod bulk;
+
 use std::sync::Arc;
 
 use wcdn_gossip::frame;
@@ -12,13 +14,13 @@ use crate::{
     base32,
     model::{
         author::Author,
-        file_change::{Certification, Deletion, Selector},
+        file_change::{Certification, Deletion},
         key::KeyChange,
     },
 };
 
 /// What digests of requests begin with, so that they are none of a former version.
-const DIGEST_CONTEXT: &[u8] = b"wcdn request 2\n";
+pub(super) const DIGEST_CONTEXT: &[u8] = b"wcdn request 2\n";
 
 /// A change that somebody asks for.
 #[derive(Debug, Clone)]
@@ -81,13 +83,8 @@ pub(crate) enum Action {
     },
     /// Make, change or end an API key.
     Key(KeyChange),
-    /// Remove the content of files, whatever it is when this is committed.
-    PurgeFiles {
-        /// Of these.
-        files: Box<Selector>,
-        /// Pinned or not.
-        force: bool,
-    },
+    /// One batch of a bulk operation.
+    Batch(Box<bulk::Batch>),
     /// End files, and remove their content.
     DeleteFiles(Deletion),
     /// Walrus has what was uploaded.
@@ -121,7 +118,11 @@ impl Request {
     /// Whether it is remembered, with who has applied it. What the program tells of names by itself is not: that would be a line
     /// each second, and nobody asks for it.
     pub(crate) fn is_noted(&self) -> bool {
-        !matches!(self.action, Action::MoveNames) || !self.by.key_id.is_empty()
+        match &self.action {
+            Action::MoveNames => !self.by.key_id.is_empty(),
+            Action::Batch(batch) => batch.summary.is_some(),
+            _ => true,
+        }
     }
 }
 
@@ -151,7 +152,7 @@ impl Action {
             Self::Unpin(_) => "unpin",
             Self::Origins { .. } => "origins",
             Self::Key(change) => change.kind(),
-            Self::PurgeFiles { .. } => "purge",
+            Self::Batch(batch) => batch.summary.as_ref().map_or("batch", bulk::Summary::kind),
             Self::DeleteFiles(_) => "file.delete",
             Self::Certify(_) => "certify",
             Self::MoveNames => "names",
@@ -171,8 +172,8 @@ impl Action {
             Self::Pin { ids, .. } | Self::Unpin(ids) => ids.len(),
             Self::DeleteFiles(Deletion::Files(files)) => files.len(),
             Self::Certify(_) => 1,
-            Self::PurgeFiles { .. }
-            | Self::DeleteFiles(Deletion::OfVault(_) | Deletion::LongTrashed(_))
+            Self::Batch(batch) => batch.blobs.len(),
+            Self::DeleteFiles(Deletion::OfVault(_) | Deletion::LongTrashed(_))
             | Self::Origins { .. }
             | Self::Key(_)
             | Self::MoveNames
@@ -205,7 +206,7 @@ impl Action {
             Self::Certify(certified) => Change::Certified(vec![certified.told]),
             // What is removed or moved is known once it is done; nothing may have to be.
             Self::DeleteFiles(_)
-            | Self::PurgeFiles { .. }
+            | Self::Batch(_)
             | Self::Key(_)
             | Self::MoveNames
             | Self::Barrier => Change::Barrier,
@@ -215,6 +216,9 @@ impl Action {
     /// The same for the same request, so that one under a used token is known again. Neither a pool nor a
     /// key comes with a token.
     pub(crate) fn digest(&self) -> [u8; 32] {
+        if let Self::Batch(batch) = self {
+            return batch.summary.as_ref().map(|summary| summary.digest).unwrap_or_default();
+        }
         let mut hash = blake3::Hasher::new();
         hash.update(DIGEST_CONTEXT);
         let mut part = |bytes: &[u8]| {
@@ -225,10 +229,6 @@ impl Action {
             matches!(self, Self::ForcedPurge(_) | Self::PurgeContent { force: true, .. });
         part(if is_forced { b"force" } else { b"" });
         part(if let Self::Pin { note, .. } = self { note.as_bytes() } else { b"" });
-        if let Self::PurgeFiles { files, force } = self {
-            part(files.to_string().as_bytes());
-            part(if *force { b"force" } else { b"" });
-        }
         match self {
             Self::Purge(Purge::Ids(ids))
             | Self::ForcedPurge(Purge::Ids(ids))
@@ -245,7 +245,7 @@ impl Action {
             | Self::ForcedPurge(Purge::All)
             | Self::Origins { .. }
             | Self::Key(_)
-            | Self::PurgeFiles { .. }
+            | Self::Batch(_)
             | Self::DeleteFiles(_)
             | Self::Certify(_)
             | Self::MoveNames
@@ -283,7 +283,7 @@ impl Action {
             | Self::ForcedPurge(Purge::All)
             | Self::Origins { .. }
             | Self::Key(_)
-            | Self::PurgeFiles { .. }
+            | Self::Batch(_)
             | Self::DeleteFiles(_)
             | Self::Certify(_)
             | Self::MoveNames

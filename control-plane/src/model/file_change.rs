@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
 use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
 
 use super::{
@@ -12,21 +13,18 @@ use super::{
 };
 
 /// Files that end for good, with all their versions.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Deletion {
     /// These.
     Files(Vec<FileId>),
-    /// The first ones of a vault, at most [`MOST_DELETED`].
+    /// The files of a vault. One transaction deletes one batch of them.
     OfVault(VaultId),
-    /// Those that were put into the trash before then, the first ones first, and as many: Unix time in milliseconds.
+    /// The files trashed before this time, also one batch per transaction: Unix time in milliseconds.
     LongTrashed(u64),
 }
 
-/// Files that one change deletes at most.
-pub(crate) const MOST_DELETED: u32 = 10_000;
-
 /// Files by what they have in common.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Selector {
     /// Its id or name.
     pub(crate) vault: Option<String>,
@@ -39,12 +37,24 @@ pub(crate) struct Selector {
     pub(crate) pattern: Option<String>,
     /// And the caller may touch them.
     pub(crate) reach: Reach,
-    /// Only blobs behind this one, in the order of ids: what is too much for one change takes several.
-    pub(crate) after: Option<BlobId>,
 }
 
-/// Blobs that one purge by a selector removes at most.
-pub(crate) const MOST_SELECTED: u32 = 100_000;
+impl Selector {
+    /// Selects every file within `reach`.
+    pub(crate) fn all(reach: Reach) -> Self {
+        Self { vault: None, owner: None, tag: None, prefix: None, pattern: None, reach }
+    }
+
+    /// Returns the digest that identifies a purge of these files under an idempotency token.
+    pub(crate) fn purge_digest(&self, force: bool) -> [u8; 32] {
+        let mut hash = blake3::Hasher::new();
+        hash.update(super::change::DIGEST_CONTEXT);
+        for part in ["purge", "", "", &self.to_string(), if force { "force" } else { "" }] {
+            hash.update(&(part.len() as u64).to_le_bytes()).update(part.as_bytes());
+        }
+        *hash.finalize().as_bytes()
+    }
+}
 
 /// Uploaded bytes that Walrus has by now.
 #[derive(Debug, Clone)]

@@ -11,7 +11,7 @@ use crate::model::key::Settings;
 macro_rules! id {
     ($(#[$doc:meta])* $Name:ident, $prefix:literal) => {
         $(#[$doc])*
-        #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+        #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
         pub(crate) struct $Name(String);
 
         impl $Name {
@@ -166,7 +166,7 @@ impl From<Access> for edge::Access {
 }
 
 /// What a caller may touch: everything, or the vaults of some owners and some vaults.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum Reach {
     All,
     Only { owners: Vec<String>, vaults: Vec<VaultId> },

@@ -26,7 +26,9 @@ impl From<LogError> for Refusal {
             LogError::Refused(Refused::TokenReused { change }) => Self::TokenReused { change },
             LogError::Refused(Refused::PoolChanged { revision }) => Self::PoolChanged { revision },
             LogError::Refused(Refused::Key(refused)) => refused.into(),
-            LogError::Refused(Refused::NoFiles) => Self::NoFiles,
+            LogError::Refused(Refused::TooManyJobs) => {
+                Self::Full { what: "purges and deletions running for this API key" }
+            }
             // No call asks for what only one does.
             LogError::Refused(Refused::Superseded) => Self::StoreFailed,
         }

@@ -82,8 +82,8 @@ pub(super) struct Wait {
 
 /// Remove bytes from every edge
 ///
-/// Answered once it is in the log; the purge's receipt tells which node has applied it. What files are is looked up
-/// when it is written there.
+/// Answered once it is in the log; the purge's receipt tells which node has applied it. A purge of many files that takes
+/// longer than 20 seconds returns `running: true` and continues in the background.
 #[utoipa::path(post, path = "/invalidate", tag = "cache", operation_id = "purge",
     request_body = Invalidation,
     responses((status = 200, body = Matched, description = "it was only asked how many blobs it would be"),
@@ -141,7 +141,9 @@ pub(super) fn purged(done: admin::PurgeResponse) -> Response {
     let matched = done.matched;
     let Some(purge) = done.change else { return Json(Matched { matched }).into_response() };
     let location = format!("{HOME}/purges/{}", purge.id);
-    let response = Purged { purge: purge.into(), matched: Some(matched).filter(|it| *it > 0) };
+    let running = changes::bulk::is_running(&purge);
+    let response =
+        Purged { purge: purge.into(), matched: Some(matched).filter(|it| *it > 0), running };
     (StatusCode::ACCEPTED, [(LOCATION, location)], Json(response)).into_response()
 }
 

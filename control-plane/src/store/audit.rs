@@ -12,7 +12,7 @@ use super::{
 use crate::model::audit::Draft;
 
 /// Entries that are forgotten in one transaction.
-const FORGOTTEN: i64 = 5_000;
+const FORGOTTEN: i64 = 1_000;
 
 /// A clock that is set back by more is told of: the seconds that others are off are nothing new.
 const CLOCK_STEP_MS: i64 = 60_000;

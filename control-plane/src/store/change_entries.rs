@@ -44,7 +44,7 @@ impl ChangeEntries {
         before: &Before,
         files: Vec<Involved>,
     ) {
-        if matches!(request.action, Action::MoveNames) {
+        if matches!(request.action, Action::MoveNames) || !request.is_noted() {
             return;
         }
         let kind = request.action.kind();

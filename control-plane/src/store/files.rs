@@ -3,13 +3,14 @@
 //! - `add`: a new version, in one transaction with the bytes that it is
 //! - `change`: another name, vault or version; into the trash and out of it
 //! - `list`: pages of files
-//! - `delete`, `selected`: what the log's transaction does with them
+//! - `delete`: deletion, in batches
+//! - `selected`: the content of the files that a purge selects
 
 mod add;
 mod change;
 pub(super) mod delete;
 mod list;
-pub(super) mod selected;
+pub(crate) mod selected;
 
 use std::collections::BTreeMap;
 

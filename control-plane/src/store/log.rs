@@ -1,5 +1,6 @@
 //! Writing the log: changes get their places, their frames and their names in one transaction.
 
+pub(crate) mod bulk;
 mod effect;
 
 use std::{
@@ -70,8 +71,8 @@ pub(crate) enum Refused {
         /// Of the present one.
         revision: u64,
     },
-    /// No file is as those should be whose content is to be removed, or none has been stored.
-    NoFiles,
+    /// The caller already has the maximum number of bulk jobs.
+    TooManyJobs,
     /// Another control plane has taken over what only one may do.
     Superseded,
 }
@@ -193,11 +194,7 @@ impl Batch {
         }
         // Of what was asked for, whatever that comes to now.
         let digest = request.action.digest();
-        let asked = request;
-        let request = match self.resolved(request).await? {
-            Ok(request) => request,
-            Err(refused) => return Ok(Err(refused)),
-        };
+        let request = self.resolved(request).await?;
         if let Some(refused) = self.refused(&request.action).await? {
             return Ok(Err(refused));
         }
@@ -208,8 +205,7 @@ impl Batch {
         };
         let files = std::mem::take(&mut effect.files);
         let change = self.record(&request, effect);
-        let told = if request.action.kind() == "purge" { asked } else { &*request };
-        self.told.add(told, &change, &before, files);
+        self.told.add(&request, &change, &before, files);
         if let Some(token) = &request.token {
             let found = Found { change: change.clone(), digest };
             self.tokens.insert((request.by.name.clone(), token.clone()), found);
@@ -232,11 +228,15 @@ impl Batch {
     fn record(&mut self, request: &Request, effect: Effect) -> CommittedChange {
         let ids = effect.ids(&request.action) as u64;
         let changes = effect.changes(&request.action);
+        let job = match &request.action {
+            Action::Batch(batch) => batch.completes.as_ref().map(|lease| lease.job.clone()),
+            _ => None,
+        };
         let first = self.next;
         self.next.seq += changes.len() as u64;
         self.changes.extend(changes);
         CommittedChange {
-            id: new_id(self.now_ms),
+            id: job.unwrap_or_else(|| new_id(self.now_ms)),
             kind: request.action.kind().to_owned(),
             first,
             last: Position { seq: self.next.seq - 1, ..first },

@@ -44,6 +44,7 @@ const FILES: &[(&str, &str)] = &files! {
     "0027_node_departures"
     "0028_vault_blobs"
     "0029_tenants"
+    "0030_bulk_jobs"
     "0031_expiry"
 };
 

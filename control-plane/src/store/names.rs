@@ -31,10 +31,10 @@ pub(in crate::store) enum Moved {
     WithBlobs,
 }
 
-/// Names of the latter kind of which one change tells. While it reads what they lead to, other changes wait.
-pub(crate) const MOST_MOVED: u32 = 2_000;
+/// Maximum number of names of each kind in one background batch.
+pub(crate) const MOST_MOVED: u32 = 50;
 
-/// The same of the former. All that wait have to be told at once, or a receipt would not be of what it was asked for: what is left is
+/// Maximum number of names in a change that a caller requested. All that wait have to be told at once, or a receipt would not be of what it was asked for: what is left is
 /// told each second, and callers move fewer in that time.
 const MOST_BY_CALLERS: u32 = 20_000;
 
@@ -172,9 +172,18 @@ pub(in crate::store) fn nowhere(vault: &str, name: &[u8]) -> Name {
 
 /// Takes names that wait, and says where they lead now. The latest go first.
 pub(in crate::store) async fn take(tx: &mut Tx, moved: Moved) -> Result<Vec<Name>, StoreError> {
-    let (take, most) = match moved {
-        Moved::ByCallers => (take!(">="), MOST_BY_CALLERS),
-        Moved::WithBlobs => (take!("<"), MOST_MOVED),
+    take_at_most(tx, moved, MOST_BY_CALLERS).await
+}
+
+/// Like [`take`], with a limit.
+pub(in crate::store) async fn take_at_most(
+    tx: &mut Tx,
+    moved: Moved,
+    most: u32,
+) -> Result<Vec<Name>, StoreError> {
+    let take = match moved {
+        Moved::ByCallers => take!(">="),
+        Moved::WithBlobs => take!("<"),
     };
     let taken: Vec<Place> = sqlx::query_as(take).bind(i64::from(most)).fetch_all(&mut **tx).await?;
     let taken: BTreeSet<Place> = taken.into_iter().collect();
@@ -186,7 +195,17 @@ pub(in crate::store) async fn take(tx: &mut Tx, moved: Moved) -> Result<Vec<Name
     let changed = |key| Name { key, leads_to: Some(LeadsTo::ChangedVault) };
     let mut names: Vec<Name> = keys.into_iter().map(changed).collect();
     // A later statement than the one that took them sees all that they were committed with.
-    let mut found = found(tx, &files).await?;
+    names.extend(resolve(tx, files).await?);
+    Ok(names)
+}
+
+/// Returns the current target of each file name.
+pub(in crate::store) async fn resolve(
+    tx: &mut Tx,
+    files: Vec<Place>,
+) -> Result<Vec<Name>, StoreError> {
+    let files = Vec::from_iter(BTreeSet::from_iter(files));
+    let (mut found, mut names) = (found(tx, &files).await?, Vec::new());
     for place in files {
         let leads_to = found.remove(&place);
         names.push(Name { leads_to, ..nowhere(&place.0, &place.1) });
@@ -253,6 +272,17 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         Ok(found.is_some())
+    }
+
+    /// Whether callers have moved more names than one background batch publishes.
+    pub(crate) async fn has_name_backlog(&self) -> Result<bool, StoreError> {
+        let beyond: Option<String> = sqlx::query_scalar(
+            "SELECT id FROM moved_names WHERE id >= '1' ORDER BY id DESC LIMIT 1 OFFSET $1",
+        )
+        .bind(i64::from(MOST_MOVED))
+        .fetch_optional(&self.readers)
+        .await?;
+        Ok(beyond.is_some())
     }
 
     /// What these paths in a vault lead to, in their order; what can name no file leads nowhere.

@@ -9,7 +9,7 @@ use super::{
 };
 
 /// Frames of one transaction, so that changes need not wait long for it.
-const FRAMES: i64 = 500;
+const FRAMES: i64 = 20;
 
 /// Changes of one transaction.
 const CHANGES: i64 = 1_000;

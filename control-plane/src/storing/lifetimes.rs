@@ -6,11 +6,7 @@ use tokio::time::{Instant, timeout};
 
 use super::{BY, Turn};
 use crate::{
-    model::{
-        author::Author,
-        change::{Action, Request},
-        file_change::Deletion,
-    },
+    model::{author::Author, change::bulk::Job, file_change::Deletion},
     store::{
         now_ms,
         uploaded::ends::{Census, Ending, EndingFiles, ExpiryCounts, PAGE_ROWS},
@@ -131,42 +127,18 @@ impl Turn {
 
     async fn empty_trash(&self) {
         let before = now_ms().saturating_sub(TRASH_MS);
-        loop {
-            self.surely("keep", || self.store().must_have(self.fence)).await;
-            let files = self.surely("look", || self.store().long_trashed(before)).await;
-            if files == 0 {
-                return;
-            }
-            // Which ones these are is seen when it is done: some may be restored until then.
-            let action = Action::DeleteFiles(Deletion::LongTrashed(before));
-            let request = Request { action, by: Author::program(BY), token: None };
-            if let Err(error) = self.shared.records.log.append(request).await {
-                tracing::warn!(
-                    error = &error as &dyn std::error::Error,
-                    "the trash cannot be emptied; tried again"
-                );
-                return;
-            }
-            tracing::info!(files, "the trash loses what was in it for 30 days");
+        self.surely("keep", || self.store().must_have(self.fence)).await;
+        let files = self.surely("look", || self.store().long_trashed(before)).await;
+        if files == 0 {
+            return;
         }
-    }
-}
-
-/// Returns the certification time before which a file's renewal is overdue, or 0 if none is.
-///
-/// Renewal starts with a blob's last epoch, and is overdue once a quarter of that epoch has passed.
-fn overdue_before_ms(last_epoch_ms: u64, expires_at_ms: u64, now_ms: u64) -> u64 {
-    let deadline_ms = last_epoch_ms.saturating_add(expires_at_ms.saturating_sub(last_epoch_ms) / 4);
-    if now_ms < deadline_ms { 0 } else { now_ms.saturating_sub(RENEWAL_GRACE_MS) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_renewal_is_overdue_after_a_quarter_of_the_last_epoch() {
-        let at = |day| overdue_before_ms(100 * DAY_MS, 116 * DAY_MS, day * DAY_MS);
-        assert_eq!([99, 103, 104].map(at), [0, 0, 104 * DAY_MS - RENEWAL_GRACE_MS]);
+        let job = Job::deletion(Author::program(BY), Deletion::LongTrashed(before), now_ms());
+        match self.shared.records.log.submit(self.store(), job).await {
+            Ok(_) => tracing::info!(files, "the trash loses what was in it for 30 days"),
+            Err(error) => tracing::warn!(
+                error = &error as &dyn std::error::Error,
+                "the trash cannot be emptied; tried again"
+            ),
+        }
     }
 }

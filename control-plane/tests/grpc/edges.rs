@@ -81,7 +81,7 @@ async fn every_live_edge_is_asked_what_it_holds_and_the_silent_are_named() {
         let Some(Down::Ask(ask)) = edge.next().await.unwrap().kind else { panic!("no question") };
         assert_eq!(ask.content.as_ref(), [1; 32]);
         let holding = Holding { tier: "memory".to_owned(), length: 7, ..Holding::default() };
-        let answer = Answer { id: ask.id, holding: Some(holding), self_test: None };
+        let answer = Answer { id: ask.id, holding: Some(holding), ..Answer::default() };
         edge.up.send(SessionRequest { kind: Some(Up::Answer(answer)) }).await.unwrap();
     };
     let request = stage.keyed(ExplainRequest { id: blob(1) });

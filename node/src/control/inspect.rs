@@ -34,11 +34,12 @@ impl Inspector {
     }
 
     /// The answer to a question.
-    pub async fn answer(&self, Ask { id, content, self_test }: Ask) -> Answer {
+    pub async fn answer(&self, Ask { id, content, self_test, .. }: Ask) -> Answer {
         if let Some((runner, request)) = self.self_test.as_ref().zip(self_test) {
             return Answer {
                 id,
                 holding: None,
+                rules: None,
                 self_test: Some(Box::pin(runner.run(request)).await),
             };
         }
@@ -46,7 +47,7 @@ impl Inspector {
             Ok(content) => self.holding(&content).await,
             Err(_) => Holding::default(),
         };
-        Answer { id, holding: Some(holding), self_test: None }
+        Answer { id, holding: Some(holding), ..Answer::default() }
     }
 
     async fn holding(&self, content: &ContentId) -> Holding {

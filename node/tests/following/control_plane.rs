@@ -196,7 +196,7 @@ impl ControlPlane {
     }
 
     pub async fn ask(&self, id: u64, content: Vec<u8>) {
-        self.send(Down::Ask(Ask { id, content: content.into(), self_test: None })).await;
+        self.send(Down::Ask(Ask { id, content: content.into(), ..Ask::default() })).await;
     }
 
     #[allow(clippy::result_large_err, reason = "it is tonic's")]

@@ -4,7 +4,7 @@ use wcdn_ipfs::InvalidCid;
 
 use super::columns::{self, Columns};
 use crate::{
-    InvalidContentId, Removable,
+    InvalidContentId, Removable, VaultUrl,
     naming::{self, Kind, Named},
     written,
 };
@@ -32,6 +32,8 @@ pub(super) enum Line {
 pub(super) enum Item {
     /// It is to be withheld, for this reason.
     Deny(Removable, String),
+    /// The content behind this URL is to be blocked, for this reason.
+    DenyUrl(VaultUrl, String),
     /// It is not.
     Allow(Removable),
     /// No edge serves it.
@@ -72,7 +74,7 @@ pub enum InvalidLine {
     FileName,
     /// A file by its name in a vault.
     #[error(
-        "a name leads to other bytes with each version; name the blob, as `wcdn files show VAULT/NAME` tells"
+        "a named or signed URL is not accepted here; use the blob ID, which `wcdn files show VAULT/NAME` prints"
     )]
     VaultName,
     /// An object.
@@ -192,16 +194,23 @@ fn words(said: &str) -> &str {
 /// What is named, and why.
 pub(super) fn item(name: &str, said: &str) -> Result<Item, InvalidLine> {
     let name = written::bare(name);
+    if let Some(url) = VaultUrl::parse(name) {
+        // A second URL on the line would otherwise be stored as the reason, and never be blocked.
+        if said.contains("/cdn/n/") || said.contains("/cdn/l/") {
+            return Err(InvalidLine::IdInReason);
+        }
+        return Ok(Item::DenyUrl(url, reason(said, None)?));
+    }
     let allowed = name.strip_prefix('!');
     let named = naming::named(allowed.unwrap_or(name)).map_err(|problem| {
         if Removable::within(said).next().is_some() { InvalidLine::Column } else { problem }
     })?;
     Ok(match (named, allowed) {
         (Named::Content(content), None) => {
-            let reason = reason(said, &content)?;
+            let reason = reason(said, Some(&content))?;
             Item::Deny(content, reason)
         }
-        (Named::Content(content), Some(_)) if names_another(said, &content) => {
+        (Named::Content(content), Some(_)) if names_another(said, Some(&content)) => {
             return Err(InvalidLine::IdInReason);
         }
         (Named::Content(content), Some(_)) => Item::Allow(content),
@@ -209,8 +218,8 @@ pub(super) fn item(name: &str, said: &str) -> Result<Item, InvalidLine> {
     })
 }
 
-fn reason(said: &str, of: &Removable) -> Result<String, InvalidLine> {
-    let reason = said.split_whitespace().collect::<Vec<_>>().join(" ");
+fn reason(said: &str, of: Option<&Removable>) -> Result<String, InvalidLine> {
+    let reason = VaultUrl::redact(said).split_whitespace().collect::<Vec<_>>().join(" ");
     let count = reason.chars().count();
     if count > MAX_REASON {
         return Err(InvalidLine::LongReason { count });
@@ -226,9 +235,9 @@ fn reason(said: &str, of: &Removable) -> Result<String, InvalidLine> {
 
 /// Whether what is said of something names something else, which nobody would act upon. The same once more, such as its URL,
 /// does not. Neither does a CID behind an id of Walrus: lists say so where a copy is.
-fn names_another(said: &str, of: &Removable) -> bool {
-    Removable::within(said).any(|named| match named {
-        Some(named) => named != *of && (named.cid().is_none() || of.cid().is_some()),
+fn names_another(said: &str, of: Option<&Removable>) -> bool {
+    Removable::within(said).any(|named| match named.zip(of) {
+        Some((named, of)) => named != *of && (named.cid().is_none() || of.cid().is_some()),
         None => true,
     })
 }

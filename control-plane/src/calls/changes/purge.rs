@@ -1,18 +1,28 @@
 //! Purges: of ids, of everything, and of files by what they have in common.
 
-use wcdn_proto::{BlobId, Change, Position, Purge, Removable, Scope, pb::admin::v1 as admin};
+use std::collections::BTreeMap;
 
-use super::{append, note_refused};
+use serde_json::json;
+use wcdn_proto::{BlobId, Purge, Removable, Scope, pb::admin::v1 as admin};
+
+use super::{append, bulk, note_refused};
 use crate::{
     auth::Caller,
-    calls::{events, parse},
+    calls::parse,
     model::{
-        change::Action,
-        file_change::{MOST_SELECTED, Selector},
+        change::{
+            Action,
+            bulk::{BATCH_BLOBS, Batch, Cursor, Job, Summary, Task},
+        },
+        file_change::Selector,
     },
     records::Records,
     refusal::Refusal,
+    store::{now_ms, pins::Spared},
 };
+
+/// Number of pages that a request reads itself before it leaves a selector to a bulk job.
+const INLINE_PAGES: usize = 32;
 
 pub(crate) async fn purge(
     records: &Records,
@@ -28,11 +38,10 @@ pub(crate) async fn purge(
     }
     let token = parse::token(std::mem::take(&mut request.idempotency_token))?;
     let action = match parse::purge(&request)? {
-        Some(content) => {
-            let blobs = Removable::kept_under(&content);
-            within(records, caller, &request.ids, &blobs).await.inspect_err(refused)?;
-            Action::purge(content, request.force)
+        Some(content) if caller.key.settings.is_bound() => {
+            return of_own_ids(records, caller, &request, content, token).await;
         }
+        Some(content) => Action::purge(content, request.force),
         None if request.force => Action::ForcedPurge(Purge::All),
         None => Action::Purge(Purge::All),
     };
@@ -73,34 +82,40 @@ fn everything(caller: &Caller) -> Result<(), Refusal> {
     }
 }
 
-/// Whether these are of files that a caller may touch, who may be bound to some.
-async fn within(
+/// Purges IDs for a tenant. Blobs that it shares with other tenants stay cached, and the response does not show which.
+async fn of_own_ids(
     records: &Records,
     caller: &Caller,
-    given: &[String],
-    blobs: &[BlobId],
-) -> Result<(), Refusal> {
-    if !caller.key.settings.is_bound() {
-        return Ok(());
-    }
-    let reach = caller.reach(&records.store).await?;
-    // In the order of ids, as they were given to it.
-    let beyond = records.store.in_time(records.store.out_of_reach(&reach, blobs)).await?;
-    let is_beyond = |text: &String| {
-        Removable::named(text).is_ok_and(|it| beyond.binary_search(&it.id().blob()).is_ok())
+    request: &admin::PurgeRequest,
+    content: Vec<Removable>,
+    token: Option<String>,
+) -> Result<admin::PurgeResponse, Refusal> {
+    let (store, ids) = (&records.store, Removable::kept_under(&content));
+    let own = Selector::all(caller.reach(store).await?);
+    let claims = store.claims(&own, &ids).await?;
+    let is_foreign = |text: &String| {
+        Removable::named(text).is_ok_and(|it| !claims.contains_key(&it.id().blob()))
     };
-    match given.iter().position(is_beyond) {
-        Some(n) => {
-            let shown: String = given[n].chars().take(80).collect();
-            let problem = format!("is {shown:?}, which is no file that this key may touch");
-            Err(Refusal::invalid(format!("ids[{n}]"), problem))
-        }
-        None => Ok(()),
+    if let Some((n, text)) = request.ids.iter().enumerate().find(|(_, text)| is_foreign(text)) {
+        let shown: String = text.chars().take(80).collect();
+        let problem = format!("is {shown:?}, which is no file that this key may touch");
+        let refusal = Refusal::invalid(format!("ids[{n}]"), problem);
+        note_refused(records, "purge", caller.author(), &refusal);
+        return Err(refusal);
     }
+    let matched = ids.len() as u64;
+    if request.dry_run {
+        return Ok(admin::PurgeResponse { change: None, matched });
+    }
+    let summary = Summary { ids: matched, ..Summary::of(&Action::purge(content, request.force)) };
+    let job = Job::new(caller.author(), summary, Task::Flush, now_ms());
+    let blobs = store.evictable(&own.reach, &claims).await?;
+    let job = Job { token, force: request.force, blobs, ..job };
+    let change = resolved(records, caller, job, ids).await?;
+    Ok(admin::PurgeResponse { change: Some(change), matched: 0 })
 }
 
-/// Purges the content of files, in as many changes as it takes. The last one is answered: whoever has applied it
-/// has applied those before.
+/// Purges the content of the files that a selector matches.
 async fn of_files(
     records: &Records,
     caller: &Caller,
@@ -119,53 +134,108 @@ async fn of_files(
         let matched = records.store.in_time(records.store.count_selected(&files)).await?;
         return Ok(admin::PurgeResponse { change: None, matched });
     }
-    let mut done = admin::PurgeResponse::default();
-    let (mut after, mut part) = (None, 0_u32);
-    loop {
-        let action = Action::PurgeFiles {
-            files: Selector { after, ..files.clone() }.into(),
-            force: request.force,
-        };
-        let change = match append(records, action, caller, of_part(token.as_deref(), part)).await {
-            // The change before had the last of them.
-            Err(Refusal::NoFiles) if done.change.is_some() => return Ok(done),
-            change => change?,
-        };
-        done.matched += change.ids;
-        let has_more = change.ids >= u64::from(MOST_SELECTED);
-        if has_more {
-            after = Some(last_of(records, &change).await?);
-            part += 1;
+    let change = selected(records, caller, files, request.force, token).await?;
+    match change.ids {
+        0 if change.id.is_empty() || !bulk::is_running(&change) => {
+            note_refused(records, "purge", caller.author(), &Refusal::NoFiles);
+            Err(Refusal::NoFiles)
         }
-        done.change = Some(change);
-        if !has_more {
-            return Ok(done);
-        }
+        matched => Ok(admin::PurgeResponse { change: Some(change), matched }),
     }
 }
 
-/// The token of one of several changes that are one request.
-fn of_part(token: Option<&str>, part: u32) -> Option<String> {
-    match part {
-        0 => token.map(str::to_owned),
-        _ => token.map(|token| format!("{token}#{part}")),
+/// Resolves a selector on a reader. If that takes more than a few pages, a bulk job does it instead.
+async fn selected(
+    records: &Records,
+    caller: &Caller,
+    selector: Selector,
+    force: bool,
+    token: Option<String>,
+) -> Result<admin::Change, Refusal> {
+    let (store, digest) = (&records.store, selector.purge_digest(force));
+    let detail = json!({"files": selector.to_string(), "force": force});
+    let summary = Summary { is_deletion: false, digest, detail, ids: 0 };
+    let mut job = Job { token, force, ..Job::new(caller.author(), summary, Task::Flush, now_ms()) };
+    if let Some(done) = repeated(records, &job).await? {
+        return Ok(done);
+    }
+    let (mut claims, mut cursor) = (BTreeMap::new(), Cursor::Start);
+    for _ in 0..INLINE_PAGES {
+        claims.extend(store.in_time(store.select_page(&selector, &mut cursor)).await?);
+        if cursor == Cursor::End || claims.len() > BATCH_BLOBS {
+            break;
+        }
+    }
+    if cursor != Cursor::End {
+        if !force {
+            let pins = Vec::from_iter(records.log.state().read().pins().iter().copied());
+            reject_pinned(records, caller, store.claims(&selector, &pins).await?.into_keys())?;
+        }
+        job.task = Task::Purge { selector, cursor: Cursor::Start };
+        return bulk::run(records, caller, job).await;
+    }
+    if claims.is_empty() {
+        return Ok(admin::Change::default());
+    }
+    job.summary.ids = claims.len() as u64;
+    job.blobs = store.evictable(&selector.reach, &claims).await?;
+    resolved(records, caller, job, claims.into_keys().collect()).await
+}
+
+/// Purges the pending blobs of `job`, directly if they fit in one batch. `requested` also has the blobs that stay cached.
+async fn resolved(
+    records: &Records,
+    caller: &Caller,
+    job: Job,
+    requested: Vec<BlobId>,
+) -> Result<admin::Change, Refusal> {
+    let is_small = requested.len() <= BATCH_BLOBS;
+    let unless_pinned = if job.force { Vec::new() } else { requested };
+    if is_small {
+        let batch = Batch {
+            blobs: job.blobs,
+            unless_pinned,
+            summary: Some(job.summary),
+            ..Batch::default()
+        };
+        return append(records, Action::Batch(batch.into()), caller, job.token).await;
+    }
+    if let Some(done) = repeated(records, &job).await? {
+        return Ok(done);
+    }
+    reject_pinned(records, caller, unless_pinned)?;
+    bulk::run(records, caller, job).await
+}
+
+/// Returns the change that an earlier request committed under the job's idempotency token.
+async fn repeated(records: &Records, job: &Job) -> Result<Option<admin::Change>, Refusal> {
+    let (store, Some(token)) = (&records.store, &job.token) else { return Ok(None) };
+    match store.in_time(store.change_by_token(&job.by.name, token)).await? {
+        Some((change, digest)) if digest != job.summary.digest => {
+            let refusal = Refusal::TokenReused { change: change.id };
+            note_refused(records, "purge", job.by.clone(), &refusal);
+            Err(refusal)
+        }
+        found => Ok(found.map(|(change, _)| change.to_wire())),
     }
 }
 
-/// The last blob that a purge has removed: the log tells it.
-async fn last_of(records: &Records, change: &admin::Change) -> Result<BlobId, Refusal> {
-    let last = Position::from(change.last);
-    let before = Position { seq: last.seq.saturating_sub(1), ..last };
-    for frame in events::next_frames(records, before).await? {
-        let events = frame.events()?;
-        let mut removed = events.iter().filter_map(|(position, event)| match event {
-            Change::Purge(Purge::Ids(ids)) if position == last => ids.last().copied(),
-            _ => None,
-        });
-        if let Some(id) = removed.next() {
-            return Ok(id);
-        }
+/// Rejects a purge before its first batch if any of `ids` is pinned.
+fn reject_pinned(
+    records: &Records,
+    caller: &Caller,
+    ids: impl IntoIterator<Item = BlobId>,
+) -> Result<(), Refusal> {
+    let mut pinned: Vec<BlobId> = {
+        let state = records.log.state().read();
+        ids.into_iter().filter(|id| state.pins().contains(id)).collect()
+    };
+    if pinned.is_empty() {
+        return Ok(());
     }
-    // What was just written is there.
-    Err(Refusal::StoreFailed)
+    let count = pinned.len() as u64;
+    pinned.truncate(3);
+    let refusal = Refusal::Pinned { spared: Spared { some: pinned, count } };
+    note_refused(records, "purge", caller.author(), &refusal);
+    Err(refusal)
 }

@@ -168,7 +168,6 @@ pub(crate) fn selector(given: admin::FileSelector, reach: Reach) -> Result<Selec
         prefix: some(&composed(prefix)),
         pattern: some(&composed(pattern)),
         reach,
-        after: None,
     })
 }
 

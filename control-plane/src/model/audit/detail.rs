@@ -32,7 +32,15 @@ pub(crate) struct Before {
 
 /// What a change is told as.
 pub(crate) fn of(action: &Action, change: &CommittedChange, before: &Before) -> Value {
-    let mut detail = match action {
+    let mut detail = of_action(action, before);
+    detail["change"] = json!(change.id);
+    detail["position"] = json!(format!("{}:{}", change.last.epoch, change.last.seq));
+    detail
+}
+
+/// Returns the part of the detail that is known before the change is committed.
+pub(crate) fn of_action(action: &Action, before: &Before) -> Value {
+    match action {
         Action::Purge(purge) => purged(purge, false),
         Action::ForcedPurge(purge) => purged(purge, true),
         Action::PurgeContent { content, force } => forced(named(content), *force),
@@ -49,7 +57,7 @@ pub(crate) fn of(action: &Action, change: &CommittedChange, before: &Before) -> 
             "after": origins(&OriginPool { revision: pool.revision + 1, ..pool.clone() }),
         }),
         Action::Key(change) => key(change, before.key.as_ref()),
-        Action::PurgeFiles { files, force } => json!({"files": files.to_string(), "force": force}),
+        Action::Batch(batch) => batch.summary.as_ref().map_or(json!({}), |it| it.detail.clone()),
         Action::DeleteFiles(Deletion::Files(files)) => {
             let some: Vec<&str> = files.iter().take(NAMED).map(FileId::as_str).collect();
             json!({"files": files.len(), "some": some})
@@ -68,10 +76,7 @@ pub(crate) fn of(action: &Action, change: &CommittedChange, before: &Before) -> 
             "estimatedCostFrost": certified.estimated_cost_frost,
         }),
         Action::MoveNames | Action::Barrier => json!({}),
-    };
-    detail["change"] = json!(change.id);
-    detail["position"] = json!(format!("{}:{}", change.last.epoch, change.last.seq));
-    detail
+    }
 }
 
 fn purged(purge: &Purge, is_forced: bool) -> Value {

@@ -62,6 +62,10 @@ pub(in crate::rest) struct Purged {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(required = false)]
     pub(in crate::rest) matched: Option<u64>,
+    /// True if the operation continues in the background. Its receipt stays pending until it has finished.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(in crate::rest) running: bool,
 }
 
 /// Who has applied a change.

@@ -149,8 +149,12 @@ pub(in crate::rest) struct ChangedVault {
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Emptied {
     files: u64,
-    /// One for each 10,000 files. The receipt of the last one tells of all.
+    /// The receipt of the last change covers all files.
     changes: Vec<Change>,
+    /// True if the operation continues in the background. Its receipt stays pending until it has finished.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    running: bool,
 }
 
 impl From<Access> for VaultAccess {
@@ -244,6 +248,7 @@ impl VaultPatch {
 impl Emptied {
     /// What was done, by how many files there were and what became of them.
     pub(in crate::rest) fn new(files: u64, changes: Vec<admin::Change>) -> Self {
-        Self { files, changes: changes.into_iter().map(Change::from).collect() }
+        let running = changes.iter().any(crate::calls::changes::bulk::is_running);
+        Self { files, running, changes: changes.into_iter().map(Change::from).collect() }
     }
 }

@@ -1,61 +1,116 @@
-//! The end of files, in the transaction that has edges forget their content.
+//! Deletion of files, and the decision which of their blobs leave the caches.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wcdn_proto::{BlobId, ContentId, Name};
+use wcdn_proto::BlobId;
 
+use super::selected::sharing::{self, Released};
 use crate::{
     model::{
-        file_change::{Deletion, MOST_DELETED},
+        change::bulk::{BATCH_FILES, FilePath, Task},
+        file_change::Deletion,
         webhook::Involved,
     },
     store::{
-        ROWS, StoreError, Tx, keys, names, sql, statement::Statement, uploaded::behind, vaults,
+        ROWS, Store, StoreError, Tx, keys, sql, statement::Statement, transaction::lock_vaults_of,
+        vaults,
     },
 };
 
-/// What edges are to hear of files that were deleted.
-#[derive(Debug)]
+/// The result of deleting a batch of files.
+#[derive(Debug, Default)]
 pub(in crate::store) struct Deleted {
-    /// Blobs that nobody refers to any more, and that edges may have.
+    /// Blobs to purge.
     pub(in crate::store) blobs: Vec<BlobId>,
-    /// Names that lead nowhere by now.
-    pub(in crate::store) names: Vec<Name>,
+    /// Number of blobs that the files released, including those that stay cached for other files.
+    pub(in crate::store) released: usize,
+    /// Names that no longer resolve.
+    pub(in crate::store) names: Vec<FilePath>,
     /// Each of the files, for webhooks.
     pub(in crate::store) files: Vec<Involved>,
 }
 
-/// Deletes files with all their versions.
+impl Store {
+    /// Whether a deletion has few enough versions to run in the log's own transaction.
+    pub(crate) async fn is_small(&self, deletion: &Deletion) -> Result<bool, StoreError> {
+        let mut tx = self.read_at_once().await?;
+        let ids = page(&mut tx, deletion, None, &[], BATCH_FILES + 1).await?;
+        if ids.is_empty() || ids.len() > BATCH_FILES {
+            return Ok(ids.is_empty());
+        }
+        let mut beyond = Statement::new(&tx, "SELECT number FROM versions WHERE file IN ");
+        beyond.list(ids.into_iter().map(|(id, _)| id));
+        beyond.push(" ORDER BY file LIMIT 1 OFFSET ").bind(sql(BATCH_FILES as u64));
+        Ok(beyond.build_scalar::<i64>().fetch_optional(&mut *tx).await?.is_none())
+    }
+}
+
+/// Deletes the first batch of files, with all their versions.
 pub(in crate::store) async fn files(
     tx: &mut Tx,
     deletion: &Deletion,
 ) -> Result<Deleted, StoreError> {
-    let ids: Vec<String> = match deletion {
-        Deletion::Files(ids) => ids.iter().map(ToString::to_string).collect(),
-        Deletion::OfVault(_) | Deletion::LongTrashed(_) => {
-            let mut select = Statement::new(tx, "SELECT f.id FROM files f WHERE ");
-            still(&mut select, deletion);
-            select.push(" ORDER BY f.trashed_at_ms, f.id LIMIT ").bind(i64::from(MOST_DELETED));
-            select.build_scalar().fetch_all(&mut **tx).await?
-        }
-    };
-    let (mut blobs, mut names, mut files) = (BTreeSet::new(), Vec::new(), Vec::new());
-    for ids in ids.chunks(ROWS) {
-        let (some, of_some, gone) = delete(tx, ids, deletion).await?;
-        blobs.extend(some);
-        names.extend(of_some);
-        files.extend(gone);
-    }
-    let blobs: Vec<Vec<u8>> = blobs.into_iter().collect();
-    let mut removed = BTreeSet::new();
-    for blobs in blobs.chunks(ROWS) {
-        removed.extend(forget(tx, blobs).await?);
-    }
-    Ok(Deleted { blobs: removed.into_iter().collect(), names, files })
+    let (deletion, from) = (deletion.clone(), Vec::new());
+    next_batch(tx, &mut Task::Delete { deletion, changed_until_ms: None, from }).await
 }
 
-/// Narrows a statement to files that are to be deleted as they are now; `f` is the table.
-fn still(select: &mut Statement, deletion: &Deletion) {
+/// Deletes the next batch of files and advances the task.
+pub(in crate::store) async fn next_batch(
+    tx: &mut Tx,
+    task: &mut Task,
+) -> Result<Deleted, StoreError> {
+    let Task::Delete { deletion, changed_until_ms, from } = task else {
+        return Ok(Deleted::default());
+    };
+    let mut page = page(tx, deletion, *changed_until_ms, from, BATCH_FILES).await?;
+    let ids: Vec<String> = page.iter().map(|(id, _)| id.clone()).collect();
+    let deleted = delete(tx, &ids, deletion, *changed_until_ms).await?;
+    if let Deletion::Files(files) = deletion {
+        files.drain(..ids.len());
+    }
+    match page.pop().filter(|_| ids.len() == BATCH_FILES) {
+        Some((_, name)) => *from = name,
+        None => *task = Task::Flush,
+    }
+    Ok(deleted)
+}
+
+/// Returns the IDs and names of the next files, in the order of an index.
+async fn page(
+    tx: &mut Tx,
+    deletion: &Deletion,
+    changed_until_ms: Option<u64>,
+    from: &[u8],
+    most: usize,
+) -> Result<Vec<(String, Vec<u8>)>, StoreError> {
+    if let Deletion::Files(ids) = deletion {
+        return Ok(ids.iter().take(most).map(|id| (id.to_string(), Vec::new())).collect());
+    }
+    let select = page_statement(tx, deletion, changed_until_ms, from, most);
+    Ok(select.build_as().fetch_all(&mut **tx).await?)
+}
+
+pub(super) fn page_statement(
+    tx: &Tx,
+    deletion: &Deletion,
+    changed_until_ms: Option<u64>,
+    from: &[u8],
+    most: usize,
+) -> Statement {
+    let mut select = Statement::new(tx, "SELECT f.id, f.name FROM files f WHERE ");
+    still(&mut select, deletion, changed_until_ms);
+    match deletion {
+        Deletion::OfVault(_) => {
+            select.push(" AND f.name >= ").bind(from.to_vec()).push(" ORDER BY f.name")
+        }
+        _ => select.push(" ORDER BY f.trashed_at_ms"),
+    };
+    select.push(" LIMIT ").bind(sql(most as u64));
+    select
+}
+
+/// Adds the condition that file `f` is still to be deleted.
+fn still(select: &mut Statement, deletion: &Deletion, changed_until_ms: Option<u64>) {
     match deletion {
         Deletion::Files(_) => select.push("1 = 1"),
         Deletion::OfVault(vault) => select.push("f.vault = ").bind(vault.to_string()),
@@ -63,34 +118,45 @@ fn still(select: &mut Statement, deletion: &Deletion) {
             select.push("f.trashed_at_ms > 0 AND f.trashed_at_ms < ").bind(sql(*before_ms))
         }
     };
+    if let Some(until_ms) = changed_until_ms {
+        select.push(" AND f.changed_at_ms <= ").bind(sql(until_ms));
+    }
 }
 
-/// Deletes those of these files that are still to be deleted, and says of which bytes they were, and what led to them.
+/// Deletes those of these files that are still to be deleted.
 async fn delete(
     tx: &mut Tx,
     ids: &[String],
     deletion: &Deletion,
-) -> Result<(Vec<Vec<u8>>, Vec<Name>, Vec<Involved>), StoreError> {
-    let mut lock = Statement::new(tx, "UPDATE vaults SET files = files WHERE id IN ");
-    lock.push("(SELECT vault FROM files WHERE id IN ").list(ids.iter().cloned()).push(")");
-    lock.build().execute(&mut **tx).await?;
+    changed_until_ms: Option<u64>,
+) -> Result<Deleted, StoreError> {
+    if ids.is_empty() {
+        return Ok(Deleted::default());
+    }
+    lock_vaults_of(tx, ids, None).await?;
+    // A file may have been restored, moved or replaced before the lock. As a column, the condition cannot make the planner
+    // scan a vault.
+    let mut select = Statement::new(tx, "SELECT f.id, CAST(CASE WHEN ");
+    still(&mut select, deletion, changed_until_ms);
+    select.push(" THEN 1 ELSE 0 END AS BIGINT) FROM files f WHERE f.id IN ");
+    select.list(ids.iter().cloned());
+    let ids: Vec<(String, i64)> = select.build_as().fetch_all(&mut **tx).await?;
+    let ids: Vec<String> = ids.into_iter().filter(|(_, is)| *is == 1).map(|(id, _)| id).collect();
+    if ids.is_empty() {
+        return Ok(Deleted::default());
+    }
     let mut select = Statement::new(
         tx,
-        "SELECT f.id, f.vault, r.blob, b.length, r.created_by FROM files f JOIN versions r ON r.file = f.id \
-         JOIN blobs b ON b.id = r.blob WHERE f.id IN ",
+        "SELECT f.id, f.vault, r.blob, b.length, r.created_by, \
+         (SELECT v.owner FROM vaults v WHERE v.id = f.vault) \
+         FROM files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob WHERE f.id IN ",
     );
-    // Whoever had a vault first may have restored a file, or moved it.
-    select.list(ids.iter().cloned()).push(" AND ");
-    still(&mut select, deletion);
-    let found: Vec<(String, String, Vec<u8>, i64, String)> =
+    select.list(ids.iter().cloned());
+    let found: Vec<(String, String, Vec<u8>, i64, String, String)> =
         select.build_as().fetch_all(&mut **tx).await?;
-    let ids: BTreeSet<&str> = found.iter().map(|(id, ..)| id.as_str()).collect();
-    if ids.is_empty() {
-        return Ok(Default::default());
-    }
     let mut counts: BTreeMap<&str, (BTreeSet<&str>, i64)> = BTreeMap::new();
     let mut of_keys: BTreeMap<&str, i64> = BTreeMap::new();
-    for (id, vault, _, length, key) in &found {
+    for (id, vault, _, length, key, _) in &found {
         let (files, bytes) = counts.entry(vault).or_default();
         files.insert(id);
         *bytes += length;
@@ -114,60 +180,51 @@ async fn delete(
     let gone: Vec<(String, String, Vec<u8>, i64)> = delete.build_as().fetch_all(&mut **tx).await?;
     // Nothing led to those in the trash, and others may have their names.
     let led = gone.iter().filter(|(.., trashed_at_ms)| *trashed_at_ms == 0);
-    let names = led.map(|(_, vault, name, _)| names::nowhere(vault, name)).collect();
+    let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
+    let names = led.map(|(_, vault, name, _)| (vault.clone(), text(name))).collect();
     let file = |(id, vault, name, _): (String, String, Vec<u8>, i64)| Involved::Gone {
         id,
         vault,
-        name: String::from_utf8_lossy(&name).into_owned(),
+        name: text(&name),
     };
     let files = gone.into_iter().map(file).collect();
-    Ok((found.into_iter().map(|(_, _, blob, ..)| blob).collect(), names, files))
+    let owners = found.into_iter().map(|(_, _, blob, .., owner)| (blob, owner)).collect();
+    let released = release(tx, &owners).await?;
+    let count = released.iter().map(|it| it.content.blob()).collect::<BTreeSet<_>>().len();
+    Ok(Deleted { blobs: sharing::unused(tx, &released).await?, released: count, names, files })
 }
 
-/// Forgets those of these blobs that no version is any more, and says where edges have them.
-async fn forget(tx: &mut Tx, blobs: &[Vec<u8>]) -> Result<Vec<BlobId>, StoreError> {
-    // Whoever uploads the same bytes now waits, and is seen by the next statement if they came first.
-    let mut lock = Statement::new(tx, "UPDATE blobs SET state = state WHERE id IN ");
-    lock.list(blobs.iter().cloned());
-    lock.build().execute(&mut **tx).await?;
-    let mut delete = Statement::new(tx, "DELETE FROM blobs WHERE id IN ");
-    delete.list(blobs.iter().cloned());
-    delete.push(
-        " AND NOT EXISTS (SELECT 1 FROM versions r WHERE r.blob = blobs.id) \
-         RETURNING content, owner, LENGTH(digest)",
-    );
-    let gone: Vec<(Vec<u8>, String, i64)> = delete.build_as().fetch_all(&mut **tx).await?;
-    let (mut removed, mut linked) = (Vec::new(), BTreeSet::new());
-    for (content, owner, digest) in gone.into_iter().filter(|(content, ..)| !content.is_empty()) {
-        let blob = ContentId::try_from(&content[..]).map_err(|_| super::DAMAGED)?.blob();
-        if digest > 0 {
-            removed.push(blob);
-        } else {
-            linked.insert((blob, owner));
+/// Deletes the rows of `blobs` that no version refers to any more, and returns those that edges may have cached.
+/// `owners` maps each row's key to the owner of the file that was deleted.
+async fn release(
+    tx: &mut Tx,
+    owners: &BTreeMap<Vec<u8>, String>,
+) -> Result<Vec<Released>, StoreError> {
+    let (keys, mut released) = (Vec::from_iter(owners.keys()), Vec::new());
+    for keys in keys.chunks(ROWS) {
+        let keys = || keys.iter().map(|key| (*key).clone());
+        // Whoever uploads the same bytes now waits, and is seen by the next statement if they came first.
+        if sharing::is_postgres(tx) {
+            let mut lock = Statement::new(tx, "SELECT 1 FROM blobs WHERE id IN ");
+            lock.list(keys()).push(" ORDER BY id FOR UPDATE");
+            lock.build().execute(&mut **tx).await?;
+        }
+        let mut delete = Statement::new(tx, "DELETE FROM blobs WHERE id IN ");
+        delete.list(keys()).push(
+            " AND NOT EXISTS (SELECT 1 FROM versions r WHERE r.blob = blobs.id) \
+             RETURNING id, content, LENGTH(digest), received_at_ms",
+        );
+        let gone: Vec<(Vec<u8>, Vec<u8>, i64, i64)> =
+            delete.build_as().fetch_all(&mut **tx).await?;
+        for (key, content, digest, received_at_ms) in gone {
+            if !content.is_empty() {
+                released.push(Released {
+                    content: content[..].try_into().map_err(|_| super::DAMAGED)?,
+                    owner: owners.get(&key).cloned().unwrap_or_default(),
+                    uploaded_at_ms: (digest > 0).then_some(received_at_ms),
+                });
+            }
         }
     }
-    let shared = shared(tx, &linked).await?;
-    removed.extend(linked.into_iter().map(|(blob, _)| blob).filter(|blob| !shared.contains(blob)));
-    Ok(removed)
-}
-
-/// Those of these blobs in which something of other owners lies, too. Anybody may link to them, and edges remove a quilt as a
-/// whole.
-async fn shared(
-    tx: &mut Tx,
-    linked: &BTreeSet<(BlobId, String)>,
-) -> Result<BTreeSet<BlobId>, StoreError> {
-    if linked.is_empty() {
-        return Ok(BTreeSet::new());
-    }
-    let mut select = Statement::new(tx, "WITH gone (place, behind, owner) AS (VALUES ");
-    select.rows(linked, |row, (blob, owner)| {
-        row.bind(blob.as_bytes().to_vec()).bind(behind(blob)).bind(owner.clone());
-    });
-    select.push(
-        ") SELECT DISTINCT g.place FROM gone g WHERE EXISTS (SELECT 1 FROM blobs b \
-         WHERE b.content >= g.place AND b.content < g.behind AND b.owner <> g.owner)",
-    );
-    let found: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut **tx).await?;
-    found.iter().map(|id| super::blob(id)).collect()
+    Ok(released)
 }

@@ -1,85 +1,244 @@
-//! The content of files that have something in common.
+//! The content of the files that a selector matches, read page by page on a reader.
 
-use wcdn_proto::BlobId;
+pub(in crate::store) mod sharing;
+#[cfg(test)]
+pub(crate) mod tests;
 
+use sqlx::AnyConnection;
+
+use self::sharing::Claims;
 use super::blob;
 use crate::{
-    model::{
-        file_change::{MOST_SELECTED, Selector},
-        vault::Reach,
-    },
+    model::{change::bulk::Cursor, file_change::Selector, vault::Reach},
     store::{
-        Store, StoreError, Tx,
+        ROWS, Store, StoreError,
         files::list::end_of,
         statement::Statement,
         vaults::{composed, escaped, within},
     },
 };
 
-/// The blobs that edges may have of all versions of these files, by id, at most [`MOST_SELECTED`].
-pub(in crate::store) async fn blobs(
-    tx: &mut Tx,
-    selector: &Selector,
-) -> Result<Vec<BlobId>, StoreError> {
-    let mut select = Statement::new(tx, "SELECT DISTINCT substr(b.content, 1, 32) AS id FROM ");
-    matching(&mut select, selector);
-    if let Some(after) = &selector.after {
-        select.push(" AND substr(b.content, 1, 32) > ").bind(after.as_bytes().to_vec());
+/// Number of files examined per page, whether they match or not.
+const PAGE: u16 = 240;
+
+/// A tag with more subjects than this is found by scanning vaults instead of the tag index.
+const MAX_TAGGED: i64 = 50_000;
+
+/// A file's ID and name, and 1 if the selector matches it.
+type Examined = (String, Vec<u8>, i64);
+
+impl Store {
+    /// Returns the blobs of all versions of the matching files on the next page, and advances the cursor. A page may be empty
+    /// before the cursor reaches [`Cursor::End`].
+    pub(crate) async fn select_page(
+        &self,
+        selector: &Selector,
+        cursor: &mut Cursor,
+    ) -> Result<Claims, StoreError> {
+        let on = &mut *self.readers.acquire().await?;
+        let files;
+        (files, *cursor) = match &*cursor {
+            Cursor::Start => (Vec::new(), start(on, selector).await?),
+            Cursor::Tagged { after } => tagged(on, selector, after).await?,
+            Cursor::NextVault { after, only_tagged } => {
+                (Vec::new(), next_vault(on, selector, after, *only_tagged).await?)
+            }
+            Cursor::InVault { id, from, only_tagged } => {
+                let (files, from) = in_vault(on, selector, id, from).await?;
+                let (id, only_tagged) = (id.clone(), *only_tagged);
+                match from {
+                    Some(from) => (files, Cursor::InVault { id, from, only_tagged }),
+                    None => (files, Cursor::NextVault { after: id, only_tagged }),
+                }
+            }
+            Cursor::End => (Vec::new(), Cursor::End),
+        };
+        let ids: Vec<String> = files.into_iter().filter(|it| it.2 == 1).map(|it| it.0).collect();
+        let mut claims = Claims::new();
+        for ids in ids.chunks(ROWS) {
+            let select = contents(on, &selector.reach, ids).build_as::<(Vec<u8>, i64)>();
+            for (id, since) in select.fetch_all(&mut *on).await? {
+                claims.insert(blob(&id)?, since);
+            }
+        }
+        Ok(claims)
     }
-    select.push(" ORDER BY id LIMIT ").bind(i64::from(MOST_SELECTED));
-    let found: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut **tx).await?;
-    found.iter().map(|id| blob(id)).collect()
+
+    /// How many blobs a purge of these files would remove.
+    pub(crate) async fn count_selected(&self, selector: &Selector) -> Result<u64, StoreError> {
+        let mut readers = self.readers.acquire().await?;
+        let mut count = Statement::new(
+            &readers,
+            "SELECT COUNT(DISTINCT substr(b.content, 1, 32)) FROM files f \
+             JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob \
+             WHERE length(b.content) > 0 AND f.vault IN (SELECT v.id FROM vaults v WHERE 1 = 1",
+        );
+        vault_matches(&mut count, selector);
+        count.push(")");
+        brought(&mut count, &selector.reach);
+        if let Some(tag) = &selector.tag {
+            count.push(" AND f.id IN (SELECT subject FROM tagged WHERE tag = ").bind(tag.clone());
+            count.push(
+                " UNION SELECT g.id FROM tagged t JOIN files g ON g.vault = t.subject WHERE t.tag = ",
+            );
+            count.bind(tag.clone()).push(")");
+        }
+        name_matches(&mut count, selector);
+        let count: i64 = count.build_scalar().fetch_one(&mut *readers).await?;
+        Ok(crate::store::number(count))
+    }
 }
 
-/// Versions of files that fit, and their bytes. It begins with vaults or tags, since each is a small part of all.
-fn matching(select: &mut Statement, selector: &Selector) {
-    let Selector { vault, owner, tag, prefix, pattern, reach, after: _ } = selector;
-    select.push(
-        "files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob \
-         WHERE length(b.content) > 0 AND f.vault IN (SELECT v.id FROM vaults v WHERE 1 = 1",
+/// Chooses the shorter scan: the subjects of the tag, or the files of the vaults.
+async fn start(on: &mut AnyConnection, selector: &Selector) -> Result<Cursor, StoreError> {
+    let by_vault = Cursor::NextVault { after: String::new(), only_tagged: false };
+    let Some(tag) = &selector.tag else { return Ok(by_vault) };
+    let mut files = Statement::new(
+        on,
+        "SELECT CAST(COALESCE(SUM(v.files), 0) AS BIGINT) FROM vaults v WHERE 1 = 1",
     );
-    if let Some(vault) = vault {
+    vault_matches(&mut files, selector);
+    let files: i64 = files.build_scalar().fetch_one(&mut *on).await?;
+    let beyond: Option<String> = sqlx::query_scalar(
+        "SELECT subject FROM tagged WHERE tag = $1 ORDER BY subject LIMIT 1 OFFSET $2",
+    )
+    .bind(tag)
+    .bind(files.clamp(0, MAX_TAGGED))
+    .fetch_optional(on)
+    .await?;
+    Ok(if beyond.is_some() { by_vault } else { Cursor::Tagged { after: String::new() } })
+}
+
+/// Examines the next files that have the tag themselves.
+async fn tagged(
+    on: &mut AnyConnection,
+    selector: &Selector,
+    after: &str,
+) -> Result<(Vec<Examined>, Cursor), StoreError> {
+    let subjects: Vec<String> = sqlx::query_scalar(
+        "SELECT subject FROM tagged WHERE tag = $1 AND subject > $2 ORDER BY subject LIMIT $3",
+    )
+    .bind(selector.tag.as_deref().unwrap_or_default())
+    .bind(after)
+    .bind(i64::from(PAGE))
+    .fetch_all(&mut *on)
+    .await?;
+    let Some(after) = subjects.last().cloned() else {
+        return Ok((Vec::new(), Cursor::NextVault { after: String::new(), only_tagged: true }));
+    };
+    let mut select = examine(on, selector);
+    select.push("f.id IN ").list(subjects);
+    Ok((select.build_as().fetch_all(on).await?, Cursor::Tagged { after }))
+}
+
+async fn next_vault(
+    on: &mut AnyConnection,
+    selector: &Selector,
+    after: &str,
+    only_tagged: bool,
+) -> Result<Cursor, StoreError> {
+    let mut select = Statement::new(on, "SELECT v.id FROM vaults v WHERE v.id > ");
+    select.bind(after.to_owned());
+    vault_matches(&mut select, selector);
+    if let Some(tag) = selector.tag.as_ref().filter(|_| only_tagged) {
+        select.push(" AND (SELECT 1 FROM tagged t WHERE t.subject = v.id AND t.tag = ");
+        select.bind(tag.clone()).push(") = 1");
+    }
+    select.push(" ORDER BY v.id LIMIT 1");
+    let id: Option<String> = select.build_scalar().fetch_optional(on).await?;
+    let from = selector.prefix.clone().unwrap_or_default().into_bytes();
+    Ok(id.map_or(Cursor::End, |id| Cursor::InVault { id, from, only_tagged }))
+}
+
+/// Examines the next files of a vault. Also returns where the page after it starts, if there may be one.
+async fn in_vault(
+    on: &mut AnyConnection,
+    selector: &Selector,
+    vault: &str,
+    from: &[u8],
+) -> Result<(Vec<Examined>, Option<Vec<u8>>), StoreError> {
+    let page = vault_page(on, selector, vault, from).build_as();
+    let mut files: Vec<Examined> = page.fetch_all(&mut *on).await?;
+    let Some((_, last, _)) = files.get(usize::from(PAGE) - 1).cloned() else {
+        return Ok((files, None));
+    };
+    // Files in the trash can share a name, and the limit may have split them.
+    let mut rest = examine(on, selector);
+    rest.push("f.vault = ").bind(vault.to_owned()).push(" AND f.name = ").bind(last.clone());
+    files.retain(|(_, name, _)| *name != last);
+    files.extend(rest.build_as::<Examined>().fetch_all(on).await?);
+    Ok((files, Some([&last[..], &[0]].concat())))
+}
+
+fn vault_page(on: &AnyConnection, selector: &Selector, vault: &str, from: &[u8]) -> Statement {
+    let mut select = examine(on, selector);
+    select.push("f.vault = ").bind(vault.to_owned()).push(" AND f.name >= ").bind(from.to_vec());
+    if let Some(end) = selector.prefix.as_ref().and_then(|prefix| end_of(prefix.as_bytes())) {
+        select.push(" AND f.name < ").bind(end);
+    }
+    select.push(" ORDER BY f.name LIMIT ").bind(i64::from(PAGE));
+    select
+}
+
+/// Starts a statement that returns [`Examined`] rows. The selector is a column, not a condition, so the cost of a page does not
+/// depend on how many files match.
+fn examine(on: &AnyConnection, selector: &Selector) -> Statement {
+    let mut select = Statement::new(
+        on,
+        "SELECT f.id, f.name, (SELECT COUNT(*) FROM vaults v WHERE v.id = f.vault",
+    );
+    file_matches(&mut select, selector);
+    select.push(") FROM files f WHERE ");
+    select
+}
+
+fn contents(on: &AnyConnection, reach: &Reach, files: &[String]) -> Statement {
+    let mut select = Statement::new(
+        on,
+        "SELECT substr(b.content, 1, 32), b.received_at_ms FROM versions r \
+         JOIN blobs b ON b.id = r.blob WHERE length(b.content) > 0 AND r.file IN ",
+    );
+    select.list(files.iter().cloned());
+    brought(&mut select, reach);
+    select
+}
+
+/// Adds the conditions on file `f` in vault `v`.
+fn file_matches(select: &mut Statement, selector: &Selector) {
+    vault_matches(select, selector);
+    name_matches(select, selector);
+    if let Some(tag) = &selector.tag {
+        select.push(
+            " AND (SELECT COUNT(*) FROM tagged t WHERE t.subject IN (f.id, f.vault) AND t.tag = ",
+        );
+        select.bind(tag.clone()).push(") > 0");
+    }
+}
+
+/// Adds the conditions on vault `v`.
+fn vault_matches(select: &mut Statement, selector: &Selector) {
+    if let Some(vault) = &selector.vault {
         select.push(" AND (v.id = ").bind(vault.clone());
         // Its letters may be written in two ways.
         select.push(" OR v.name IN ").list([vault.clone(), composed(vault)]).push(")");
     }
-    if let Some(owner) = owner {
+    if let Some(owner) = &selector.owner {
         select.push(" AND v.owner = ").bind(owner.clone());
     }
-    within(select, reach);
-    select.push(")");
-    brought(select, reach);
-    if let Some(tag) = tag {
-        select.push(" AND f.id IN (SELECT subject FROM tagged WHERE tag = ").bind(tag.clone());
-        select.push(
-            " UNION SELECT g.id FROM tagged t JOIN files g ON g.vault = t.subject WHERE t.tag = ",
-        );
-        select.bind(tag.clone()).push(")");
-    }
-    if let Some(prefix) = prefix {
+    within(select, &selector.reach);
+}
+
+/// Adds the conditions on the name of file `f`.
+fn name_matches(select: &mut Statement, selector: &Selector) {
+    if let Some(prefix) = &selector.prefix {
         select.push(" AND f.name >= ").bind(prefix.as_bytes().to_vec());
         if let Some(end) = end_of(prefix.as_bytes()) {
             select.push(" AND f.name < ").bind(end);
         }
     }
-    if let Some(pattern) = pattern {
+    if let Some(pattern) = &selector.pattern {
         select.push(" AND f.folded LIKE ").bind(like(pattern)).push(" ESCAPE '\\'");
     }
-}
-
-/// A file that a blob is, or one in it if it is a quilt.
-fn files_of(select: &mut Statement, id: &BlobId, reach: &Reach) {
-    select.push(
-        "blobs b JOIN versions r ON r.blob = b.id JOIN files f ON f.id = r.file \
-         JOIN vaults v ON v.id = f.vault WHERE b.content >= ",
-    );
-    select.bind(id.as_bytes().to_vec());
-    if let Some(end) = end_of(id.as_bytes()) {
-        select.push(" AND b.content < ").bind(end);
-    }
-    within(select, reach);
-    brought(select, reach);
-    select.push(" LIMIT 1");
 }
 
 /// Leaves out content of which no byte was here, unless a caller may touch everything: anybody can have a file that is a
@@ -93,91 +252,4 @@ fn brought(select: &mut Statement, reach: &Reach) {
 /// What names look like, as LIKE has it.
 fn like(pattern: &str) -> String {
     escaped(&pattern.to_lowercase()).replace('*', "%").replace('?', "_")
-}
-
-impl Store {
-    /// How many blobs a purge of these files would remove.
-    pub(crate) async fn count_selected(&self, selector: &Selector) -> Result<u64, StoreError> {
-        let mut readers = self.readers.acquire().await?;
-        let mut count =
-            Statement::new(&readers, "SELECT COUNT(DISTINCT substr(b.content, 1, 32)) FROM ");
-        matching(&mut count, selector);
-        let count: i64 = count.build_scalar().fetch_one(&mut *readers).await?;
-        Ok(crate::store::number(count))
-    }
-
-    /// Which of these blobs no file is that a caller may touch.
-    pub(crate) async fn out_of_reach(
-        &self,
-        reach: &Reach,
-        ids: &[BlobId],
-    ) -> Result<Vec<BlobId>, StoreError> {
-        let mut readers = self.readers.acquire().await?;
-        let mut beyond = Vec::new();
-        for id in ids {
-            let mut select = Statement::new(&readers, "SELECT 1 FROM ");
-            files_of(&mut select, id, reach);
-            let found: Option<i64> = select.build_scalar().fetch_optional(&mut *readers).await?;
-            if found.is_none() {
-                beyond.push(*id);
-            }
-        }
-        Ok(beyond)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use sqlx::{AnyConnection, Row as _};
-
-    use super::*;
-    use crate::{model::vault::VaultId, store::testing::Backend};
-
-    #[test]
-    fn a_pattern_stands_for_itself_but_for_its_signs() {
-        assert_eq!(like("Img_*.p?g"), "img\\_%.p_g");
-        assert_eq!(like("100%"), "100\\%");
-    }
-
-    /// How SQLite reads, a step each.
-    async fn plan(
-        connection: &mut AnyConnection,
-        from: impl FnOnce(&mut Statement),
-    ) -> Vec<String> {
-        let mut select = Statement::new(connection, "SELECT b.content FROM ");
-        from(&mut select);
-        let steps = select.explained("EXPLAIN QUERY PLAN ").build();
-        let steps = steps.fetch_all(connection).await.unwrap();
-        steps.iter().map(|step| step.get("detail")).collect()
-    }
-
-    /// Whoever changes something waits for it.
-    #[tokio::test]
-    async fn a_purge_reads_versions_of_files_that_fit_and_of_no_others() {
-        let (_fresh, store) = Backend::Sqlite.store().await;
-        let mut connection = store.readers.acquire().await.unwrap();
-        let some = || Some("a".to_owned());
-        let (owners, vaults) = (vec!["a".to_owned()], vec![VaultId::new(1)]);
-        for reach in [Reach::All, Reach::Only { owners, vaults }] {
-            let (vault, owner, tag, prefix, pattern, after) = Default::default();
-            let none = Selector { vault, owner, tag, prefix, pattern, reach: reach.clone(), after };
-            for (selector, by) in [
-                (Selector { vault: some(), ..none.clone() }, "files_vault (vault=?)"),
-                (Selector { owner: some(), ..none.clone() }, "files_vault (vault=?)"),
-                (Selector { tag: some(), ..none.clone() }, "(id=?)"),
-                (Selector { prefix: some(), ..none.clone() }, "(vault=? AND name>? AND name<?)"),
-                (Selector { pattern: some(), ..none.clone() }, "files_vault (vault=?)"),
-                (Selector { tag: some(), prefix: some(), ..none }, "(id=?)"),
-            ] {
-                let steps = plan(&mut connection, |select| matching(select, &selector)).await;
-                let is_so = |step: &String| step.starts_with("SEARCH f ") && step.ends_with(by);
-                assert!(steps.iter().any(is_so), "{selector:?} {steps:#?}");
-                let mut scans = steps.iter().filter(|step| step.starts_with("SCAN "));
-                assert!(scans.all(|scan| scan.starts_with("SCAN v")), "{selector:?} {steps:#?}");
-            }
-            let id = BlobId::from_bytes([7; 32]);
-            let steps = plan(&mut connection, |select| files_of(select, &id, &reach)).await;
-            assert!(steps[0].starts_with("SEARCH b USING INDEX blobs_content"), "{steps:#?}");
-        }
-    }
 }

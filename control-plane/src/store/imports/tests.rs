@@ -8,7 +8,7 @@ use super::*;
 use crate::{
     model::{
         file::{FileId, FileName, NewVersion, ReceivedBlob},
-        file_change::Deletion,
+        file_change::{Deletion, Selector},
         import::{ImportFile, Link, Moved},
         vault::{Reach, Vault, VaultId, VaultSettings},
     },
@@ -274,8 +274,8 @@ async fn whoever_has_a_link_removes_no_quilt_of_others_from_caches(on: Backend) 
     };
     let (of_ann, of_ben) = (link(&scene.vault, 1).await, link(&others, 2).await);
     let reach = Reach::Only { owners: vec!["ben".to_owned()], vaults: Vec::new() };
-    assert_eq!(scene.store.out_of_reach(&reach, &[quilt]).await.unwrap(), [quilt]);
-    assert!(scene.store.out_of_reach(&Reach::All, &[quilt]).await.unwrap().is_empty());
+    assert!(scene.store.claims(&Selector::all(reach), &[quilt]).await.unwrap().is_empty());
+    assert_eq!(scene.store.claims(&Selector::all(Reach::All), &[quilt]).await.unwrap().len(), 1);
     assert!(removed(of_ben).await.is_empty(), "something of ann's lies there, too");
     assert_eq!(removed(of_ann).await, [quilt]);
 }

@@ -7,7 +7,7 @@ use wcdn_proto::{
     BlobId, Change, ContentId, KeyState, Name, Purge, Removable, pb::edge::v1::OriginPool,
 };
 
-use super::{Batch, Refused};
+use super::{Batch, Refused, bulk};
 use crate::{
     model::{
         audit::detail::Before,
@@ -16,17 +16,17 @@ use crate::{
     },
     store::{
         StoreError, blocks,
-        files::{
-            delete::{self, Deleted},
-            selected,
-        },
+        files::delete,
         keys,
-        names::{self, Moved},
+        names::{self, MOST_MOVED, Moved},
         pins::{self, Spared},
         read, sql,
         uploaded::{certify, copies},
     },
 };
+
+/// Maximum number of names published with a certification. The rest follow in the background.
+const MOST_CERTIFIED_NAMES: u32 = 2_000;
 
 /// What a change became, beyond what was asked for.
 #[derive(Debug, Default)]
@@ -37,6 +37,8 @@ pub(super) struct Effect {
     pub(super) withheld: Vec<ContentId>,
     /// What nobody refers to any more.
     pub(super) removed: Vec<BlobId>,
+    /// Number of blobs of the deleted files, including those that stay cached for other files.
+    pub(super) released: usize,
     /// Names that lead elsewhere by now.
     pub(super) names: Vec<Name>,
     /// Files that are gone, or that Walrus has by now.
@@ -48,16 +50,20 @@ impl Effect {
     pub(super) fn ids(&self, action: &Action) -> usize {
         match action {
             Action::MoveNames => self.names.len(),
-            _ => action.ids().max(self.removed.len()),
+            Action::Batch(batch) => {
+                let ids = batch.summary.as_ref().map_or(0, |summary| summary.ids);
+                usize::try_from(ids).unwrap_or(usize::MAX)
+            }
+            _ => action.ids().max(self.released),
         }
     }
 
     /// As events. Edges hear that a blob is withheld before they hear that Walrus has it, that before a name leads to it, and that a
     /// name leads elsewhere before its blob is removed.
     pub(super) fn changes(self, action: &Action) -> Vec<Change> {
-        let Self { key, withheld, removed, names, files: _ } = self;
+        let Self { key, withheld, removed, names, .. } = self;
         let mut changes = frame::split(Change::Block(withheld));
-        if !matches!(action, Action::DeleteFiles(_) | Action::MoveNames) {
+        if !matches!(action, Action::DeleteFiles(_) | Action::Batch(_) | Action::MoveNames) {
             changes.extend(action.changes(key));
         }
         changes.extend(frame::split(Change::Names(names)));
@@ -71,31 +77,23 @@ impl Effect {
 }
 
 impl Batch {
-    /// A request to replace the pool, of the one that is there, to purge files, of the blobs that they are, and to withhold bytes
+    /// A request to replace the pool, of the one that is there, and to withhold bytes
     /// or no longer to, by every name that they are known to have; any other as it is.
     pub(super) async fn resolved<'a>(
         &mut self,
         request: &'a Request,
-    ) -> Result<Result<Cow<'a, Request>, Refused>, StoreError> {
+    ) -> Result<Cow<'a, Request>, StoreError> {
         let action = match &request.action {
             Action::Origins { pool, replaces } => {
                 let (revision, replaces) = (self.present_pool().await?.revision, replaces.clone());
                 let pool = OriginPool { revision, ..pool.clone() };
                 Action::Origins { pool, replaces }
             }
-            Action::PurgeFiles { files, force } => {
-                let ids = selected::blobs(&mut self.tx, files).await?;
-                if ids.is_empty() {
-                    return Ok(Err(Refused::NoFiles));
-                }
-                let purge = Purge::Ids(ids);
-                if *force { Action::ForcedPurge(purge) } else { Action::Purge(purge) }
-            }
             Action::Block { ids, is_listed } => {
                 let names: Vec<&Removable> = ids.iter().map(|(id, _)| id).collect();
                 let called = copies::called(&mut self.tx, &names).await?;
                 if called.is_empty() {
-                    return Ok(Ok(Cow::Borrowed(request)));
+                    return Ok(Cow::Borrowed(request));
                 }
                 let ids = blocks::by_every_name(ids, &called);
                 Action::Block { ids, is_listed: *is_listed }
@@ -104,15 +102,15 @@ impl Batch {
                 let names: Vec<&Removable> = ids.iter().collect();
                 let called = copies::called(&mut self.tx, &names).await?;
                 if called.is_empty() {
-                    return Ok(Ok(Cow::Borrowed(request)));
+                    return Ok(Cow::Borrowed(request));
                 }
                 let all: BTreeSet<Removable> =
                     ids.iter().cloned().chain(called.into_iter().flatten()).collect();
                 Action::Unblock(all.into_iter().collect())
             }
-            _ => return Ok(Ok(Cow::Borrowed(request))),
+            _ => return Ok(Cow::Borrowed(request)),
         };
-        Ok(Ok(Cow::Owned(Request { action, ..request.clone() })))
+        Ok(Cow::Owned(Request { action, ..request.clone() }))
     }
 
     /// Why a request cannot be done, if it cannot. What can has its room from now on.
@@ -137,12 +135,15 @@ impl Batch {
                 let purge = Purge::Ids(Removable::kept_under(content));
                 self.spared(&purge).await?.map(Refused::Pinned)
             }
+            Action::Batch(batch) if !batch.unless_pinned.is_empty() => {
+                self.spared(&Purge::Ids(batch.unless_pinned.clone())).await?.map(Refused::Pinned)
+            }
             Action::ForcedPurge(_)
             | Action::PurgeContent { .. }
             | Action::Unblock(_)
             | Action::Unpin(_)
             | Action::Key(_)
-            | Action::PurgeFiles { .. }
+            | Action::Batch(_)
             | Action::DeleteFiles(_)
             | Action::Certify(_)
             | Action::MoveNames
@@ -180,8 +181,22 @@ impl Batch {
                 }
             }
             Action::DeleteFiles(deletion) => {
-                let Deleted { blobs, names, files } = delete::files(tx, deletion).await?;
-                (effect.removed, effect.names, effect.files) = (blobs, names, files);
+                let deleted = delete::files(tx, deletion).await?;
+                let nowhere =
+                    |(vault, name): &(String, String)| names::nowhere(vault, name.as_bytes());
+                effect.names = deleted.names.iter().map(nowhere).collect();
+                (effect.removed, effect.files) = (deleted.blobs, deleted.files);
+                effect.released = deleted.released;
+            }
+            Action::Batch(batch) => {
+                if let Some(lease) = &batch.completes
+                    && !bulk::complete(tx, lease).await?
+                {
+                    return Ok(Err(Refused::Superseded));
+                }
+                let places = batch.names.iter().cloned().map(|(vault, name)| (vault, name.into()));
+                effect.names = names::resolve(tx, places.collect()).await?;
+                effect.removed.clone_from(&batch.blobs);
             }
             Action::Certify(certified) => match certify::blobs(tx, certified, at).await {
                 // Whoever else is in the transaction need not suffer.
@@ -197,23 +212,27 @@ impl Batch {
                     effect.withheld = blocks::complete(tx, &called, at).await?;
                     self.blocks.added(effect.withheld.len() as u64);
                     if moved > 0 {
-                        effect.names = names::take(tx, Moved::WithBlobs).await?;
+                        let most =
+                            u32::try_from(moved).unwrap_or(u32::MAX).saturating_add(MOST_MOVED);
+                        let most = most.min(MOST_CERTIFIED_NAMES);
+                        effect.names = names::take_at_most(tx, Moved::WithBlobs, most).await?;
                     }
                 }
             },
+            Action::MoveNames if !request.is_noted() => {
+                for moved in [Moved::ByCallers, Moved::WithBlobs] {
+                    effect.names.extend(names::take_at_most(tx, moved, MOST_MOVED).await?);
+                }
+            }
             Action::MoveNames => {
                 // Whoever asks had moved names before this transaction: those are told once for all.
                 if !std::mem::replace(&mut self.has_told_names, true) {
                     effect.names = names::take(tx, Moved::ByCallers).await?;
                 }
-                if !request.is_noted() {
-                    effect.names.extend(names::take(tx, Moved::WithBlobs).await?);
-                }
             }
             Action::Purge(_)
             | Action::ForcedPurge(_)
             | Action::PurgeContent { .. }
-            | Action::PurgeFiles { .. }
             | Action::Origins { .. }
             | Action::Barrier => {}
         }

@@ -7,6 +7,7 @@ use wcdn_proto::CertifiedBlob;
 use super::*;
 use crate::{
     model::{
+        change::bulk::Cursor,
         file::{File, FileName, NewVersion, ReceivedBlob},
         file_change::{Certification, Certified, Deletion, Selector},
         vault::{Reach, Vault, VaultId, VaultSettings},
@@ -175,7 +176,6 @@ async fn files_are_found_by_what_they_have_in_common(on: Backend) {
         prefix: None,
         pattern: None,
         reach: Reach::All,
-        after: None,
     };
     let some = |text: &str| Some(text.to_owned());
     let bound = Reach::Only { owners: vec!["ann".to_owned()], vaults: Vec::new() };
@@ -188,19 +188,17 @@ async fn files_are_found_by_what_they_have_in_common(on: Backend) {
         (Selector { prefix: some("img/"), ..none.clone() }, 3),
         (Selector { pattern: some("*.png"), ..none.clone() }, 2),
         (Selector { pattern: some("*.png"), reach: bound.clone(), ..none.clone() }, 1),
-        (Selector { prefix: some("img/"), after: Some(blob(2)), ..none.clone() }, 1),
+        (Selector { tag: some("no"), ..none.clone() }, 0),
     ] {
-        let purge = Action::PurgeFiles { files: selector.clone().into(), force: false };
-        assert_eq!(change(&store, purge).await.unwrap().ids, count, "{selector:?}");
-        if selector.after.is_none() {
-            assert_eq!(store.count_selected(&selector).await.unwrap(), count, "{selector:?}");
+        let (mut cursor, mut found) = (Cursor::Start, BTreeMap::new());
+        while cursor != Cursor::End {
+            found.extend(store.select_page(&selector, &mut cursor).await.unwrap());
         }
+        assert_eq!(found.len() as u64, count, "{selector:?}");
+        assert_eq!(store.count_selected(&selector).await.unwrap(), count, "{selector:?}");
+        let claims = store.claims(&selector, &[blob(1), blob(2), blob(3), blob(9)]).await;
+        assert_eq!(claims.unwrap(), found, "{selector:?}");
     }
-    let purge =
-        Action::PurgeFiles { files: Selector { tag: some("no"), ..none }.into(), force: false };
-    assert_eq!(change(&store, purge).await.unwrap_err(), Refused::NoFiles);
-    let beyond = store.out_of_reach(&bound, &[blob(1), blob(3), blob(9)]).await.unwrap();
-    assert_eq!(beyond, [blob(3), blob(9)]);
 }
 
 async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {

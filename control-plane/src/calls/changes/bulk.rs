@@ -1,0 +1,83 @@
+//! Requests that may need a bulk job: starting it, and waiting for it.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
+use wcdn_proto::pb::admin::v1 as admin;
+
+use super::{append, note_refused};
+use crate::{
+    auth::Caller,
+    model::{
+        change::{Action, CommittedChange, bulk::Job},
+        file_change::Deletion,
+        vault::VaultId,
+    },
+    records::Records,
+    refusal::Refusal,
+    store::now_ms,
+};
+
+/// How long a request waits for its job. It is below the default `limits.call_timeout`.
+const WAIT: Duration = Duration::from_secs(20);
+
+/// Time reserved for the response before the caller's deadline.
+const MARGIN: Duration = Duration::from_secs(2);
+
+/// Interval between checks whether another control plane has finished the job.
+const POLL: Duration = Duration::from_secs(1);
+
+/// Whether a change is the provisional one of a job that is still running.
+pub(crate) fn is_running(change: &admin::Change) -> bool {
+    change.committed_at_ms == 0
+}
+
+/// Deletes files: a few in the log's transaction, more in a job. The job also deletes the vault `removes` at its end.
+pub(crate) async fn delete_files(
+    records: &Records,
+    caller: &Caller,
+    deletion: Deletion,
+    removes: Option<VaultId>,
+) -> Result<admin::Change, Refusal> {
+    if records.store.in_time(records.store.is_small(&deletion)).await? {
+        return append(records, Action::DeleteFiles(deletion), caller, None).await;
+    }
+    run(records, caller, Job { removes, ..Job::deletion(caller.author(), deletion, now_ms()) })
+        .await
+}
+
+/// Starts a job and waits for it, at most until shortly before the caller's deadline. The job continues either way.
+pub(super) async fn run(
+    records: &Records,
+    caller: &Caller,
+    job: Job,
+) -> Result<admin::Change, Refusal> {
+    let deadline = caller.deadline.and_then(|deadline| deadline.checked_sub(MARGIN));
+    let until = deadline.into_iter().fold(Instant::now() + WAIT, Instant::min);
+    let (mut finished, kind, store) =
+        (records.log.finished_jobs(), job.summary.kind(), &records.store);
+    let id = records.log.submit(store, job).await.map_err(Refusal::from);
+    let id = id.inspect_err(|refusal| note_refused(records, kind, caller.author(), refusal))?;
+    loop {
+        drop(timeout_at(until.min(Instant::now() + POLL), finished.changed()).await);
+        match running(records, &id).await? {
+            Some(change) if Instant::now() >= until => return Ok(change),
+            Some(_) => {}
+            None => {
+                let (change, _) =
+                    store.in_time(store.change(&id)).await?.ok_or(Refusal::StoreFailed)?;
+                return Ok(change.to_wire());
+            }
+        }
+    }
+}
+
+/// Returns the provisional change of a running job: its final ID, the count so far, and the current head of the log.
+pub(crate) async fn running(records: &Records, id: &str) -> Result<Option<admin::Change>, Refusal> {
+    let job = records.store.in_time(records.store.running_job(id)).await?;
+    Ok(job.map(|job| {
+        let (head, kind) = (records.log.head(), job.summary.kind().to_owned());
+        let (id, ids, by) = (job.lease.job, job.summary.ids, job.by.name);
+        CommittedChange { id, kind, first: head, last: head, committed_at_ms: 0, ids, by }.to_wire()
+    }))
+}

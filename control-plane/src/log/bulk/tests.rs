@@ -1,0 +1,147 @@
+use std::collections::BTreeSet;
+
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use wcdn_gossip::frame::SigningKey;
+use wcdn_proto::{Change, Purge};
+
+use super::*;
+use crate::{
+    log::{LogLimits, OnCommit},
+    metrics::Metrics,
+    model::{
+        author::Author,
+        change::{CommittedChange, bulk::Summary},
+        file_change::Selector,
+        vault::{Reach, VaultId},
+    },
+    store::{
+        files::selected::tests::seed,
+        log::Most,
+        now_ms,
+        testing::{Backend, add_file, on_both, wait_for_blocked},
+    },
+};
+
+on_both!(
+    a_large_purge_reaches_the_log_in_small_batches_and_is_one_change,
+    a_deletion_resumes_after_a_crash_and_purges_every_blob,
+    emptying_keeps_later_uploads_and_a_repeated_request_joins_the_job,
+);
+
+/// The events that a log has committed.
+#[derive(Default)]
+struct Published {
+    blobs: BTreeSet<BlobId>,
+    names: usize,
+    /// The most frames of one transaction.
+    most_frames: usize,
+}
+
+async fn start(store: &Store) -> (Log, Arc<Mutex<Published>>) {
+    let published = Arc::new(Mutex::new(Published::default()));
+    let sink = Arc::clone(&published);
+    let on_commit: OnCommit = Box::new(move |commit| {
+        let mut sink = sink.lock();
+        sink.most_frames = sink.most_frames.max(commit.frames.len());
+        for frame in commit.frames {
+            for (_, change) in frame.events().unwrap().iter() {
+                match change {
+                    Change::Purge(Purge::Ids(ids)) => sink.blobs.extend(ids),
+                    Change::Names(names) => sink.names += names.len(),
+                    _ => {}
+                }
+            }
+        }
+    });
+    let key = Arc::new(SigningKey::from_seed(&[7; 32]));
+    let limits = LogLimits { max_waiting: 9, most: Most { blocks: 1, pins: 1, keys: 1 } };
+    let (tasks, shutdown) = (TaskTracker::new(), CancellationToken::new());
+    let log = Log::start(store.clone(), key, limits, on_commit, Metrics::new().0, shutdown, &tasks);
+    (log.await.unwrap(), published)
+}
+
+/// Runs the worker until a job has finished, and returns the change of job `id`.
+async fn finish(log: &Log, store: &Store, id: &str) -> CommittedChange {
+    let mut finished = log.finished_jobs();
+    tokio::select! {
+        () = log.run_jobs(store) => {}
+        done = finished.changed() => done.unwrap(),
+    }
+    assert!(store.running_job(id).await.unwrap().is_none());
+    store.change(id).await.unwrap().unwrap().0
+}
+
+fn emptying(vault: &VaultId, now_ms: u64) -> Job {
+    Job::deletion(Author::program("test"), Deletion::OfVault(vault.clone()), now_ms)
+}
+
+async fn a_large_purge_reaches_the_log_in_small_batches_and_is_one_change(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    seed(&store, "ann", 0, 1_000).await;
+    seed(&store, "ben", 1_000, 10).await;
+    let (log, published) = start(&store).await;
+    let reach = Reach::Only { owners: vec!["ann".to_owned()], vaults: Vec::new() };
+    let task = Task::Purge { selector: Selector::all(reach), cursor: Cursor::Start };
+    let summary = Summary::of(&Action::Purge(Purge::All));
+    let job = Job::new(Author::program("test"), summary, task, 1);
+    let job = Job { token: Some("deploy".to_owned()), ..job };
+    let id = log.submit(&store, job.clone()).await.unwrap();
+    let lease = crate::model::change::bulk::Lease::new("chg_retry".to_owned());
+    assert_eq!(log.submit(&store, Job { lease, ..job }).await.unwrap(), id, "a retry joins it");
+    let change = finish(&log, &store, &id).await;
+    assert_eq!((change.ids, change.last), (1_000, log.head()));
+    assert_eq!(store.unsettled(0, 9).await.unwrap(), [change]);
+    let published = published.lock();
+    assert_eq!((published.blobs.len(), published.most_frames), (1_000, 10));
+}
+
+async fn a_deletion_resumes_after_a_crash_and_purges_every_blob(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let vault = seed(&store, "ann", 0, 200).await;
+    let mut job = Job { removes: Some(vault.clone()), ..emptying(&vault, now_ms()) };
+    store.submit_job(job.clone()).await.unwrap().unwrap();
+    // The process stops after deleting a batch, before the log has its events.
+    assert!(store.delete_batch(&mut job).await.unwrap());
+    assert!(store.claim_jobs(false).await.unwrap().is_empty(), "the lease is still valid");
+    store.run("UPDATE bulk_jobs SET until_ms = 0").await;
+    let (log, published) = start(&store).await;
+    let change = finish(&log, &store, &job.lease.job).await;
+    assert_eq!((change.kind.as_str(), change.ids), ("file.delete", 200));
+    assert!(store.vault("ann").await.unwrap().is_none());
+    assert!(!store.delete_batch(&mut job).await.unwrap(), "the old holder is fenced off");
+    let published = published.lock();
+    assert_eq!(published.blobs.len(), 200);
+    assert!(published.names >= 200 && published.most_frames <= 12, "{}", published.most_frames);
+}
+
+async fn emptying_keeps_later_uploads_and_a_repeated_request_joins_the_job(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let vault = seed(&store, "ann", 0, 100).await;
+    let (log, _) = start(&store).await;
+    let id = log.submit(&store, emptying(&vault, 0)).await.unwrap();
+    assert_eq!(log.submit(&store, emptying(&vault, 5)).await.unwrap(), id);
+    let later = add_file(&store, &vault, "later", 1).await;
+    finish(&log, &store, &id).await;
+    assert!(store.file(&later).await.unwrap().is_some());
+    assert_eq!(store.vault("ann").await.unwrap().unwrap().files, 1);
+}
+
+#[tokio::test]
+async fn a_purge_is_committed_while_a_deletion_batch_is_stuck() {
+    let (fresh, store) = Backend::Postgres.store().await;
+    let vault = seed(&store, "ann", 0, 100).await;
+    let (log, _) = start(&store).await;
+    let id = log.submit(&store, emptying(&vault, now_ms())).await.unwrap();
+    let other = fresh.open().await;
+    let mut blocker = other.write().await.unwrap();
+    sqlx::query("UPDATE vaults SET files = files").execute(&mut *blocker).await.unwrap();
+    let purge = async {
+        wait_for_blocked(&other, 1).await;
+        let action = Action::Purge(Purge::Ids(vec![BlobId::from_bytes([1; 32])]));
+        let change = log.append(Request { action, by: Author::program("ben"), token: None }).await;
+        blocker.commit().await.unwrap();
+        change.unwrap()
+    };
+    let (emptied, purged) = tokio::join!(finish(&log, &store, &id), purge);
+    assert_eq!((purged.last.seq, emptied.ids), (1, 100));
+}

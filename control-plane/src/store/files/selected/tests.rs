@@ -1,0 +1,167 @@
+use sqlx::{AssertSqlSafe, Row as _};
+use wcdn_proto::BlobId;
+
+use super::*;
+use crate::{
+    model::{file_change::Deletion, vault::VaultId},
+    store::{
+        files::delete,
+        testing::{Backend, add_vault, on_both},
+    },
+};
+
+on_both!(
+    a_scan_finds_every_file_even_if_many_share_a_name,
+    a_tenant_evicts_only_what_no_one_else_has_a_claim_on,
+    pages_and_claims_use_indexes,
+);
+
+/// Creates a vault, owned by `owner` and named after it, with certified files numbered from `first`.
+pub(crate) async fn seed(store: &Store, owner: &str, first: u32, count: u32) -> VaultId {
+    let vault = add_vault(store, owner).await;
+    let numbers = format!(
+        "WITH RECURSIVE n (i) AS (SELECT {} UNION ALL SELECT i + 1 FROM n WHERE i < {}) SELECT",
+        10_000_000 + first,
+        10_000_000 + first + count - 1
+    );
+    let file = "'fil_0000000000000000' || CAST(i AS TEXT)";
+    let blob = "CAST(CAST(i AS TEXT) || 'xxxxxxxxxxxxxxxxxxxxxxxx' AS BLOB)";
+    for statement in [
+        format!(
+            "INSERT INTO files (id, vault, name, folded, tags, metadata, current, latest, created_at_ms, \
+             changed_at_ms, trashed_at_ms, revision) {numbers} {file}, '{vault}', \
+             CAST(CAST(i AS TEXT) AS BLOB), CAST(i AS TEXT), '', '{{}}', 1, 1, 1, 1, 0, 1 FROM n"
+        ),
+        format!(
+            "INSERT INTO versions (file, number, blob, media_type, created_at_ms, created_by) \
+             {numbers} {file}, 1, {blob}, '', 1, 'test' FROM n"
+        ),
+        format!(
+            "INSERT INTO blobs (id, length, digest, owner, media_type, state, spool, epochs, batches, \
+             received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, object, end_epoch, \
+             cost_frost, certified_at_ms, served) {numbers} {blob}, 1, {blob}, '{owner}', '', 3, '', 1, 0, \
+             100, 0, 0, '', '', {blob}, '', '', 9, 0, 1, '' FROM n"
+        ),
+        format!("UPDATE vaults SET files = {count}, bytes = {count} WHERE id = '{vault}'"),
+    ] {
+        sqlx::query(AssertSqlSafe(statement)).execute(&store.writer).await.unwrap();
+    }
+    vault
+}
+
+/// Returns the blob ID of a seeded file.
+fn seeded(number: u32) -> BlobId {
+    let text = format!("{}{}", 10_000_000 + number, "x".repeat(24));
+    text.as_bytes().try_into().unwrap()
+}
+
+fn of(owner: &str) -> Selector {
+    Selector::all(Reach::Only { owners: vec![owner.to_owned()], vaults: Vec::new() })
+}
+
+async fn scan(store: &Store, selector: &Selector) -> Claims {
+    let (mut cursor, mut found) = (Cursor::Start, Claims::new());
+    while cursor != Cursor::End {
+        found.extend(store.select_page(selector, &mut cursor).await.unwrap());
+    }
+    found
+}
+
+#[test]
+fn a_pattern_stands_for_itself_but_for_its_signs() {
+    assert_eq!(like("Img_*.p?g"), "img\\_%.p_g");
+    assert_eq!(like("100%"), "100\\%");
+}
+
+async fn a_scan_finds_every_file_even_if_many_share_a_name(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    seed(&store, "ann", 0, 700).await;
+    seed(&store, "ben", 700, 5).await;
+    store
+        .run("UPDATE files SET trashed_at_ms = 1, name = '10000200' WHERE folded LIKE '100002%'")
+        .await;
+    store.run("INSERT INTO tagged (tag, subject) SELECT 'a', id FROM files WHERE folded LIKE '%0' OR folded > '10000350'").await;
+    assert_eq!(scan(&store, &of("ann")).await.len(), 700);
+    let tagged = |owner| Selector { tag: Some("a".to_owned()), ..of(owner) };
+    // The first scan follows the tag index. The second follows the vault, which is smaller.
+    assert_eq!(scan(&store, &tagged("ann")).await.len(), 36 + 349);
+    assert_eq!(scan(&store, &tagged("ben")).await.len(), 5);
+}
+
+async fn a_tenant_evicts_only_what_no_one_else_has_a_claim_on(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let ann = seed(&store, "ann", 0, 7).await;
+    seed(&store, "ben", 10, 4).await;
+    // Ben uploaded 0, imported 1 before Ann's upload and 2 after it, and has a patch of quilt 3.
+    for (row, content, digest, at) in
+        [(10, 0, 32, 200_i64), (11, 1, 0, 50), (12, 2, 0, 200), (13, 3, 32, 200)]
+    {
+        let patch: &[u8] = if row == 13 { &[1, 1, 0, 2, 0] } else { &[] };
+        sqlx::query(
+            "UPDATE blobs SET content = $1, digest = $2, received_at_ms = $3 WHERE id = $4",
+        )
+        .bind([&seeded(content).as_bytes()[..], patch].concat())
+        .bind(vec![1_u8; digest])
+        .bind(at)
+        .bind(seeded(row).as_bytes().to_vec())
+        .execute(&store.writer)
+        .await
+        .unwrap();
+    }
+    // The operator pinned 4 before Ann's upload and 5 after it.
+    for (number, at) in [(4, 50_i64), (5, 200)] {
+        let pin =
+            "INSERT INTO pins (content, note, pinned_by, pinned_at_ms) VALUES ($1, '', '', $2)";
+        let pin = sqlx::query(pin).bind(seeded(number).as_bytes().to_vec()).bind(at);
+        pin.execute(&store.writer).await.unwrap();
+    }
+    let all: Vec<BlobId> = (0..7).map(seeded).collect();
+    let claims = store.claims(&of("ann"), &all).await.unwrap();
+    assert_eq!(claims, scan(&store, &of("ann")).await);
+    assert_eq!(store.evictable(&of("ann").reach, &claims).await.unwrap(), [2, 5, 6].map(seeded));
+    assert_eq!(store.evictable(&Reach::All, &claims).await.unwrap(), all);
+    let claims = store.claims(&of("ben"), &all).await.unwrap();
+    assert_eq!(Vec::from_iter(claims.keys().copied()), [0, 3].map(seeded));
+    assert!(store.evictable(&of("ben").reach, &claims).await.unwrap().is_empty());
+    let mut tx = store.write().await.unwrap();
+    let deleted = delete::files(&mut tx, &Deletion::OfVault(ann)).await.unwrap();
+    assert_eq!((deleted.blobs, deleted.released), ([5, 6].map(seeded).to_vec(), 7));
+}
+
+async fn pages_and_claims_use_indexes(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let vault = seed(&store, "ann", 0, 20_000).await;
+    seed(&store, "ben", 20_000, 10).await;
+    let (explain, column) = match on {
+        Backend::Sqlite => ("EXPLAIN QUERY PLAN ", 3),
+        Backend::Postgres => {
+            store.run("ANALYZE").await;
+            ("EXPLAIN ", 0)
+        }
+    };
+    let some = || Some("1".to_owned());
+    let selector = Selector { prefix: some(), pattern: some(), ..of("ann") };
+    let (id, deletion) = (seeded(1), Deletion::OfVault(vault.clone()));
+    let mut tx = store.read_at_once().await.unwrap();
+    for statement in [
+        vault_page(&tx, &selector, vault.as_str(), b"1"),
+        delete::page_statement(&tx, &deletion, Some(9), b"", 48),
+        contents(&tx, &selector.reach, &["a".to_owned(), "b".to_owned()]),
+        sharing::claims_statement(&tx, &selector, &[id, seeded(2)]),
+        sharing::evictable_statement(&tx, &selector.reach, &[(&id, &1), (&seeded(2), &1)]),
+        sharing::unused_statement(&tx, &[((id, "ann"), 1), ((seeded(2), "ann"), 1)]),
+    ] {
+        let steps = statement.explained(explain).build().fetch_all(&mut *tx).await.unwrap();
+        let plan =
+            steps.iter().map(|step| step.get::<String, _>(column) + "\n").collect::<String>();
+        let slow = ["on files", "on versions", "on blobs"].map(|table| format!("Seq Scan {table}"));
+        let slow = slow.iter().map(String::as_str).chain([
+            "Sort",
+            "SCAN f",
+            "SCAN r",
+            "SCAN b",
+            "TEMP B-TREE",
+        ]);
+        assert!(!slow.into_iter().any(|step| plan.contains(step)), "{plan}");
+    }
+}
