@@ -13,6 +13,7 @@ mod conditions;
 mod connection;
 mod cordon;
 mod cors;
+mod download;
 pub mod error;
 pub mod http1;
 mod http2;

@@ -21,7 +21,7 @@ use self::{
 };
 use crate::{
     content::{
-        media_type::{MediaType, SNIFFED},
+        media_type::{MediaType, SNIFFED, TextEncoding},
         owner_headers::OwnerHeaders,
     },
     traffic::Tally,
@@ -130,6 +130,8 @@ pub struct Entry {
     /// What is told of it beyond its record, for a file of a quilt.
     owner_headers: Option<Arc<OwnerHeaders>>,
     slices: Box<[Bytes]>,
+    /// The text encoding of all of `slices`.
+    encoding: TextEncoding,
     /// The same in a file, for those that are sent often.
     sendfile: Option<Box<SendFile>>,
     held: Arc<Reservation>,
@@ -166,6 +168,7 @@ impl Entry {
             record,
             etag,
             owner_headers: None,
+            encoding: TextEncoding::of(slices.iter().map(|slice| &slice[..])),
             slices: slices.into(),
             sendfile,
             held: Arc::new(held),
@@ -187,6 +190,7 @@ impl Entry {
             etag,
             owner_headers: self.owner_headers.clone(),
             slices: self.slices.clone(),
+            encoding: self.encoding,
             sendfile: SendFile::of(self.record.length),
             held: Arc::clone(&self.held),
             tally: Tally::default(),
@@ -201,6 +205,7 @@ impl Entry {
             etag: self.etag.clone(),
             owner_headers: self.owner_headers.clone(),
             slices: self.slices.clone(),
+            encoding: self.encoding,
             sendfile: None,
             held: Arc::new(held),
             tally: Tally::default(),
@@ -214,6 +219,7 @@ impl Entry {
             etag: other.etag.clone(),
             owner_headers: other.owner_headers.clone(),
             slices: self.slices.clone(),
+            encoding: self.encoding,
             sendfile: None,
             held: Arc::clone(&self.held),
             tally: Tally::default(),
@@ -238,6 +244,24 @@ impl Entry {
     /// Where it is counted how often it is sent.
     pub(crate) fn tally(&self) -> &Tally {
         &self.tally
+    }
+
+    /// Returns the first slice of the body.
+    pub(crate) fn beginning(&self) -> &[u8] {
+        self.slices.first().map_or(&[], |slice| slice)
+    }
+
+    /// Whether `media` has the charset UTF-8, and the body is not that.
+    pub(crate) fn contradicts(&self, media: &MediaType) -> bool {
+        self.encoding == TextEncoding::Other && media.asserts_utf8()
+    }
+
+    /// Removes the charset from the entry's type if the body contradicts it, or is only a part of the blob.
+    pub(crate) fn with_checked_charset(mut self) -> Self {
+        if self.record.length < self.record.total || self.contradicts(&self.record.media) {
+            self.record.media = self.record.media.without_charset();
+        }
+        self
     }
 
     /// The body, in order.

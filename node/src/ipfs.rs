@@ -242,6 +242,7 @@ impl Ipfs {
         if let Some(bytes) = cid.inline() {
             return Ok(bytes);
         }
+        cid.verifiable().map_err(|cause| IpfsError::unreadable(cid, cause))?;
         let Shared { pool, room, metrics, .. } = &*self.shared;
         let id = id(cid);
         let mut course = Course::new(id, pool.ranked(&id, None));

@@ -46,6 +46,8 @@ enum Multihash {
     Sha2([u8; 32]),
     Blake3([u8; 32]),
     Blake2b([u8; 32]),
+    /// A function and digest that cannot be verified here. Only links have one.
+    Unsupported(u64, Box<[u8]>),
 }
 
 /// Why a text or bytes are no [`Cid`], or none that is served.
@@ -122,6 +124,18 @@ impl Cid {
             Multihash::Blake2b(hash) => {
                 blake2b_simd::Params::new().hash_length(32).hash(block).as_bytes() == hash
             }
+            Multihash::Unsupported(..) => false,
+        }
+    }
+
+    /// Checks that its hash is supported. That can fail only for a link in a block: parsing rejects other such CIDs.
+    ///
+    /// # Errors
+    /// [`InvalidCid::Function`], [`InvalidCid::Digest`].
+    pub fn verifiable(&self) -> Result<(), InvalidCid> {
+        match &self.hash {
+            Multihash::Unsupported(function, digest) => Multihash::new(*function, digest).map(drop),
+            _ => Ok(()),
         }
     }
 
@@ -154,6 +168,17 @@ impl Cid {
 
     /// Takes a CID off the front of bytes.
     pub(crate) fn take(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
+        let cid = Self::take_any(bytes)?;
+        cid.verifiable().map(|()| cid)
+    }
+
+    /// Reads the CID of a link. An unsupported hash is an error only when the link is followed.
+    pub(crate) fn of_link(mut bytes: &[u8]) -> Result<Self, InvalidCid> {
+        let cid = Self::take_any(&mut bytes)?;
+        if bytes.is_empty() { Ok(cid) } else { Err(InvalidCid::Length) }
+    }
+
+    fn take_any(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
         let all = *bytes;
         if let [0x12, 0x20, rest @ ..] = all {
             let (digest, rest) = rest.split_first_chunk::<32>().ok_or(InvalidCid::Length)?;
@@ -169,7 +194,8 @@ impl Cid {
         let (codec, function, length) = (number()?, number()?, number()?);
         let length = usize::try_from(length).map_err(|_| InvalidCid::Length)?;
         let (digest, rest) = bytes.split_at_checked(length).ok_or(InvalidCid::Length)?;
-        let hash = Multihash::new(function, digest)?;
+        let hash = Multihash::new(function, digest)
+            .unwrap_or_else(|_| Multihash::Unsupported(function, digest.into()));
         *bytes = rest;
         Ok(Self { codec: codec.into(), hash, is_version_0: false })
     }
@@ -200,6 +226,7 @@ impl Multihash {
             Self::Sha2(hash) => (SHA2_256, hash),
             Self::Blake3(hash) => (BLAKE3, hash),
             Self::Blake2b(hash) => (BLAKE2B_256, hash),
+            Self::Unsupported(function, digest) => (*function, digest),
         }
     }
 }

@@ -23,6 +23,8 @@ pub(super) struct Headers {
     blocks: Table<Block>,
     /// Lines of all of them.
     lines: usize,
+    /// Whether any block sets `Content-Encoding`.
+    pub(super) has_encodings: bool,
 }
 
 /// What is said of the paths of one line.
@@ -78,7 +80,9 @@ impl Headers {
                 Err(reason) => ignored.push(Ignored { line: Some(number), reason }),
             }
         }
-        (headers, ignored)
+        let has_encodings = (headers.blocks.iter().flat_map(|(_, block)| &block.added))
+            .any(|(name, _)| name == CONTENT_ENCODING);
+        (Self { has_encodings, ..headers }, ignored)
     }
 
     fn begin_block(&mut self, line: usize, path: &str) -> Result<(), Reason> {

@@ -79,6 +79,11 @@ impl Rules {
         self.headers.of(path)
     }
 
+    /// Whether any path has a `Content-Encoding`.
+    pub fn has_encodings(&self) -> bool {
+        self.headers.has_encodings
+    }
+
     /// The media type that is said of a path. It is apart from the headers since what browsers may run follows from it.
     pub fn media_type(&self, path: &str) -> Option<&MediaType> {
         self.headers.media_type(path)

@@ -214,6 +214,19 @@ impl ServeError {
         [StatusCode::NOT_FOUND, StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS].contains(&status)
     }
 
+    /// Replaces a message that quotes origins. They may mention the blob, quilt or patch ID, which gives anyone access
+    /// to a private file and to its neighbours in a quilt.
+    pub(super) fn without_origin_details(self) -> Self {
+        let message = match self.code {
+            Code::OriginsBusy => "the origins are busy; try again later",
+            Code::OriginsTimedOut => "no origin responded in time",
+            Code::OriginsFailed => "no origin served the file",
+            Code::NotAQuilt => "the stored file is not readable",
+            _ => return self,
+        };
+        Self { message: message.to_owned(), ..self }
+    }
+
     /// Seconds after which to try again, as a header.
     pub fn retry_after(&self) -> Option<HeaderValue> {
         self.retry_after.map(HeaderValue::from)

@@ -6,23 +6,28 @@
 
 pub(super) mod copies;
 mod listing;
+mod partial;
 pub(super) mod request;
 mod walk;
 
 use std::{sync::Arc, time::Duration};
 
-use http::{HeaderName, HeaderValue, Response, StatusCode, header::LOCATION};
+use http::{
+    HeaderMap, HeaderName, HeaderValue, Response, StatusCode,
+    header::{CACHE_CONTROL, LOCATION, VARY},
+};
 use tokio::time::timeout;
 use wcdn_ipfs::{Cid, Node};
 use wcdn_proto::ContentId;
 
 use self::{
-    request::{Format, IpfsRequest},
-    walk::{Thing, Walk, not_cached},
+    request::{Format, IpfsRequest, RAW_BLOCK},
+    walk::{Thing, Walk, not_cached, verifiable},
 };
 use super::{
     Edge, blocked,
     body::Body,
+    download,
     error::{Code, ServeError},
     lookup::{self, blob_key},
     respond::{Found, Held, Reply, respond},
@@ -71,7 +76,7 @@ const X_IPFS_ROOTS: HeaderName = HeaderName::from_static("x-ipfs-roots");
 /// Those of a fill, with [`Code::IpfsNotFound`] in the place of [`Code::BlobNotFound`], and what makes no sense.
 pub(super) async fn answer(edge: &Edge, asked: &Asked) -> Result<Reply, ServeError> {
     let sent = asked.path.as_ref().expect("whoever asks for it has a path");
-    let wanted = &IpfsRequest::read(sent)?;
+    let wanted = &IpfsRequest::read(sent)?.negotiate(&asked.headers);
     wanted.check(&asked.headers)?;
     edge.own_content.may_ask(&edge.log, &ipfs::id(&wanted.root))?;
     if !edge.ipfs.has_gateways() {
@@ -90,8 +95,8 @@ impl Answering<'_> {
         let Self { wanted, walk, .. } = self;
         let cids = walk.along(&wanted.root, &wanted.names).await?;
         let cid = cids.last().unwrap_or(&wanted.root);
-        let mut reply = match self.find(cid).await? {
-            Had::File(found) => self.send(cid, wanted.name(), *found)?,
+        let mut reply = match self.find(cid, cid).await? {
+            Had::File(found) => self.send(cid, cid, wanted.name(), *found)?,
             Had::Folder(folder) => self.folder(cid, folder).await?,
         };
         let below = wanted.path.splitn(3, '/').last().unwrap_or_default();
@@ -100,7 +105,21 @@ impl Answering<'_> {
         for (name, text) in [(X_IPFS_PATH, format!("/ipfs/{below}")), (X_IPFS_ROOTS, roots)] {
             headers.extend(HeaderValue::try_from(text).ok().map(|value| (name, value)));
         }
+        self.vary(headers);
         Ok(reply)
+    }
+
+    /// Keeps shared caches from giving one client the format that another chose by `Accept`.
+    fn vary(&self, headers: &mut HeaderMap) {
+        if self.wanted.has_format_parameter {
+            return;
+        }
+        headers.append(VARY, HeaderValue::from_static("accept"));
+        if self.is_block() {
+            // Some shared caches ignore `Vary`.
+            let private = HeaderValue::from_static("private, max-age=31536000, immutable");
+            headers.insert(CACHE_CONTROL, private);
+        }
     }
 
     /// Whether the block of a CID is wanted, and not the file that it stands for.
@@ -114,9 +133,9 @@ impl Answering<'_> {
             return moved(self.wanted);
         }
         if let Some(index) = self.walk.entry(Arc::clone(&folder), INDEX).await?
-            && let Had::File(found) = self.find(&index).await?
+            && let Had::File(found) = self.find(&index, cid).await?
         {
-            return self.send(&index, INDEX, *found);
+            return self.send(&index, cid, INDEX, *found);
         }
         let Node::Folder(entries) = &*folder else {
             let message = "the folder has no index.html, and too many entries to list them";
@@ -128,11 +147,14 @@ impl Answering<'_> {
     }
 
     /// What a CID names, from gateways; or from Walrus, where they do not have it, or look for it for long.
-    async fn find(&self, cid: &Cid) -> Result<Had, ServeError> {
+    ///
+    /// `target` is the CID that the URL resolves to, and the `ETag`: `cid` itself, or the folder whose index page it is.
+    async fn find(&self, cid: &Cid, target: &Cid) -> Result<Had, ServeError> {
+        verifiable(cid)?;
         // What is withheld is so as a file and as a block, and from wherever it would come.
         may_ask(&self.edge.log, cid)?;
         if self.is_block() || self.walk.is_only_if_cached {
-            return self.had_by_gateways(cid).await;
+            return self.had_by_gateways(cid, target).await;
         }
         // Nobody looks for what is known to be on Walrus.
         if self.edge.ipfs.copies().is_on_walrus(cid)
@@ -141,7 +163,7 @@ impl Answering<'_> {
         {
             return Ok(found);
         }
-        let mut from_gateways = Box::pin(self.had_by_gateways(cid));
+        let mut from_gateways = Box::pin(self.had_by_gateways(cid, target));
         let found = match timeout(HEAD_START, &mut from_gateways).await {
             Ok(found) => found,
             Err(_) => tokio::select! {
@@ -162,16 +184,25 @@ impl Answering<'_> {
         Some(Had::File(Box::new(found)))
     }
 
-    async fn had_by_gateways(&self, cid: &Cid) -> Result<Had, ServeError> {
+    async fn had_by_gateways(&self, cid: &Cid, target: &Cid) -> Result<Had, ServeError> {
         let thing = if self.is_block() { Thing::File } else { self.walk.thing(cid).await? };
         match thing {
-            Thing::File => Ok(Had::File(Box::new(self.fetch(cid).await?))),
+            Thing::File => {
+                let found = match self.fetch(cid, target).await {
+                    Err(error) if !self.is_block() && !self.walk.is_only_if_cached => {
+                        let (edge, asked, etag) = (self.edge, self.asked, self.etag(target));
+                        Box::pin(partial::range_only(edge, asked, cid, etag, error)).await?
+                    }
+                    found => found?,
+                };
+                Ok(Had::File(Box::new(found)))
+            }
             Thing::Folder(folder) => Ok(Had::Folder(folder)),
         }
     }
 
     /// A file, or a block, as any other body.
-    async fn fetch(&self, cid: &Cid) -> Result<Found, ServeError> {
+    async fn fetch(&self, cid: &Cid, target: &Cid) -> Result<Found, ServeError> {
         let Self { edge, asked, .. } = self;
         let body = match self.is_block() {
             true => edge.ipfs.single_block(cid),
@@ -179,7 +210,7 @@ impl Answering<'_> {
         };
         let (id, content) = (body.id(), content_of(cid));
         let here = edge.cache.lookup(&blob_key(id));
-        if let Some(etag) = lookup::has_already(asked, &here, || self.etag(cid)) {
+        if let Some(etag) = lookup::has_already(asked, &here, || self.etag(target)) {
             let about = About::Arriving { etag, media: None };
             let facts = Facts::of_id(about, CacheResult::Asked(Level::Full), Source::Edge);
             return Ok(Found { content, facts, length: 0, held: Held::Nothing });
@@ -196,8 +227,8 @@ impl Answering<'_> {
     }
 
     /// The response with a file of this name.
-    fn send(&self, cid: &Cid, name: &str, found: Found) -> Result<Reply, ServeError> {
-        let described = self.describe(cid, name, &found.facts);
+    fn send(&self, cid: &Cid, target: &Cid, name: &str, found: Found) -> Result<Reply, ServeError> {
+        let described = self.describe(target, name, &found.facts);
         let facts = Facts { about: About::Described(Box::new(described)), ..found.facts };
         let mut reply = respond(self.edge, self.asked, Found { facts, ..found })?;
         // A copy on Walrus is kept under another id, and is cut by this one all the same.
@@ -209,11 +240,10 @@ impl Answering<'_> {
     /// What is said of a body under the name by which it is asked for.
     fn describe(&self, cid: &Cid, name: &str, facts: &Facts) -> Described {
         let (media, disposition) = if self.is_block() {
-            let name = request::disposition("attachment", &format!("{cid}.bin"));
-            (MediaType::declared("application/vnd.ipld.raw"), Some(name))
+            let name = download::disposition("attachment", &format!("{cid}.bin"));
+            (MediaType::declared(RAW_BLOCK), Some(name))
         } else {
-            let seen = facts.about.media();
-            (seen.map(|seen| media_type::of_seen_file(name, seen)), self.wanted.disposition())
+            (file_type(name, &facts.about), self.wanted.disposition())
         };
         let said = disposition.iter().map(|text| ("content-disposition", text.as_str()));
         Described {
@@ -231,6 +261,15 @@ impl Answering<'_> {
     fn etag(&self, cid: &Cid) -> HeaderValue {
         if self.is_block() { etag::etag(&format_args!("{cid}.raw")) } else { etag::etag(cid) }
     }
+}
+
+/// Returns the type of a file by its extension, else by its first bytes.
+fn file_type(name: &str, about: &About) -> Option<MediaType> {
+    let About::Entry(entry) = about else {
+        return about.media().map(|seen| media_type::of_seen_file(name, seen));
+    };
+    let media = media_type::of_file(name, entry.beginning(), None);
+    Some(if entry.contradicts(&media) { media.without_charset() } else { media })
 }
 
 /// What a response of a CID is of, and cut by.

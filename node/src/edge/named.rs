@@ -3,6 +3,7 @@
 //! - `path`: what such a path names
 //! - `access`: who is shown what it leads to
 //! - `site`: vaults that are websites
+//! - `overrides`: headers that depend on the stored bytes or on the query
 //! - `terms`: what a response by a name says that one by an id does not
 //!
 //! What a request gets is decided in one step, by what is known at that moment ([`Visit::decide`]). Where something is missing,
@@ -10,6 +11,7 @@
 //! then, however long its bytes took to come.
 
 mod access;
+mod overrides;
 mod path;
 mod site;
 mod terms;
@@ -112,7 +114,8 @@ pub(super) async fn fetched(edge: &Edge, asked: &Asked) -> Result<Reply, ServeEr
                 }
             }
             Decision::Read(files) => {
-                visit.rules = Some((files, site::read(edge, asked, files).await?));
+                let rules = site::read(edge, asked, files).await;
+                visit.rules = Some((files, rules.map_err(ServeError::without_origin_details)?));
             }
             Decision::Redirect { to, status, cache_control } => {
                 return Ok(redirect(to, status, cache_control).into());
@@ -123,7 +126,13 @@ pub(super) async fn fetched(edge: &Edge, asked: &Asked) -> Result<Reply, ServeEr
                     let reply = respond(edge, asked, found.led_by(edge, lead));
                     return reply.map(|reply| reply.by_name_of(file));
                 }
-                _ => had = Some(lookup::content(edge, asked, lead.file.content).await?),
+                _ => {
+                    let found = lookup::content(edge, asked, lead.file.content).await;
+                    had = Some(match lead.admitted {
+                        Admitted::Everybody => found?,
+                        Admitted::Until(_) => found.map_err(ServeError::without_origin_details)?,
+                    });
+                }
             },
         }
     }
@@ -203,7 +212,7 @@ impl Open<'_> {
         if path::has_empty_part(name) {
             return Err(path::UNFIT.into());
         }
-        if !is_of_file(name) {
+        if !is_of_file(name) || !self.covers(name, false) {
             return Err(ServeError::nameless());
         }
         match self.visit.view.file(&self.vault, name) {
@@ -211,6 +220,12 @@ impl Open<'_> {
             Known::Nothing => Err(ServeError::nameless()),
             Known::Unknown => Ok(self.ask(vec![name.to_owned()])),
         }
+    }
+
+    /// Whether the file `name` may answer the request. A signed URL opens only the files that it was signed for.
+    /// `is_fallback` is true for the target of a rewrite and for a 404 page.
+    fn covers(&self, name: &str, is_fallback: bool) -> bool {
+        self.admitted == Admitted::Everybody || self.visit.path.covers(name, is_fallback)
     }
 
     fn ask(&self, paths: Vec<String>) -> Decision {
@@ -242,6 +257,7 @@ impl Open<'_> {
         let log = &visit.edge.log;
         visit.edge.own_content.may_follow(log, &file.content.blob())?;
         may_ask(log, &file.content)?;
+        let said = overrides::with_download(said, visit.path.name(), visit.query(), status);
         let is_by_link = visit.path.link.is_some();
         Ok(Decision::Serve(Lead { vault, file, status, admitted, is_by_link, said }))
     }

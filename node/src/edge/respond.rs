@@ -6,6 +6,7 @@ use http::{
     HeaderMap, HeaderValue, Response, StatusCode,
     header::{ACCEPT_RANGES, CONTENT_RANGE, CONTENT_SECURITY_POLICY, CONTENT_TYPE},
 };
+use parking_lot::Mutex;
 use wcdn_proto::{BlobId, ContentId};
 
 use super::{
@@ -102,6 +103,8 @@ pub(super) enum Held {
     },
     /// The same of a file of a quilt, to be had column by column.
     File(Box<LargeFile>),
+    /// In a stream of exactly the requested range. The mutex only makes it `Sync`.
+    Range(Mutex<Content>),
     /// Nowhere: only the length was asked for.
     Nothing,
 }
@@ -129,6 +132,7 @@ impl Found {
     /// The same for whom a name led to it.
     pub(super) fn led_by(mut self, edge: &Edge, lead: Lead) -> Self {
         let is_checked = self.facts.result.level().is_verified();
+        let lead = lead.checked_against(&self.facts.about);
         self.facts.terms = Some(lead.terms(&edge.names, self.facts.about.etag(), is_checked));
         self
     }
@@ -202,7 +206,8 @@ fn windows(asked: &Asked, found: &Found) -> Result<(StatusCode, Window), ServeEr
     {
         return whole;
     }
-    let is_packed = found.facts.about.owner_headers().is_some_and(OwnerHeaders::is_packed);
+    let is_packed = found.facts.about.owner_headers().is_some_and(OwnerHeaders::is_packed)
+        || found.facts.terms.as_ref().is_some_and(Terms::is_compressed);
     match range::of(&asked.headers).resolve(found.length) {
         Resolved::Whole => whole,
         Resolved::Single(range) => Ok((StatusCode::PARTIAL_CONTENT, Window::One(range))),
@@ -272,6 +277,7 @@ fn one(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> Body {
             slices::content(edge, fills, (id, account), (total, is_proved), range)
         }
         Held::File(file) => file.content(range),
+        Held::Range(content) => content.into_inner(),
         Held::Nothing => Content::Nothing,
     };
     Body::new(bytes, length)

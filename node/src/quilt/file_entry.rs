@@ -37,7 +37,10 @@ pub(super) fn entry(patch: Patch, of: Origin, etag: HeaderValue, held: Reservati
     while !rest.is_empty() {
         slices.push(rest.split_to(rest.len().min(SLICE)));
     }
-    Entry::new(record, etag, slices, held).with(owner_headers)
+    let entry = Entry::new(record, etag, slices, held);
+    // The charset of a compressed file describes the decompressed bytes.
+    let entry = if owner_headers.is_packed() { entry } else { entry.with_checked_charset() };
+    entry.with(owner_headers)
 }
 
 /// What its name, its tags and its beginning say of a file.

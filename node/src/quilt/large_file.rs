@@ -98,6 +98,9 @@ impl LargeFile {
         }
         let (media, owner_headers) =
             file_entry::described(&patch.identifier, &patch.tags, &first.bytes);
+        // Only the first column was read, which cannot confirm a charset that nobody declared.
+        let is_declared = patch.tags.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
+        let media = if is_declared { media } else { media.without_charset() };
         reading.ready = Some(first);
         let is_checked = reading.matrix.hashes.is_some() || !context.fills.checks();
         let etag = file_entry::etag(&patch.id(matrix.id), is_checked);

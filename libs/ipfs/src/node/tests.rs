@@ -118,12 +118,15 @@ fn what_does_not_add_up_is_refused() {
 }
 
 #[test]
-fn a_link_that_cannot_be_verified_is_refused() {
+fn a_link_with_an_unsupported_hash_is_kept_and_never_verifies() {
     let (mut link, mut block) = (Vec::new(), data(|data| put_number(data, 1, 1)));
     let sha1 = [&[1, 0x55, 0x11, 20][..], &[0; 20]].concat();
     put_bytes(&mut link, 1, &sha1);
     put_bytes(&mut block, 2, &link);
-    assert_eq!(read(block), Err(InvalidNode::Link(InvalidCid::Function(0x11))));
+    let Ok(Node::Folder(entries)) = read(block) else { panic!("the folder is readable") };
+    assert_eq!(entries[0].cid.verifiable(), Err(InvalidCid::Function(0x11)));
+    assert!(!entries[0].cid.verifies(b""));
+    assert_eq!(Cid::try_from(&sha1[..]), Err(InvalidCid::Function(0x11)));
     let no_cid = [data(|data| put_number(data, 1, 1)), vec![0x12, 0]].concat();
     assert_eq!(read(no_cid), Err(InvalidNode::Malformed));
 }

@@ -308,7 +308,8 @@ impl Task {
         self.fill.state.send_modify(|state| {
             state.head = Some(Head {
                 total: partial.total,
-                media: media_type::sniff(state.beginning(), None),
+                // Bytes that have not arrived could contradict a charset.
+                media: media_type::sniff(state.beginning(), None).without_charset(),
                 etag,
                 holds_tail: limits.checks && !is_slice && level == Level::Origin,
                 source,

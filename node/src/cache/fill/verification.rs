@@ -89,16 +89,12 @@ impl Task {
         held: Reservation,
     ) -> Entry {
         let length = slices.iter().map(|slice| slice.len() as u64).sum();
-        let media = {
-            let state = self.fill.state.borrow();
-            let told = state.head.as_ref().map(|head| head.media.clone());
-            told.unwrap_or_else(|| media_type::sniff(state.beginning(), None))
-        };
+        let media = media_type::sniff(self.fill.state.borrow().beginning(), None);
         let inserted = self.left_origin.get().copied().unwrap_or_else(SystemTime::now);
         let (level, token) = (Level::Origin, self.token());
         let record = Record { length, total, media, level, digest, token, inserted };
         let etag = self.etag(level);
-        Entry::new(record, etag, slices, held)
+        Entry::new(record, etag, slices, held).with_checked_charset()
     }
 
     /// The validator of what this fill got. Unchecked bytes of another fill may be others, so they have none; slices

@@ -2,11 +2,12 @@
 
 use std::borrow::Cow;
 
-use http::{HeaderMap, HeaderName, uri::PathAndQuery};
-use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use http::{HeaderMap, HeaderName, header::ACCEPT, uri::PathAndQuery};
+use percent_encoding::percent_decode_str;
 use wcdn_ipfs::Cid;
 
 use crate::edge::{
+    download::Download,
     error::{Code, ServeError},
     path::{PathError, id_in},
 };
@@ -23,14 +24,12 @@ pub(super) struct IpfsRequest<'a> {
     /// The query as it was sent, if there is one.
     pub(super) query: Option<&'a str>,
     pub(super) format: Format,
-    /// What it is to be called in the place of its name.
-    filename: Option<String>,
-    /// Whether browsers are to keep it, and not to show it.
-    is_download: bool,
+    /// Whether the query names the format. Otherwise `Accept` decides, and the response varies with it.
+    pub(super) has_format_parameter: bool,
+    download: Download,
 }
 
-/// In which form content is wanted. Only the query counts, and not `Accept`: what a cache before us keeps for one URL would else
-/// be a block for one and a page for another.
+/// In which form content is wanted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Format {
     /// As the file that it is.
@@ -44,8 +43,11 @@ pub(super) enum Format {
 /// Folders between a CID and what is below it.
 const MAX_DEPTH: usize = 64;
 
-/// Bytes of the longest name that is told in both ways; one that is longer is the browser's to find.
-const MAX_FILENAME: usize = 180;
+/// The media type of a single block.
+pub(super) const RAW_BLOCK: &str = "application/vnd.ipld.raw";
+
+/// Prefixes of the media types of gateway formats that are not offered, such as CAR.
+const OTHER_FORMATS: [&str; 2] = ["application/vnd.ipld.", "application/vnd.ipfs."];
 
 const SERVICE_WORKER: HeaderName = HeaderName::from_static("service-worker");
 
@@ -68,25 +70,21 @@ impl<'a> IpfsRequest<'a> {
         if names.len() > MAX_DEPTH {
             return Err(PathError::Identifier("lies below more than 64 folders").into());
         }
-        let (format, filename, is_download) = (Format::File, None, false);
-        let mut request = Self { root, names, path, query, format, filename, is_download };
-        let pairs = query.unwrap_or_default().split('&').filter_map(|pair| pair.split_once('='));
-        pairs.for_each(|(name, value)| request.heed(name, value));
-        Ok(request)
+        let formats = query.unwrap_or_default().split('&');
+        let format = formats.filter_map(|pair| pair.strip_prefix("format=")).next_back();
+        let has_format_parameter = format.is_some();
+        let format = match format {
+            None => Format::File,
+            Some("raw") => Format::Block,
+            Some(_) => Format::Other,
+        };
+        let download = Download::of(query);
+        Ok(Self { root, names, path, query, format, has_format_parameter, download })
     }
 
-    fn heed(&mut self, name: &str, value: &str) {
-        match name {
-            "format" if value == "raw" => self.format = Format::Block,
-            "format" => self.format = Format::Other,
-            "filename" => {
-                let value = value.replace('+', " ");
-                let value = percent_decode_str(&value).decode_utf8_lossy().into_owned();
-                self.filename = Some(value).filter(|name| !name.is_empty());
-            }
-            "download" => self.is_download = value == "true",
-            _ => {}
-        }
+    /// Applies the `Accept` header, unless the query names the format.
+    pub(super) fn negotiate(self, headers: &HeaderMap) -> Self {
+        if self.has_format_parameter { self } else { Self { format: accepted(headers), ..self } }
     }
 
     /// Whether it makes sense.
@@ -109,34 +107,38 @@ impl<'a> IpfsRequest<'a> {
 
     /// What tells the type of a file, if its bytes do not.
     pub(super) fn name(&self) -> &str {
-        let named = self.filename.as_ref().or(self.names.last());
+        let named = self.download.filename.as_ref().or(self.names.last());
         named.map_or("", String::as_str)
     }
 
     /// What a browser is to do with a file, and what to call it, if the URL says so (RFC 6266).
     pub(super) fn disposition(&self) -> Option<String> {
-        let kind = match (self.is_download, &self.filename) {
-            (true, _) => "attachment",
-            (false, Some(_)) => "inline",
-            (false, None) => return None,
-        };
-        Some(disposition(kind, self.name()))
+        self.download.disposition(self.name())
     }
 }
 
-/// `Content-Disposition` with a name for all browsers, and one for those that read all letters.
-pub(super) fn disposition(kind: &str, name: &str) -> String {
-    if name.is_empty() || name.len() > MAX_FILENAME {
-        return kind.to_owned();
+/// Chooses the format by `Accept`: the supported media range with the highest weight. A block wins a tie.
+fn accepted(headers: &HeaderMap) -> Format {
+    let values = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
+    let (mut block, mut file, mut other) = (0.0_f32, 0.0_f32, 0.0_f32);
+    for range in values.flat_map(|value| value.split(',')) {
+        let range = range.to_ascii_lowercase();
+        let mut parts = range.split(';').map(str::trim);
+        let best = match parts.next().unwrap_or_default() {
+            "" => continue,
+            RAW_BLOCK => &mut block,
+            media if OTHER_FORMATS.iter().any(|prefix| media.starts_with(prefix)) => &mut other,
+            _ => &mut file,
+        };
+        let weight = parts.find_map(|parameter| parameter.strip_prefix("q=")?.parse().ok());
+        *best = best.max(weight.unwrap_or(1.0));
     }
-    let is_plain = |c: char| c == ' ' || c.is_ascii_graphic() && !['"', '\\', '%'].contains(&c);
-    let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
-    match plain == name {
-        true => format!("{kind}; filename=\"{plain}\""),
-        false => {
-            let name = utf8_percent_encode(name, NON_ALPHANUMERIC);
-            format!("{kind}; filename=\"{plain}\"; filename*=UTF-8''{name}")
-        }
+    if block > 0.0 && block >= file {
+        Format::Block
+    } else if other > 0.0 && file <= 0.0 {
+        Format::Other
+    } else {
+        Format::File
     }
 }
 
@@ -146,7 +148,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::content::owner_headers::OwnerHeaders;
+    use crate::{content::owner_headers::OwnerHeaders, edge::download::disposition};
 
     const CID: &str = "bafybeigdyrzt5sfp7udm7hu76uh7y26nf3efuylqabf3oclgtqy55fbzdi";
 
@@ -193,6 +195,26 @@ mod tests {
         );
         let inline = IpfsRequest::read(&sent("filename=a.txt")).unwrap().disposition();
         assert_eq!(inline.unwrap(), "inline; filename=\"a.txt\"");
+    }
+
+    #[test]
+    fn accept_chooses_the_format_unless_the_query_does() {
+        let car = "application/vnd.ipld.car; version=1";
+        for (query, accept, expected) in [
+            ("", RAW_BLOCK, Format::Block),
+            ("", "*/*, Application/Vnd.Ipld.Raw", Format::Block),
+            ("", "application/vnd.ipld.car, application/vnd.ipld.raw;q=0.5", Format::Block),
+            ("", car, Format::Other),
+            ("", "application/vnd.ipld.car, */*;q=0.1", Format::File),
+            ("", "application/vnd.ipld.raw;q=0", Format::File),
+            ("", "text/html, application/vnd.ipld.raw;q=0.5", Format::File),
+            ("?format=raw", car, Format::Block),
+        ] {
+            let sent = sent(&format!("/ipfs/{CID}{query}"));
+            let headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(accept))]);
+            let request = IpfsRequest::read(&sent).unwrap().negotiate(&headers);
+            assert_eq!(request.format, expected, "{query} {accept}");
+        }
     }
 
     #[test]

@@ -115,7 +115,10 @@ impl<'a> Walk<'a> {
         }
         let node = self.node(cid).await?;
         match &*node {
-            Node::File(_) => Ok(Thing::File),
+            Node::File(file) => {
+                file.parts.iter().try_for_each(|part| verifiable(&part.cid))?;
+                Ok(Thing::File)
+            }
             Node::Folder(_) | Node::Shard(_) => Ok(Thing::Folder(Arc::clone(&node))),
             Node::Symlink(_) => {
                 let message = "this is a symbolic link, and leads to nothing here";
@@ -133,6 +136,7 @@ impl<'a> Walk<'a> {
     /// A node, at the cost of whoever asks unless it is known.
     async fn node(&self, cid: &Cid) -> Result<Arc<Node>, ServeError> {
         let Self { edge, account, until, .. } = self;
+        verifiable(cid)?;
         super::may_ask(&edge.log, cid)?;
         if let Some(node) = edge.ipfs.known(cid) {
             return Ok(node);
@@ -148,6 +152,18 @@ impl<'a> Walk<'a> {
         };
         found.map_err(|error| ServeError::from(&error))
     }
+}
+
+/// Checks that the edge supports the hash of a linked block.
+///
+/// # Errors
+/// [`Code::NotAcceptable`]: no gateway could change the result.
+pub(super) fn verifiable(cid: &Cid) -> Result<(), ServeError> {
+    cid.verifiable().map_err(|cause| {
+        let message =
+            format!("the edge cannot verify this content: {cause}; add it again with sha2-256");
+        ServeError::new(Code::NotAcceptable, message)
+    })
 }
 
 /// What was asked for only if it needs no fetching does.

@@ -3,7 +3,10 @@
 use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
-use wcdn_proto::composed;
+use wcdn_proto::{
+    composed,
+    link::{Covers, Link},
+};
 
 use crate::edge::path::PathError;
 
@@ -55,6 +58,24 @@ impl<'a> NamedPath<'a> {
     /// The name as links are signed for it, and as rules see it.
     pub(super) fn name(&self) -> &str {
         self.name.as_deref().unwrap_or_default()
+    }
+
+    /// Whether the file `name` is within the scope of the URL's signature, if it has one. The signature is not checked.
+    ///
+    /// A folder's URL covers the files below the folder. A file's URL covers what the path itself means, such as
+    /// `about.html` for `about`, and no fallback page.
+    pub(super) fn covers(&self, name: &str, is_fallback: bool) -> bool {
+        let fields = self.link.as_deref().and_then(|link| link.rsplit_once('~'));
+        match fields.and_then(|(fields, _)| fields.parse::<Link>().ok()).map(|link| link.covers) {
+            None => true,
+            Some(Covers::File) => !is_fallback || name == self.name(),
+            Some(Covers::Folder(depth)) => {
+                let mut folders = self.name().split('/').take(depth.into());
+                let below = folders
+                    .try_fold(name, |rest, folder| rest.strip_prefix(folder)?.strip_prefix('/'));
+                below.is_some()
+            }
+        }
     }
 }
 
@@ -151,6 +172,27 @@ mod tests {
             let path = format!("/cdn/n/v/{name}");
             let read = NamedPath::parse(&path).unwrap();
             assert_eq!(has_empty_part(read.name()), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_signed_url_covers_only_its_own_files() {
+        for (scope, asked, name, is_fallback, expected) in [
+            ("d1", "guest/x", "guest/index.html", true, true),
+            ("d1", "guest/x", "index.html", true, false),
+            ("d1", "guest", "guest/index.html", false, true),
+            ("d1", "guest", "guest.html", false, false),
+            ("d1", "guest", "guest", false, false),
+            ("d1", "guest/x", "guests/x", true, false),
+            ("d2", "a/b/c/d", "a/b/404.html", true, true),
+            ("d2", "a/b/c/d", "a/404.html", true, false),
+            ("d0", "a/b", "index.html", true, true),
+            ("f", "about", "about.html", false, true),
+            ("f", "deleted.pdf", "index.html", true, false),
+        ] {
+            let path = format!("/cdn/l/1~1~{scope}~x/v/{asked}");
+            let covers = NamedPath::parse(&path).unwrap().covers(name, is_fallback);
+            assert_eq!(covers, expected, "{path} {name}");
         }
     }
 

@@ -6,7 +6,7 @@ use http::StatusCode;
 use moka::sync::Cache;
 use wcdn_proto::ContentId;
 
-use super::{Decision, Open, path::has_empty_part, terms::Said};
+use super::{Decision, Open, overrides::with_encoding, path::has_empty_part, terms::Said};
 use crate::{
     cache::fill::{Obtained, Ready, Want},
     config,
@@ -65,13 +65,15 @@ pub(super) fn decide(open: Open<'_>) -> Result<Decision, ServeError> {
     }
     let Some(rules) = visit.rules(&files) else { return Ok(Decision::Read(files)) };
     let mut search = Search::new(&rules, path, query);
-    let mut last: Option<Arc<File>> = None;
+    let mut last: Option<(Arc<File>, String)> = None;
     loop {
         match search.next(last.is_some()) {
-            Step::Look(name) if !is_served(&name) => last = None,
+            Step::Look(name) if !is_served(&name) || !open.covers(&name, search.stands_in()) => {
+                last = None
+            }
             Step::Look(name) => {
                 last = match visit.view.file(&open.vault, &name) {
-                    Known::Something(file) => Some(file),
+                    Known::Something(file) => Some((file, name)),
                     Known::Nothing => None,
                     Known::Unknown => {
                         let others = search.names().into_iter().filter(|name| is_served(name));
@@ -80,8 +82,9 @@ pub(super) fn decide(open: Open<'_>) -> Result<Decision, ServeError> {
                 }
             }
             Step::Serve(status) => {
-                let file = last.ok_or_else(ServeError::nameless)?;
+                let (file, name) = last.ok_or_else(ServeError::nameless)?;
                 let said = Said::of(&rules, path);
+                let said = with_encoding(said, &rules, path, &name, search.stands_in());
                 let said = match search.stands_in() {
                     true => said.map(|said| said.of_stand_in(&open.vault)),
                     false => said,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use http::{
     HeaderMap, HeaderName, HeaderValue, StatusCode,
-    header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, REFERRER_POLICY},
+    header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, REFERRER_POLICY},
 };
 
 use super::access::Admitted;
@@ -29,12 +29,12 @@ pub(in crate::edge) struct Lead {
 }
 
 /// What the owner of a website says of a path.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Said {
     /// All but what has a place of its own here.
-    headers: HeaderMap,
+    pub(super) headers: HeaderMap,
     cache_control: Option<HeaderValue>,
-    media: Option<MediaType>,
+    pub(super) media: Option<MediaType>,
 }
 
 /// What a response by a name says.
@@ -156,6 +156,11 @@ impl Terms {
     pub(in crate::edge) fn media(&self) -> Option<&MediaType> {
         let said = self.said.as_ref().and_then(|said| said.media.as_ref());
         said.or(self.file.media.as_ref())
+    }
+
+    /// Whether the site's `_headers` give the file a `Content-Encoding`.
+    pub(in crate::edge) fn is_compressed(&self) -> bool {
+        self.said.as_ref().is_some_and(|said| said.headers.contains_key(CONTENT_ENCODING))
     }
 
     /// What browsers must keep to that may run it.

@@ -1,0 +1,60 @@
+//! The query parameters `download=true` and `filename=`, which set `Content-Disposition`.
+
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
+/// What a query asks a browser to do with a file.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Download {
+    /// The name to save the file under.
+    pub(super) filename: Option<String>,
+    /// Whether browsers save the file instead of showing it.
+    pub(super) is_attachment: bool,
+}
+
+/// Bytes of the longest file name that is sent. For a longer one, the browser chooses a name.
+const MAX_FILENAME: usize = 180;
+
+impl Download {
+    /// Reads both parameters from a query, and ignores all others.
+    pub(super) fn of(query: Option<&str>) -> Self {
+        let mut download = Self::default();
+        for pair in query.unwrap_or_default().split('&') {
+            match pair.split_once('=') {
+                Some(("download", value)) => download.is_attachment = value == "true",
+                Some(("filename", value)) => {
+                    let value = value.replace('+', " ");
+                    let value = percent_decode_str(&value).decode_utf8_lossy().into_owned();
+                    download.filename = Some(value).filter(|name| !name.is_empty());
+                }
+                _ => {}
+            }
+        }
+        download
+    }
+
+    /// Returns the `Content-Disposition` (RFC 6266) for a file called `name`, if the query asks for one.
+    pub(super) fn disposition(&self, name: &str) -> Option<String> {
+        let kind = match (self.is_attachment, &self.filename) {
+            (true, _) => "attachment",
+            (false, Some(_)) => "inline",
+            (false, None) => return None,
+        };
+        Some(disposition(kind, self.filename.as_deref().unwrap_or(name)))
+    }
+}
+
+/// `Content-Disposition` with a name for all browsers, and one for those that read all letters.
+pub(super) fn disposition(kind: &str, name: &str) -> String {
+    if name.is_empty() || name.len() > MAX_FILENAME {
+        return kind.to_owned();
+    }
+    let is_plain = |c: char| c == ' ' || c.is_ascii_graphic() && !['"', '\\', '%'].contains(&c);
+    let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
+    match plain == name {
+        true => format!("{kind}; filename=\"{plain}\""),
+        false => {
+            let name = utf8_percent_encode(name, NON_ALPHANUMERIC);
+            format!("{kind}; filename=\"{plain}\"; filename*=UTF-8''{name}")
+        }
+    }
+}

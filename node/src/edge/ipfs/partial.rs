@@ -1,0 +1,79 @@
+//! A range of an IPFS file that cannot be fetched whole, because a block outside the range is unavailable.
+//!
+//! The blocks are verified as always, but nothing is cached.
+
+use std::sync::Arc;
+
+use futures_util::{StreamExt as _, stream};
+use http::{HeaderValue, header::RANGE};
+use parking_lot::Mutex;
+use tokio::time::timeout;
+use wcdn_ipfs::Cid;
+
+use super::content_of;
+use crate::{
+    cache::{fill::error::FillError, payload::Content},
+    content::{Source, media_type::MediaType},
+    edge::{
+        Edge, conditions,
+        error::{Code, ServeError},
+        range::{self, Resolved},
+        respond::{Found, Held},
+        response::{About, CacheResult, Facts},
+        serve::Asked,
+    },
+    entry::Level,
+    overload::ShedReason,
+};
+
+/// Reads only the requested range, after fetching the whole file failed with `error`.
+///
+/// # Errors
+/// `error`, unless the request is for one range and the first block of that range is available.
+pub(super) async fn range_only(
+    edge: &Edge,
+    asked: &Asked,
+    cid: &Cid,
+    etag: HeaderValue,
+    error: ServeError,
+) -> Result<Found, ServeError> {
+    let lacks_block = [Code::BlobNotFound, Code::OriginsFailed].contains(&error.code());
+    let is_range = !asked.is_head
+        && asked.headers.contains_key(RANGE)
+        && conditions::if_range_holds(&asked.headers, Some(&etag));
+    if !lacks_block || !is_range {
+        return Err(error);
+    }
+    timeout(edge.patience, read(edge, asked, cid, etag)).await.ok().flatten().ok_or(error)
+}
+
+async fn read(edge: &Edge, asked: &Asked, cid: &Cid, etag: HeaderValue) -> Option<Found> {
+    let body = Some(edge.ipfs.file(cid)).filter(|body| body.may_be_long())?;
+    let charge = edge.fills.charge(asked.account()).ok()?;
+    charge.spend();
+    let opened = body.open().await.ok()?;
+    let length = opened.size();
+    let Resolved::Single(range) = range::of(&asked.headers).resolve(length) else { return None };
+    if range == (0..length) {
+        return None;
+    }
+    let mut reading = opened.read(range).ok()?;
+    let first = reading.next().await.ok()??;
+    // The charge lasts as long as the stream, so the client's limit on concurrent fills applies.
+    let rest = stream::try_unfold((reading, charge), |(mut reading, charge)| async move {
+        Ok::<_, FillError>(reading.next().await?.map(|bytes| (bytes, (reading, charge))))
+    });
+    let cache = Arc::clone(&edge.cache);
+    let chunks = stream::iter([Ok(first)]).chain(rest).map(move |bytes| {
+        let bytes = bytes.map_err(Arc::new)?;
+        let memory = cache.reserve(bytes.len() as u64);
+        let memory = memory.ok_or_else(|| Arc::new(FillError::Shed(ShedReason::Memory)))?;
+        Ok(Content::Held(bytes, Arc::new(memory)))
+    });
+    let about = About::Arriving { etag, media: Some(MediaType::OCTET_STREAM) };
+    let mut facts = Facts::of_id(about, CacheResult::Asked(Level::Full), Source::Ipfs);
+    // The first bytes were not seen, so a later response may have another type.
+    facts.name_is_immutable = false;
+    let held = Held::Range(Mutex::new(Content::stream(chunks)));
+    Some(Found { content: content_of(cid), facts, length, held })
+}

@@ -1,0 +1,126 @@
+//! Headers of a response by name that depend on the file that answers, on its bytes, or on the query.
+
+use http::{
+    HeaderValue, StatusCode,
+    header::{CONTENT_DISPOSITION, CONTENT_ENCODING},
+};
+
+use super::terms::{Lead, Said};
+use crate::{
+    content::{
+        media_type::{self, MPEG_TS, MediaType},
+        owner_headers::OwnerHeaders,
+    },
+    edge::{download::Download, response::About},
+    site::Rules,
+};
+
+/// Extensions that mark a precompressed file.
+const COMPRESSED: [&str; 4] = [".gz", ".br", ".zst", ".unityweb"];
+
+/// Sets `Content-Encoding` for the file `name` that answers a request for `path`.
+///
+/// An encoding describes stored bytes, so the rules for `name` apply. The rules for `path` apply too, except to a
+/// fallback page that is not named as compressed: a missing `a.js.gz` must not mark `404.html` as gzip.
+pub(super) fn with_encoding(
+    said: Option<Box<Said>>,
+    rules: &Rules,
+    path: &str,
+    name: &str,
+    is_fallback: bool,
+) -> Option<Box<Said>> {
+    if !rules.has_encodings() {
+        return said;
+    }
+    let inner_name = COMPRESSED.iter().find_map(|extension| name.strip_suffix(extension));
+    let encoding_of = |path| rules.headers(path).remove(CONTENT_ENCODING);
+    let of_path = encoding_of(path).filter(|_| !is_fallback || inner_name.is_some());
+    let Some(encoding) = encoding_of(name).or(of_path) else {
+        let mut said = said?;
+        said.headers.remove(CONTENT_ENCODING);
+        return Some(said);
+    };
+    let mut said = said.unwrap_or_default();
+    said.headers.insert(CONTENT_ENCODING, encoding);
+    // The type describes the decompressed bytes: `app.js.gz` is a script.
+    let by_extension = || MediaType::declared(media_type::of_extension(inner_name?, false)?);
+    said.media =
+        said.media.take().or_else(|| rules.media_type(name).cloned()).or_else(by_extension);
+    Some(said)
+}
+
+/// Sets `Content-Disposition` if the query asks for it. An error page is never offered as the download.
+pub(super) fn with_download(
+    said: Option<Box<Said>>,
+    path: &str,
+    query: Option<&str>,
+    status: StatusCode,
+) -> Option<Box<Said>> {
+    if query.is_none() || status != StatusCode::OK {
+        return said;
+    }
+    let download = Download::of(query);
+    let value = download.disposition(path.rsplit('/').next().unwrap_or_default());
+    let Some(value) = value.and_then(|value| HeaderValue::try_from(value).ok()) else {
+        return said;
+    };
+    let mut said = said.unwrap_or_default();
+    // A viewer cannot make a browser show what the site offers only as a download.
+    if download.is_attachment || !said.headers.contains_key(CONTENT_DISPOSITION) {
+        said.headers.insert(CONTENT_DISPOSITION, value);
+    }
+    Some(said)
+}
+
+impl Lead {
+    /// Corrects what the bytes contradict. The control plane never sees the bytes of linked content, and `_headers`
+    /// applies to paths whatever they hold.
+    pub(in crate::edge) fn checked_against(mut self, about: &About) -> Self {
+        if let (About::Entry(entry), Some(said)) = (about, &mut self.said)
+            && let Some(encoding) = said.headers.get(CONTENT_ENCODING)
+            && !may_be_encoded(encoding, entry.beginning())
+        {
+            said.headers.remove(CONTENT_ENCODING);
+        }
+        let said = self.said.as_deref();
+        if said.is_some_and(|said| said.headers.contains_key(CONTENT_ENCODING))
+            || about.owner_headers().is_some_and(OwnerHeaders::is_packed)
+        {
+            return self;
+        }
+        let media = said.and_then(|said| said.media.as_ref()).or(self.file.media.as_ref());
+        if let Some(media) = media.and_then(|media| corrected(media, about)) {
+            self.said.get_or_insert_default().media = Some(media);
+        }
+        self
+    }
+}
+
+/// Returns another type for a body that contradicts `media`.
+fn corrected(media: &MediaType, about: &About) -> Option<MediaType> {
+    let About::Entry(entry) = about else { return None };
+    let media = if media.as_bytes() == MPEG_TS.as_bytes() {
+        &Some(media_type::of_file("source.ts", entry.beginning(), None)).filter(|it| it != media)?
+    } else if entry.contradicts(media) {
+        media
+    } else {
+        return None;
+    };
+    Some(if entry.contradicts(media) { media.without_charset() } else { media.clone() })
+}
+
+/// Whether a body starts as this encoding requires. Brotli and deflate have no signature, so only readable text is ruled out.
+fn may_be_encoded(encoding: &HeaderValue, beginning: &[u8]) -> bool {
+    /// Short Brotli streams can hold their text verbatim.
+    const MIN_TEXT: usize = 64;
+    match encoding.as_bytes() {
+        b"gzip" => beginning.starts_with(b"\x1f\x8b"),
+        b"zstd" => {
+            matches!(beginning, [0x28, 0xB5, 0x2F, 0xFD, ..] | [0x50..=0x5F, 0x2A, 0x4D, 0x18, ..])
+        }
+        _ => {
+            let start = &beginning[..beginning.len().min(media_type::SNIFFED)];
+            start.len() < MIN_TEXT || !start.is_ascii() || !media_type::is_text(start)
+        }
+    }
+}
