@@ -5,6 +5,7 @@ mod pool;
 mod secrecy;
 #[cfg(test)]
 mod tests;
+mod transport;
 mod upload;
 mod verify;
 
@@ -63,6 +64,9 @@ pub(crate) enum Failure {
     #[error("cannot write the result")]
     Output(#[from] io::Error),
 }
+
+/// The name of the call that reads the event log.
+pub(crate) const EVENTS: &str = "the events";
 
 const USAGE: u8 = 2;
 const REFUSED: u8 = 3;
@@ -124,7 +128,7 @@ impl Failure {
             }
             cause = error.source();
         }
-        if let Some(remedy) = self.remedy(&line) {
+        if let Some(remedy) = self.remedy() {
             line = format!("{line}; {remedy}");
         }
         plain(line.trim_end())
@@ -210,30 +214,13 @@ impl Failure {
         status.get_details_retry_info()?.retry_delay
     }
 
-    /// Whether what answered speaks HTTP, and not gRPC.
-    fn is_another_port(&self, line: &str) -> bool {
-        let Self::Refused { status, .. } = self else { return false };
-        let is_of_http =
-            ["invalid compression flag", "grpc-status header missing", "invalid content-type"]
-                .iter()
-                .any(|words| line.contains(words));
-        // HTTP/1.1 read as frames of HTTP/2.
-        let (mut is_no_frame, mut cause) = (false, status.source());
-        while let Some(error) = cause {
-            is_no_frame |= error.to_string().contains("frame with invalid size");
-            cause = error.source();
-        }
-        let is_odd = matches!(status.code(), Code::Internal | Code::Unknown | Code::Unimplemented);
-        is_no_frame || (is_of_http && is_odd)
-    }
-
-    fn remedy(&self, line: &str) -> Option<&'static str> {
+    fn remedy(&self) -> Option<&'static str> {
         match self {
-            _ if self.is_another_port(line) => Some(
+            Self::Refused { status, .. } if transport::is_not_grpc(status) => Some(
                 "what answers there speaks HTTP and not gRPC: a control plane's REST port, or an edge? gRPC has another \
                  port, 4501 by default; it is set by --endpoint or WCDN_ENDPOINT",
             ),
-            Self::Unreachable { .. } if line.contains("certificate") => {
+            Self::Unreachable { cause, .. } if transport::is_certificate_error(cause) => {
                 Some("if it is signed by an authority of your own, name it by --ca-file")
             }
             Self::Unreachable { .. } | Self::Silent { .. } => Some(
@@ -241,7 +228,7 @@ impl Failure {
             ),
             Self::Overdue { .. } => Some("try again, or allow more by --call-timeout"),
             Self::Refused { .. } if self.is_lost_connection() => Some("try again"),
-            Self::Refused { status, .. } => match status.code() {
+            Self::Refused { status, what, .. } => match status.code() {
                 Code::Unauthenticated => Some("check WCDN_API_KEY or --api-key-file"),
                 // Whoever says the reason has said the remedy, too: not all lack a scope.
                 Code::PermissionDenied if status.get_details_error_info().is_none() => {
@@ -250,7 +237,9 @@ impl Failure {
                 Code::OutOfRange if self.is_refused_for("FILE_TOO_LARGE") => Some(
                     "the limit is uploads.max_file of the control plane, or --max-file of the API key",
                 ),
-                Code::OutOfRange => Some("`wcdn status` tells from where events can be had"),
+                Code::OutOfRange if *what == EVENTS || self.is_refused_for("LOG_TRUNCATED") => {
+                    Some("`wcdn status` tells from where events can be had")
+                }
                 Code::Aborted => Some(
                     "somebody else changed it meanwhile: read it again, and make the change anew",
                 ),

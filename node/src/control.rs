@@ -20,6 +20,7 @@ pub mod catchup;
 pub mod committee;
 pub mod endpoint;
 pub mod inspect;
+mod join_failure;
 pub(crate) mod join_status;
 mod keys;
 mod old_names;

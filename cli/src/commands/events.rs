@@ -18,7 +18,7 @@ use crate::{
     text::{self, NOTHING, count},
 };
 
-const WHAT: &str = "the events";
+const WHAT: &str = crate::failure::EVENTS;
 
 /// As many as fit on a screen.
 const LAST: u64 = 20;

@@ -69,3 +69,13 @@ fn who_asks_a_port_that_does_not_speak_grpc_is_told_so() {
         assert!(line.contains("speaks HTTP and not gRPC") && line.contains("4501"), "{line}");
     }
 }
+
+#[test]
+fn a_hint_does_not_follow_from_the_wording_of_a_message() {
+    let mut details = ErrorDetails::new();
+    details.set_error_info("STORE_FAILED", "wcdn", std::collections::HashMap::new());
+    let quoting = Status::with_error_details(Code::Internal, "invalid content-type", details);
+    assert!(refused(quoting).line().ends_with("reason STORE_FAILED"));
+    let too_long = refused(Status::out_of_range("encoded message length too large"));
+    assert!(too_long.line().ends_with("(OUT_OF_RANGE)"), "{}", too_long.line());
+}

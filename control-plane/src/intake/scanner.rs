@@ -137,7 +137,7 @@ where
     Ok((word(&String::from_utf8_lossy(&answer)), before))
 }
 
-/// What an answer means.
+/// Parses a reply. Matches third-party error text: the clamd protocol has no error codes.
 fn word(answer: &str) -> Word {
     let said = answer.trim_end_matches(['\0', '\n']);
     let of_file = said.strip_prefix("stream: ");

@@ -1,5 +1,7 @@
 //! Bodies, queries and headers: read with bounds, and refused with the field named.
 
+mod serde_text;
+
 use std::error::Error as _;
 
 use axum::body::{Body, HttpBody as _};
@@ -14,6 +16,7 @@ use serde::{Deserialize, de::DeserializeOwned};
 use utoipa::IntoParams;
 use wcdn_proto::written;
 
+use self::serde_text::{in_words, names_field, of_query, wrong};
 use super::{bodies::BudgetSpent, error::Problem};
 use crate::{calls::parse::entries, refusal::Refusal};
 
@@ -157,10 +160,7 @@ fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     let read = serde_path_to_error::deserialize(&mut parser).map_err(|error| {
         let (path, cause) = (error.path().to_string(), in_words(&error.inner().to_string()));
         // Of what no field is known, the text tells which.
-        let is_named = path != "."
-            && !path.ends_with('?')
-            && !cause.starts_with("unknown field")
-            && !cause.starts_with("missing field");
+        let is_named = path != "." && !path.ends_with('?') && !names_field(&cause);
         if is_named {
             Problem::from(Refusal::invalid(path, format!("is wrong: {cause}")))
         } else {
@@ -176,44 +176,8 @@ fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
 /// [`Problem`] names the parameter.
 pub(super) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
     let read = axum::extract::Query::<T>::try_from_uri(uri);
-    let told = |error: axum::extract::rejection::QueryRejection| {
-        let text = error.body_text();
-        let text = text.strip_prefix("Failed to deserialize query string: ").unwrap_or(&text);
-        wrong(text, "query")
-    };
+    let told = |error: axum::extract::rejection::QueryRejection| of_query(&error.body_text());
     read.map(|query| query.0).map_err(told)
-}
-
-/// What a parser says of types, for people who do not know those of this program.
-fn in_words(cause: &str) -> String {
-    let mut told = cause.to_owned();
-    for (of_program, word) in [
-        ("expected u64", "expected a whole number"),
-        ("expected u32", "expected a whole number"),
-        ("expected a sequence", "expected a list"),
-    ] {
-        told = told.replace(of_program, word);
-    }
-    told
-}
-
-/// What a parser says, with the field that it names, or that of all.
-fn wrong(text: &str, whole: &str) -> Problem {
-    let named = |mark: &str| {
-        let (_, rest) = text.split_once(mark)?;
-        rest.split_once('`').map(|(field, _)| field.to_owned())
-    };
-    let field = named("unknown field `").or_else(|| named("missing field `"));
-    // "ids: invalid type …", as queries tell it.
-    let is_name =
-        |field: &str| field.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-    let (prefix, text) = match text.split_once(": ") {
-        Some((prefix, rest)) if is_name(prefix) => (Some(prefix.to_owned()), rest),
-        _ => (None, text),
-    };
-    let text = if text == "invalid digit found in string" { "write a whole number" } else { text };
-    let field = field.or(prefix).unwrap_or_else(|| whole.to_owned());
-    Refusal::invalid(field, format!("is wrong: {text}")).into()
 }
 
 /// Nobody unpacks a body: how large it would be is not known before.

@@ -159,7 +159,7 @@ impl Postgres {
                 self.port = Some(TcpListener::bind("127.0.0.1:0")?.local_addr()?.port());
             }
             match self.run(settings, "127.0.0.1").await {
-                // Somebody else has it by now.
+                // The port was taken meanwhile. Matches third-party error text: only the server log gives the cause.
                 Err(error) if is_new && error.to_string().contains("in use") => {}
                 done => return done,
             }

@@ -1,6 +1,7 @@
 //! Configuration: a TOML file, and variables over it.
 
 mod problems;
+mod serde_text;
 
 use std::{
     io,
@@ -142,14 +143,11 @@ fn misspelt<T: DeserializeOwned>(file: &Table, variables: &[(String, String)]) -
             }
             let right = format!("{PREFIX}{}", key.to_uppercase());
             let variable = Variable { name: right.clone(), key, value: parsed(value.clone()) };
+            let has_place = overlay(&mut file.clone(), &variable.key, &variable.value).is_some();
             let is_key = match fitted::<T>(file, [&variable]) {
                 Ok(_) => true,
                 Err(told) => {
-                    Some(&told) != missing.as_ref()
-                        && !told.contains("unknown field")
-                        && !told.contains("names no key")
-                        // A list, which no variable can be in: Kubernetes makes such for services of that name.
-                        && !told.contains("invalid type: map")
+                    has_place && Some(&told) != missing.as_ref() && !serde_text::is_no_key(&told)
                 }
             };
             is_key.then(|| {
@@ -166,7 +164,7 @@ fn all_problems<T: DeserializeOwned>(text: &str, first: toml::de::Error) -> Stri
     let (mut told, mut left, mut error) = (Vec::new(), text.to_owned(), first);
     let is_toml = text.parse::<Table>().is_ok();
     loop {
-        told.push(explained(&without_secrets(error.to_string().trim_end())));
+        told.push(serde_text::explained(&without_secrets(error.to_string().trim_end())));
         let Some(span) = error.span().filter(|_| is_toml && told.len() < MOST) else { break };
         let begin = left.get(..span.start).and_then(|it| it.rfind('\n')).map_or(0, |at| at + 1);
         let rest = left.get(span.end..).and_then(|it| it.find('\n'));
@@ -180,7 +178,7 @@ fn all_problems<T: DeserializeOwned>(text: &str, first: toml::de::Error) -> Stri
             lines.bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }).collect();
         left.replace_range(begin..end, &blank);
         match toml::from_str::<T>(&left) {
-            Err(next) if !next.message().starts_with("missing field") => error = next,
+            Err(next) if !serde_text::is_missing_field(next.message()) => error = next,
             _ => break,
         }
     }
@@ -205,17 +203,6 @@ fn without_secrets(told: &str) -> String {
     };
     let lines = told.lines().map(|line| shown(line).unwrap_or_else(|| line.to_owned()));
     lines.collect::<Vec<_>>().join("\n")
-}
-
-/// What a parser says, with an example where it has none.
-fn explained(told: &str) -> String {
-    const ADDRESS: &str = "invalid socket address syntax";
-    let example = "write an IP address and a port, such as 127.0.0.1:4510, or 0.0.0.0:4510 for every address of the machine";
-    if told.contains(ADDRESS) {
-        told.replace(ADDRESS, &format!("{ADDRESS}: {example}"))
-    } else {
-        told.to_owned()
-    }
 }
 
 /// Reads a file; proves that it stands on its own, so that errors name its lines.
@@ -247,7 +234,7 @@ fn fitted<'a, T: DeserializeOwned>(
     }
     let whole = Value::Table(table).try_into();
     whole.map_err(|error: toml::de::Error| {
-        explained(error.to_string().trim_end()).replace('\n', " ")
+        serde_text::explained(error.to_string().trim_end()).replace('\n', " ")
     })
 }
 

@@ -9,7 +9,7 @@ use std::{
 use parking_lot::Mutex;
 use wcdn_daemon::with_causes;
 
-use super::endpoint::Route;
+use super::{endpoint::Route, join_failure::JoinFailure};
 
 /// The state of each control-plane address. Clones share it.
 #[derive(Debug, Clone, Default)]
@@ -30,55 +30,9 @@ type Target = (String, Option<Route>);
 pub(super) struct FailureReporter {
     status: JoinStatus,
     target: Target,
-    /// Next steps logged since the last success. Retries log each kind of failure once.
-    logged: BTreeSet<&'static str>,
+    /// Kinds of failure logged since the last success. Retries log each once.
+    logged: BTreeSet<JoinFailure>,
 }
-
-/// Next steps by lowercase fragments of the error; the first match wins. The gRPC stack turns TLS errors into
-/// text, so they cannot be matched by type.
-const NEXT_STEPS: [(&[&str], &str); 9] = [
-    (
-        &["signs events with"],
-        "add this key to gossip.issuer_keys; until then, this edge cannot apply purges or blocks",
-    ),
-    (
-        &["the addresses of"],
-        "check the host name in control.endpoints, and that this edge can reach its DNS servers",
-    ),
-    (
-        &["not valid for name"],
-        "use a name from the control plane's certificate in control.endpoints, or add this name to the \
-         certificate",
-    ),
-    (
-        &["certificate expired", "certificate not valid yet"],
-        "renew the control plane's certificate, or correct this host's clock",
-    ),
-    (
-        &["invalid peer certificate"],
-        "set control.ca_file to the certificate authority (CA) that signed the control plane's certificate",
-    ),
-    (
-        &["alert: certificate", "alert: badcertificate", "alert: unknownca", "alert: decrypterror"],
-        "the control plane rejected this edge's client certificate; control.certificate must be unexpired \
-         and signed by the control plane's tls.client_ca",
-    ),
-    (
-        &["unauthenticated"],
-        "the control plane rejected this edge's cluster key; cluster.key_file must hold the same key on both",
-    ),
-    (
-        &["connection refused"],
-        "check that the control plane is running, and that control.endpoints has its gRPC port",
-    ),
-    (
-        &["timed out", "deadline has elapsed", "unreachable", "no route"],
-        "check the address, and that firewalls and network policies allow TCP to the control plane's gRPC port",
-    ),
-];
-
-const DEFAULT_NEXT_STEP: &str = "if this persists, read the control plane's log, and check that \
-    control.endpoints has its gRPC port and scheme (http or https), and that it trusts control.certificate";
 
 impl JoinStatus {
     /// Returns the body of `/readyz/control-plane`: `Ok` if a control plane has accepted a session, and this edge
@@ -105,9 +59,9 @@ impl JoinStatus {
 
 impl FailureReporter {
     /// Records a failure, and logs it unless one of its kind was logged since the last success.
-    pub(super) fn failed(&mut self, error: &dyn Error) {
+    pub(super) fn failed(&mut self, kind: JoinFailure, error: &dyn Error) {
         let error = with_causes(error);
-        let next_step = next_step(&error);
+        let next_step = kind.next_step();
         let (endpoint, route) = &self.target;
         let address = match route {
             Some(Route::Address(address)) => format!(" at {address}"),
@@ -115,7 +69,7 @@ impl FailureReporter {
         };
         let line = format!("{endpoint}{address}: {error}; {next_step}");
         self.status.0.lock().insert(self.target.clone(), State::Failed(line));
-        if !self.logged.insert(next_step) {
+        if !self.logged.insert(kind) {
             return;
         }
         match route {
@@ -148,10 +102,4 @@ impl Drop for FailureReporter {
     fn drop(&mut self) {
         self.clear();
     }
-}
-
-fn next_step(error: &str) -> &'static str {
-    let error = error.to_lowercase();
-    let known = NEXT_STEPS.iter().find(|(signs, _)| signs.iter().any(|sign| error.contains(sign)));
-    known.map_or(DEFAULT_NEXT_STEP, |(_, step)| step)
 }

@@ -30,6 +30,7 @@ use super::{
     committee::Committees,
     endpoint::{Endpoint, Route},
     inspect::Inspector,
+    join_failure::JoinFailure,
     join_status::{FailureReporter, JoinStatus},
     keys::ToldKeys,
     origins::PoolSelection,
@@ -94,7 +95,7 @@ enum Ended {
     #[error("cannot connect")]
     Unreachable(#[from] tonic::transport::Error),
     #[error("the connection failed: {0}")]
-    Broken(String),
+    Broken(String, JoinFailure),
     #[error("the control plane returned {:?}: {}", .0.code(), .0.message())]
     Refused(Status),
     #[error("timed out waiting for the control plane to accept the session")]
@@ -114,8 +115,22 @@ impl From<Status> for Ended {
     fn from(status: Status) -> Self {
         // Only a status that the client made from a transport error has a source.
         match std::error::Error::source(&status) {
-            Some(cause) => Self::Broken(with_causes(cause)),
+            Some(cause) => Self::Broken(with_causes(cause), JoinFailure::of_transport(cause)),
             None => Self::Refused(status),
+        }
+    }
+}
+
+impl Ended {
+    fn kind(&self) -> JoinFailure {
+        match self {
+            Self::Unreachable(error) => JoinFailure::of_transport(error),
+            Self::Broken(_, kind) => *kind,
+            Self::Refused(status) if status.code() == tonic::Code::Unauthenticated => {
+                JoinFailure::ClusterKey
+            }
+            Self::Silent => JoinFailure::Unreachable,
+            Self::Refused(_) | Self::Closed | Self::Stopped => JoinFailure::Other,
         }
     }
 }
@@ -188,7 +203,7 @@ impl Session {
                 let alone = self.context.open_sessions.without(self.instance);
                 let _unlisted = unlisted.run_until_cancelled(alone).await.is_none();
             } else {
-                self.failures.failed(&ended);
+                self.failures.failed(ended.kind(), &ended);
             }
         }
         if !self.stopped.is_cancelled() {
@@ -223,7 +238,7 @@ impl Session {
         if key.is_empty() || issuer_keys.iter().any(|it| it.eq_ignore_ascii_case(key)) {
             self.failures.connected();
         } else {
-            self.failures.failed(&UntrustedKey(key.clone()));
+            self.failures.failed(JoinFailure::UntrustedIssuer, &UntrustedKey(key.clone()));
         }
         let mut reporter = Reporter::new(sources.clone(), welcome, self.marks);
         tracing::info!(

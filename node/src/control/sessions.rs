@@ -17,6 +17,7 @@ use wcdn_walrus::Resolver;
 
 use super::{
     endpoint::{Endpoint, Route},
+    join_failure::JoinFailure,
     session::{Context, Session},
 };
 
@@ -90,7 +91,7 @@ impl Listed {
                 }
                 // The known addresses stay in use.
                 Err(error) => {
-                    failures.failed(&error);
+                    failures.failed(JoinFailure::Dns, &error);
                     sleep(LOOK_UP_SOON).await;
                 }
             }

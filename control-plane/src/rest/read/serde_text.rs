@@ -1,0 +1,46 @@
+//! Matches third-party error text: serde and axum report the kind of an error, and its field, only in the message.
+
+use super::Problem;
+use crate::refusal::Refusal;
+
+/// Whether the message itself names the field, which is unknown or missing.
+pub(super) fn names_field(cause: &str) -> bool {
+    cause.starts_with("unknown field") || cause.starts_with("missing field")
+}
+
+/// Converts axum's rejection of a query string.
+pub(super) fn of_query(text: &str) -> Problem {
+    wrong(text.strip_prefix("Failed to deserialize query string: ").unwrap_or(text), "query")
+}
+
+/// What a parser says of types, for people who do not know those of this program.
+pub(super) fn in_words(cause: &str) -> String {
+    let mut told = cause.to_owned();
+    for (of_program, word) in [
+        ("expected u64", "expected a whole number"),
+        ("expected u32", "expected a whole number"),
+        ("expected a sequence", "expected a list"),
+    ] {
+        told = told.replace(of_program, word);
+    }
+    told
+}
+
+/// What a parser says, with the field that it names, or that of all.
+pub(super) fn wrong(text: &str, whole: &str) -> Problem {
+    let named = |mark: &str| {
+        let (_, rest) = text.split_once(mark)?;
+        rest.split_once('`').map(|(field, _)| field.to_owned())
+    };
+    let field = named("unknown field `").or_else(|| named("missing field `"));
+    // "ids: invalid type …", as queries tell it.
+    let is_name =
+        |field: &str| field.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    let (prefix, text) = match text.split_once(": ") {
+        Some((prefix, rest)) if is_name(prefix) => (Some(prefix.to_owned()), rest),
+        _ => (None, text),
+    };
+    let text = if text == "invalid digit found in string" { "write a whole number" } else { text };
+    let field = field.or(prefix).unwrap_or_else(|| whole.to_owned());
+    Refusal::invalid(field, format!("is wrong: {text}")).into()
+}

@@ -1,0 +1,23 @@
+//! Matches third-party error text: serde reports the kind of a deserialization error only in its message.
+
+/// Whether an error means that a variable's name is not a configuration key.
+pub(super) fn is_no_key(message: &str) -> bool {
+    // A variable cannot be inside a list. Kubernetes creates such names for its services.
+    message.contains("unknown field") || message.contains("invalid type: map")
+}
+
+/// Whether an error means that a required key is missing.
+pub(super) fn is_missing_field(message: &str) -> bool {
+    message.starts_with("missing field")
+}
+
+/// What a parser says, with an example where it has none.
+pub(super) fn explained(told: &str) -> String {
+    const ADDRESS: &str = "invalid socket address syntax";
+    let example = "write an IP address and a port, such as 127.0.0.1:4510, or 0.0.0.0:4510 for every address of the machine";
+    if told.contains(ADDRESS) {
+        told.replace(ADDRESS, &format!("{ADDRESS}: {example}"))
+    } else {
+        told.to_owned()
+    }
+}
