@@ -118,7 +118,10 @@ fetched it.
 pub(crate) const VAULTS: &str = "\
 JSON: {vaults: [{id, name, owner, tags, epochs, renew, maxBytes, batch, backend, encrypted, access, maxAge, site,
 files, bytes, createdAt, createdBy}]}; of one vault, such an object, with a change if edges hear of it; of empty and
-rm, {files, changes: [{id, kind, …}]}; with --wait as `wcdn receipt`.
+rm, {files, changes: [{id, kind, …}]}; with --wait as `wcdn receipt`. reserved prints {names: [{name, owner, vaultId,
+reservedAt}]}, and release prints {released: [NAME]}.
+
+The name of a renamed or deleted vault stays reserved for its owner until an operator releases it.
 
   wcdn vaults create photos --owner shop --epochs 10 --renew
   wcdn vaults update photos --access key --max-age 5m --wait

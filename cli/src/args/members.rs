@@ -34,6 +34,8 @@ pub(crate) enum MembersCommand {
         #[arg(long)]
         keep_keys: bool,
     },
+    /// Give up your own membership; requires only files:read
+    Leave,
     /// Print a code that makes whoever accepts it a member, by `wcdn join`: it is shown this once
     Invite {
         #[command(flatten)]

@@ -112,6 +112,18 @@ pub(crate) enum VaultsCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
+    /// List the former names of renamed and deleted vaults; requires an operator key
+    Reserved {
+        /// Only names that are reserved for this owner
+        #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
+        owner: Option<String>,
+    },
+    /// Make reserved names available to every owner; requires an operator key
+    Release {
+        /// Names from `wcdn vaults reserved`
+        #[arg(required = true, value_name = "NAME")]
+        names: Vec<String>,
+    },
 }
 
 /// What is true of all files in a vault.

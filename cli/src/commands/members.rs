@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 use wcdn_proto::pb::admin::v1::{
-    AcceptInvitationRequest, CreateInvitationRequest, DeleteInvitationRequest, Invitation,
-    ListInvitationsRequest, Member, MemberRole, RemoveMemberRequest, SetMemberRequest,
+    AcceptInvitationRequest, CreateInvitationRequest, DeleteInvitationRequest, GetCallerRequest,
+    Invitation, ListInvitationsRequest, Member, MemberRole, RemoveMemberRequest, SetMemberRequest,
 };
 
 use super::{
@@ -90,6 +90,7 @@ pub(super) async fn run(
             add(client, output, vault, key, &share, recipient).await
         }
         Some(C::Rm { key, keep_keys }) => remove(client, output, vault, key, keep_keys).await,
+        Some(C::Leave) => leave(client, output, vault).await,
         Some(C::Invite { share, expires, uses }) => {
             let expires_at_ms = expires.map_or(0, Moment::unix_ms);
             let asked = CreateInvitationRequest {
@@ -225,6 +226,18 @@ async fn remove(
         Ok(()) => return secrets::rotate(client, output, &vault, None).await,
         Err(Failure::Declined { told }) => complain(&told),
         Err(failure) => return Err(failure),
+    }
+    Ok(Outcome::Done)
+}
+
+async fn leave(client: &mut Client, output: &Output, vault: String) -> Result<Outcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
+    let caller = client.call("the key", GetCallerRequest {}, rpc).await?;
+    let key = client.present("the key", caller.key, "no key")?.id;
+    let rpc = async |admin: &mut Admin, request| admin.members.remove_member(request).await;
+    client.call(MEMBERS, RemoveMemberRequest { vault: vault.clone(), key }, rpc).await?;
+    if !output.is_json() {
+        output.remark(&format!("you are no longer a member of vault {vault:?}"))?;
     }
     Ok(Outcome::Done)
 }

@@ -1,5 +1,7 @@
 //! Vaults: listed, made, changed, emptied and deleted.
 
+mod reserved_names;
+
 use std::{io, path::PathBuf};
 
 use serde::Serialize;
@@ -119,6 +121,10 @@ pub(super) async fn run(
             let show = |change: Option<&Change>| show(output, vault, change);
             moved::tell(client, output, told.change, &wait, show).await
         }
+        Some(C::Reserved { owner }) => {
+            reserved_names::list(client, output, owner.unwrap_or_default()).await
+        }
+        Some(C::Release { names }) => reserved_names::release(client, output, names).await,
         Some(C::Empty { vault, yes, wait }) => empty(client, output, vault, yes, &wait).await,
         Some(C::Rm { vault, files, yes, wait }) => {
             remove(client, output, vault, files, yes, &wait).await

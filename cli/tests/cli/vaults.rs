@@ -122,3 +122,28 @@ async fn whoever_is_added_again_stays_what_they_are() {
     shell.run("members photos add bob --until never -q").await.done();
     assert_eq!(control_plane.state().safe.members[0].until_ms, 0);
 }
+
+#[tokio::test]
+async fn reserved_names_are_listed_across_pages_and_released() {
+    let (control_plane, shell) = control_plane().await;
+    let expected = "\
+NAME   OWNER  VAULT  SINCE
+old    shop   vlt_1  2026-11-25T12:00:00.250Z
+older  shop   vlt_1  2026-11-25T12:00:00.250Z
+";
+    assert_eq!(shell.run("vaults reserved").await.done(), expected);
+    let listed = shell.run("vaults reserved --owner shop --json").await.json();
+    assert_eq!(listed["names"][1]["name"], "older");
+    assert!(control_plane.state().asked.last().unwrap().contains("owner: \"shop\""));
+    let released = shell.run("vaults release old older --json").await.json();
+    assert_eq!(released, json!({"released": ["old", "older"]}));
+    assert!(shell.run("vaults release site").await.failed(1).contains("is not reserved"));
+}
+
+#[tokio::test]
+async fn leaving_a_vault_removes_the_callers_own_key() {
+    let (control_plane, shell) = control_plane().await;
+    shell.run("members photos leave").await.done();
+    let request = control_plane.state().asked.last().cloned().unwrap();
+    assert_eq!(request, "RemoveMemberRequest { vault: \"photos\", key: \"ci\" }");
+}

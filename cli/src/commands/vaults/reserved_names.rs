@@ -1,0 +1,85 @@
+//! `wcdn vaults reserved` and `wcdn vaults release`.
+
+use serde_json::json;
+use wcdn_proto::pb::admin::v1::{
+    ListReservedNamesRequest, ReleaseReservedNameRequest, ReservedName,
+};
+
+use crate::{
+    client::{Admin, Client},
+    failure::Failure,
+    outcome::Outcome,
+    output::Output,
+    table::Table,
+    text,
+};
+
+const LIST: &str = "the list of reserved names";
+
+/// The largest page size, and a bound on the number of pages.
+const PAGE: u32 = 1_000;
+const MAX_PAGES: usize = 10_000;
+
+pub(super) async fn list(
+    client: &mut Client,
+    output: &Output,
+    owner: String,
+) -> Result<Outcome, Failure> {
+    let names = all(client, owner).await?;
+    if output.is_json() {
+        let document = |it: &ReservedName| {
+            let at = text::time(it.reserved_at_ms);
+            json!({"name": it.name, "owner": it.owner, "vaultId": it.vault_id, "reservedAt": at})
+        };
+        output.document(&json!({"names": names.iter().map(document).collect::<Vec<_>>()}))?;
+        return Ok(Outcome::Done);
+    }
+    let mut table = Table::new(["NAME", "OWNER", "VAULT", "SINCE"]);
+    for ReservedName { name, owner, vault_id, reserved_at_ms } in &names {
+        let since = text::time(*reserved_at_ms).unwrap_or_default();
+        table.row([name.into(), owner.into(), vault_id.into(), since.into()]);
+    }
+    output.table(&table)?;
+    if names.is_empty() {
+        output.remark("no vault names are reserved")?;
+    }
+    Ok(Outcome::Done)
+}
+
+/// Releases names in order, and stops at the first failure.
+pub(super) async fn release(
+    client: &mut Client,
+    output: &Output,
+    names: Vec<String>,
+) -> Result<Outcome, Failure> {
+    for name in &names {
+        let rpc =
+            async |admin: &mut Admin, request| admin.vaults.release_reserved_name(request).await;
+        let request = ReleaseReservedNameRequest { name: name.clone() };
+        client.call("the reserved name", request, rpc).await?;
+        if !output.is_json() {
+            output.remark(&format!("released {name:?}; any owner can use it now"))?;
+        }
+    }
+    if output.is_json() {
+        output.document(&json!({"released": names}))?;
+    }
+    Ok(Outcome::Done)
+}
+
+async fn all(client: &mut Client, owner: String) -> Result<Vec<ReservedName>, Failure> {
+    let (mut names, mut page_token) = (Vec::new(), String::new());
+    for _ in 0..MAX_PAGES {
+        let request =
+            ListReservedNamesRequest { page_size: PAGE, page_token, owner: owner.clone() };
+        let rpc =
+            async |admin: &mut Admin, request| admin.vaults.list_reserved_names(request).await;
+        let page = client.call(LIST, request, rpc).await?;
+        names.extend(page.names);
+        if page.next_page_token.is_empty() {
+            return Ok(names);
+        }
+        page_token = page.next_page_token;
+    }
+    client.present(LIST, None, "no last page")
+}
