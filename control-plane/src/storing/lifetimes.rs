@@ -142,3 +142,22 @@ impl Turn {
         }
     }
 }
+
+/// Returns the certification time before which a file's renewal is overdue, or 0 if none is.
+///
+/// Renewal starts with a blob's last epoch, and is overdue once a quarter of that epoch has passed.
+fn overdue_before_ms(last_epoch_ms: u64, expires_at_ms: u64, now_ms: u64) -> u64 {
+    let deadline_ms = last_epoch_ms.saturating_add(expires_at_ms.saturating_sub(last_epoch_ms) / 4);
+    if now_ms < deadline_ms { 0 } else { now_ms.saturating_sub(RENEWAL_GRACE_MS) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_renewal_is_overdue_after_a_quarter_of_the_last_epoch() {
+        let at = |day| overdue_before_ms(100 * DAY_MS, 116 * DAY_MS, day * DAY_MS);
+        assert_eq!([99, 103, 104].map(at), [0, 0, 104 * DAY_MS - RENEWAL_GRACE_MS]);
+    }
+}

@@ -10,7 +10,6 @@ use crate::{
         audit::{Class, Draft},
         author::Author,
         file::{File, FileId, FileName},
-        file_change::MOST_DELETED,
         vault::VaultId,
     },
     store::{
@@ -183,14 +182,12 @@ impl Store {
         Ok(Ok(()))
     }
 
-    /// Counts the files that were trashed before `before_ms`, up to the number that one deletion removes.
+    /// Counts the files that were trashed before `before_ms`.
     pub(crate) async fn long_trashed(&self, before_ms: u64) -> Result<u64, StoreError> {
         let count: i64 = sqlx::query_scalar(
-            "SELECT COUNT(*) FROM (SELECT 1 FROM files WHERE trashed_at_ms > 0 \
-             AND trashed_at_ms < $1 LIMIT $2) f",
+            "SELECT COUNT(*) FROM files WHERE trashed_at_ms > 0 AND trashed_at_ms < $1",
         )
         .bind(sql(before_ms))
-        .bind(i64::from(MOST_DELETED))
         .fetch_one(&self.readers)
         .await?;
         Ok(number(count))
