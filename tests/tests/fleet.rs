@@ -85,6 +85,8 @@ mod pages;
 mod peers;
 #[path = "fleet/pins.rs"]
 mod pins;
+#[path = "fleet/postgres_moves.rs"]
+mod postgres_moves;
 #[path = "fleet/preload.rs"]
 mod preload;
 #[path = "fleet/proofs.rs"]
