@@ -111,6 +111,7 @@ mod replicas;
 mod rotation;
 #[path = "fleet/serving.rs"]
 mod serving;
+mod shared_bytes;
 #[path = "fleet/smuggling.rs"]
 mod smuggling;
 #[path = "fleet/smuggling_elsewhere.rs"]
