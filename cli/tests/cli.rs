@@ -16,6 +16,7 @@ mod cli {
     mod preload;
     mod program;
     mod secrecy;
+    mod syncing;
     mod terminal;
     mod uploads;
     mod vaults;

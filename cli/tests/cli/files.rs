@@ -43,7 +43,7 @@ site/index.html  0 B    received  2026-11-25T12:00:00.250Z  fil_3  {}
     let line = "files --vault photos --prefix c --search CAT --tag new --trashed --blob abc --json";
     assert_eq!(shell.run(line).await.json(), json!({ "files": [] }));
     let asked = last_asked(&control_plane);
-    let expected = "vault: \"photos\", prefix: \"c\", query: \"CAT\", tag: \"new\", trashed: true, content_id: \"abc\" }";
+    let expected = "vault: \"photos\", prefix: \"c\", query: \"CAT\", tag: \"new\", trashed: true, content_id: \"abc\", ids: [] }";
     assert!(asked.ends_with(expected), "{asked}");
 }
 

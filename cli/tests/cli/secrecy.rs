@@ -94,6 +94,26 @@ async fn an_encrypted_upload_goes_on_where_it_was_and_comes_back_as_it_was() {
 }
 
 #[tokio::test]
+async fn an_encrypted_download_must_match_the_digest_too() {
+    let (control_plane, shell, code) = safe().await;
+    upload(&control_plane, &shell).await;
+    let token = control_plane.state().shelf.heads[0].token.clone();
+    let right = blake3::hash(&control_plane.state().shelf.bytes[&token]);
+    for (digest, is_saved) in [(blake3::hash(b"another file"), false), (right, true)] {
+        {
+            let mut state = control_plane.state();
+            let current = state.shelf.files[0].current.as_mut().expect("there is a version");
+            current.digest = digest.as_bytes().to_vec().into();
+        }
+        let ran = shell.run("download safe/film.mp4 -o back -q").await;
+        assert_eq!(
+            (ran.code == Some(0), code.with_file_name("back").exists()),
+            (is_saved, is_saved)
+        );
+    }
+}
+
+#[tokio::test]
 async fn who_fetches_a_file_before_walrus_has_it_is_told_so() {
     let (control_plane, shell, _) = safe().await;
     shell.run("upload film.mp4 --vault safe -q").await.done();

@@ -19,7 +19,7 @@ use wcdn_proto::pb::{
 
 use super::{
     changes::{applied, other},
-    control_plane::ControlPlane,
+    control_plane::{ControlPlane, file},
     program::{Shell, id},
 };
 
@@ -108,4 +108,40 @@ async fn a_table_is_not_wider_than_the_terminal() {
     let (text, code) = shown(&Shell::of(&control_plane), "blocks --quiet").await;
     assert_eq!(code, Some(0));
     assert!(text.contains("a reaso…\r\n"), "{text:?}");
+}
+
+#[tokio::test]
+async fn sensitive_files_need_consent_before_anything_is_sent() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    shell.file("dist/a.js", "code");
+    shell.file("dist/.env", "A=1");
+    for (answer, flag, sent) in [("n\n", "", 0), ("y\n", "", 2), ("n\n", "--yes", 4)] {
+        let (mut shows, written) = terminal();
+        let mut command = shell.command(&format!("upload dist/ --vault www -q {flag}"));
+        command.stdin(Stdio::from(written.try_clone().expect("it is open")));
+        command.stdout(Stdio::null()).stderr(written);
+        shows.write_all(answer.as_bytes()).expect("the user types");
+        let status = command.status().await.expect("it ends");
+        assert_eq!((status.success(), control_plane.state().shelf.heads.len()), (sent > 0, sent));
+    }
+}
+
+#[tokio::test]
+async fn an_export_is_escaped_on_a_terminal_and_exact_in_a_pipe() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    shell.run("vaults create photos -q").await.done();
+    let note = "\u{9b}2J\u{202e}";
+    let mut cat = file(1, "photos", "cat\u{202e}.png", 1);
+    cat.metadata.insert("note".to_owned(), note.to_owned());
+    control_plane.state().shelf.files = vec![cat];
+    for line in ["export --vault photos -q", "export --vault photos -q --json"] {
+        let (text, _) = shown(&shell, line).await;
+        assert!(text.is_ascii() && text.contains("\\u009b2J\\u202e"), "{text:?}");
+    }
+    assert!(shell.run("export --vault photos -q").await.done().contains(note));
+    let json = shell.run("export --vault photos -q --json").await.done();
+    let list: serde_json::Value = serde_json::from_str(&json).expect("it prints JSON");
+    assert!(json.is_ascii() && list["versions"][0]["name"] == "cat\u{202e}.png", "{json}");
 }

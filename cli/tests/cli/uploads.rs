@@ -7,12 +7,12 @@ use tokio::time::sleep;
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{
-    control_plane::ControlPlane,
+    control_plane::{ControlPlane, file},
     program::{Shell, id},
 };
 
 /// What files were called, in the order of their names.
-fn names(control_plane: &ControlPlane) -> Vec<String> {
+pub(crate) fn names(control_plane: &ControlPlane) -> Vec<String> {
     let heads = std::mem::take(&mut control_plane.state().shelf.heads);
     let mut names: Vec<String> = heads.into_iter().map(|head| head.name).collect();
     names.sort();
@@ -204,6 +204,47 @@ async fn a_file_that_walrus_never_gets_is_named_and_exits_with_5() {
     control_plane.state().shelf.fate = VersionState::Failed;
     let ran = shell.run("upload cat.png --vault photos --wait -q").await;
     assert_eq!(ran.code, Some(5));
-    assert_eq!(ran.stderr, "wcdn: photos/cat.png is not on Walrus: the wallet is empty\n");
+    let expected = "wcdn: photos/cat.png is not on Walrus: the wallet is empty; to try again, run: \
+                    wcdn files retry photos/cat.png\n";
+    assert_eq!(ran.stderr, expected);
     assert!(ran.stdout.starts_with("photos/cat.png  3 B  failed "), "{}", ran.stdout);
+}
+
+#[tokio::test]
+async fn waiting_for_many_files_takes_one_call_unless_the_control_plane_is_older() {
+    for (ignores_ids, is_few) in [(false, true), (true, false)] {
+        let control_plane = ControlPlane::start().await;
+        let shell = Shell::of(&control_plane);
+        for n in 0..30 {
+            shell.file(&format!("dist/{n}.txt"), "text");
+        }
+        {
+            let shelf = &mut control_plane.state().shelf;
+            (shelf.fate, shelf.ignores_ids) = (VersionState::Certified, ignores_ids);
+            shelf.files.push(file(99, "site", "other.txt", 1));
+        }
+        let table = shell.run("upload dist/ --vault site --wait -q").await.done();
+        assert_eq!(table.matches(" certified ").count(), 30, "{table}");
+        assert_eq!(control_plane.state().calls <= 33, is_few);
+    }
+}
+
+#[tokio::test]
+async fn every_call_is_retried_after_the_rate_limit() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    shell.run("vaults create site -q").await.done();
+    shell.file("dist/index.html", "page");
+    {
+        let mut state = control_plane.state();
+        (state.is_throttling, state.shelf.fate) = (true, VersionState::Certified);
+        state.shelf.files.push(file(99, "site", "old.js", 1));
+    }
+    shell.file("dist/app.js", "code");
+    let printed = shell.run("upload dist/ --vault site --delete --jobs 1 --json -q").await.json();
+    assert_eq!(printed["deleted"][0]["name"], "old.js");
+    let dump = "dump".repeat(800_000);
+    shell.pipe(&dump, "upload - --vault site --name db.sql -q").await.done();
+    assert!(control_plane.state().shelf.bytes["db.sql"] == dump.as_bytes());
+    assert_eq!(shell.run("export --vault site -q").await.done().lines().count(), 4);
 }

@@ -26,6 +26,10 @@ pub(super) fn inspect<'a>(files: impl Iterator<Item = &'a Found>) -> Inspection 
         let is_rules = is_rule_file(&found.name);
         let head = head(found, if is_rules { 16 * wcdn_site::MAX_FILE as u64 } else { HEAD });
         inspection.ignored_rules.extend(site_rules::warnings(&found.name, &head));
+        if found.name.rsplit_once('/').is_some_and(|(_, name)| is_rule_file(name)) {
+            let problem = "ignored: rule files apply only at the top level of the vault";
+            inspection.ignored_rules.push(format!("{}: {problem}", found.name));
+        }
         inspection.sensitive.extend(describe_secret(found, &head));
         match is_page(&found.name, &head) {
             true => inspection.pages.push(found.clone()),

@@ -13,7 +13,10 @@ use wcdn_proto::pb::admin::v1::{
     WatchFileResponse, file_service_server::FileService,
 };
 
-use super::{COMMITTED_AT_MS, Service, Streamed, uploads::refused};
+use super::{
+    COMMITTED_AT_MS, Service, Streamed,
+    uploads::{in_state, refused},
+};
 use crate::cli::program::id;
 
 /// Files, and how they came.
@@ -34,6 +37,8 @@ pub(crate) struct Shelf {
     pub(crate) fleeting: String,
     /// What becomes of files that are watched.
     pub(crate) fate: VersionState,
+    /// Whether it is too old to list files by ID.
+    pub(crate) ignores_ids: bool,
 }
 
 /// A file of which this is the only version.
@@ -155,7 +160,15 @@ impl FileService for Service {
         let asked = asked.get_ref();
         let from = asked.page_token.parse().unwrap_or(0);
         let all: Vec<File> = self.state().shelf.files.clone();
-        let is_meant = |file: &&File| (file.trashed_at_ms > 0) == asked.trashed;
+        if !asked.ids.is_empty() && !self.state().shelf.ignores_ids {
+            let fate = self.state().shelf.fate;
+            let files = all.iter().filter(|file| asked.ids.contains(&file.id));
+            let files = files.map(|file| in_state(file, fate)).collect();
+            return Ok(Response::new(ListFilesResponse { files, next_page_token: String::new() }));
+        }
+        let is_meant = |file: &&File| {
+            (file.trashed_at_ms > 0) == asked.trashed && file.name.starts_with(&asked.prefix)
+        };
         let meant: Vec<&File> = all.iter().filter(is_meant).collect();
         let next = if from + 2 < meant.len() { (from + 2).to_string() } else { String::new() };
         let files = meant.into_iter().skip(from).take(2).cloned().collect();

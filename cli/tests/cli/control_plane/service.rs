@@ -1,11 +1,12 @@
 //! What every answer has in common.
 
-use std::sync::MutexGuard;
+use std::{collections::HashMap, sync::MutexGuard, time::Duration};
 
 use tokio::sync::mpsc::channel;
 use tokio_stream::{Stream, StreamExt as _, wrappers::ReceiverStream};
 use tokio_util::task::TaskTracker;
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
+use tonic_types::{ErrorDetails, StatusExt as _};
 use wcdn_proto::pb::admin::v1::{
     Change, CordonNodeRequest, CordonNodeResponse, TailEventsRequest, TailEventsResponse,
 };
@@ -22,7 +23,14 @@ impl Service {
         if ![KEY, READER].iter().any(|known| key == Some(known.as_bytes())) {
             return Err(Status::unauthenticated("the API key is unknown"));
         }
-        match &self.state().refusal {
+        let mut state = self.state();
+        state.calls += 1;
+        if state.is_throttling && state.calls % 2 == 1 {
+            let mut details = ErrorDetails::with_retry_info(Some(Duration::from_millis(5)));
+            details.set_error_info("RATE_LIMITED", "wcdn", HashMap::new());
+            return Err(Status::with_error_details(Code::ResourceExhausted, "slow down", details));
+        }
+        match &state.refusal {
             Some(status) => {
                 let details = status.details().to_vec().into();
                 Err(Status::with_details(status.code(), status.message(), details))

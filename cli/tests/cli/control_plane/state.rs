@@ -40,6 +40,10 @@ pub(crate) struct State {
     pub(crate) hangs: bool,
     /// What it answers instead of everything.
     pub(crate) refusal: Option<Status>,
+    /// Number of calls so far.
+    pub(crate) calls: usize,
+    /// Whether the rate limit rejects every second call.
+    pub(crate) is_throttling: bool,
     /// How often somebody else changes the origins, or a file, when they were read.
     pub(crate) rivals: usize,
     pub(crate) health: Vec<OriginHealth>,

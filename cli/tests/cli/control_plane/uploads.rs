@@ -109,21 +109,22 @@ impl Service {
             let file = shelf.files.iter().find(|file| file.id == id).cloned();
             (file.ok_or_else(|| Status::not_found("there is no such file"))?, shelf.fate)
         };
-        let becomes = |state: VersionState| {
-            let (served, problem) = match state {
-                VersionState::Certified => (vec!["eu".to_owned()], ""),
-                VersionState::Failed => (Vec::new(), "the wallet is empty"),
-                _ => (Vec::new(), ""),
-            };
-            let current = file.current.clone().unwrap_or_default();
-            let problem = problem.to_owned();
-            let current = Version { state: state.into(), served, problem, ..current };
-            let file = File { current: Some(current), ..file.clone() };
-            Ok(WatchFileResponse { file: Some(file) })
-        };
+        let becomes = |state| Ok(WatchFileResponse { file: Some(in_state(&file, state)) });
         let told = [VersionState::Storing, fate].map(becomes);
         Ok(self.ending(tokio_stream::iter(told)))
     }
+}
+
+/// Returns a file as it is in another state.
+pub(super) fn in_state(file: &File, state: VersionState) -> File {
+    let (served, problem) = match state {
+        VersionState::Certified => (vec!["eu".to_owned()], ""),
+        VersionState::Failed => (Vec::new(), "the wallet is empty"),
+        _ => (Vec::new(), ""),
+    };
+    let current = file.current.clone().unwrap_or_default();
+    let current = Version { state: state.into(), served, problem: problem.to_owned(), ..current };
+    File { current: Some(current), ..file.clone() }
 }
 
 /// Under which name bytes are kept.
