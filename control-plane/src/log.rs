@@ -179,7 +179,7 @@ impl Log {
     }
 
     /// Runs one small batch of bulk work, after earlier batches and their pauses. Batches must not be nested.
-    pub(crate) fn paced<'a, T>(
+    pub(crate) fn paced<'a, T: 'a>(
         &'a self,
         batch: impl Future<Output = T> + Send + 'a,
     ) -> BoxFuture<'a, T> {

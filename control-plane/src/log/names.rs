@@ -74,6 +74,8 @@ impl Log {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use tokio_util::{sync::CancellationToken, task::TaskTracker};
     use wcdn_gossip::frame::SigningKey;
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
+use wcdn_proto::{CertifiedBlob, ContentId};
 
 use super::{
     blob_key::BlobKey,

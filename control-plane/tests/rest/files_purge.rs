@@ -1,11 +1,14 @@
 //! The content of files, purged by what they have in common.
 
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
+use wcdn_proto::link::{Covers, Link};
 
 use crate::{
     files::upload,
     hooks::Hook,
     stage::{Answer, Stage, blob},
+    uploads::{FORM, form},
 };
 
 /// Two pictures and a page, in two vaults.
@@ -129,4 +132,107 @@ async fn a_key_that_is_bound_purges_its_own_files_only() {
         (everything.status.as_u16(), everything.code()),
         (403, "KEY_LIMITED_TO_VAULTS".into())
     );
+}
+
+/// Sends a request whose path has a URL in place of an ID.
+async fn by_url(stage: &Stage, key: &str, method: &str, route: &str, url: &str) -> Answer {
+    let path = route.replace("{}", &utf8_percent_encode(url, NON_ALPHANUMERIC).to_string());
+    stage.ask(method, &path).header("x-api-key", key).send().await
+}
+
+/// Returns a signed URL for `path` in the vault `photos` that expired long ago.
+async fn expired(stage: &Stage, covers: Covers, path: &str) -> String {
+    let secret = stage.ask("GET", "/vaults/photos/link-secret").send().await.json();
+    let digits = secret["secret"].as_str().unwrap();
+    let byte = |n: usize| u8::from_str_radix(digits.get(2 * n..2 * n + 2).unwrap(), 16).unwrap();
+    let link = Link { until_s: 1, key: 1, covers, is_head_only: false, network: None };
+    let signed = link.sign(&std::array::from_fn::<u8, 32, _>(byte).into(), path);
+    format!("https://cdn.example/cdn/l/{signed}/photos/{path}")
+}
+
+#[tokio::test]
+async fn every_call_that_takes_an_id_takes_a_named_or_signed_url() {
+    let stage = stage().await;
+    let first = upload(&stage, &stage.key, "photos", "a/größe.txt", "one").await;
+    let second = upload(&stage, &stage.key, "photos", "a/größe.txt", "two").await;
+    let signed = expired(&stage, Covers::File, "a/größe.txt").await;
+    for (url, file) in [
+        ("https://cdn.example/cdn/n/photos/a/gro%CC%88%C3%9Fe.txt", &second),
+        ("/cdn/n/photos/a/größe.txt?x=y&version=1", &first),
+        (&format!("{signed}?version=1"), &second),
+    ] {
+        let explained = by_url(&stage, &stage.key, "GET", "/blobs/{}/explain", url).await;
+        assert_eq!(explained.json()["id"], file["blobId"], "{url}");
+        for (list, route) in [("/pins", "/pins/{}"), ("/blocks", "/blocks/{}")] {
+            assert_eq!(by_url(&stage, &stage.key, "PUT", route, url).await.status, 202);
+            assert_eq!(
+                stage.ask("GET", list).send().await.json()["items"][0]["id"],
+                file["blobId"]
+            );
+            assert_eq!(by_url(&stage, &stage.key, "DELETE", route, url).await.status, 202);
+            assert_eq!(stage.ask("GET", list).send().await.json()["items"], json!([]));
+        }
+        assert_eq!(purge(&stage, &stage.key, &json!({"ids": [url]})).await.status, 202);
+    }
+    let folder = expired(&stage, Covers::Folder(0), "").await;
+    assert_eq!(
+        purge(&stage, &stage.key, &json!({"ids": [folder]})).await.json()["purge"]["ids"],
+        3
+    );
+}
+
+#[tokio::test]
+async fn a_url_reveals_neither_its_signature_nor_files_beyond_the_callers_access() {
+    let stage = stage().await;
+    let private = stage.ask("PATCH", "/vaults/photos").header("if-match", "*");
+    assert_eq!(private.json(&json!({"access": "private"})).send().await.status, 200);
+    let signed = expired(&stage, Covers::File, "cat.png").await;
+    let signature = signed.split(['/', '~']).find(|part| part.len() == 43).unwrap();
+    for url in [signed.replace("cat.png", "dog.png"), format!("see {signed}")] {
+        let rejected = by_url(&stage, &stage.key, "PUT", "/blocks/{}", &url).await;
+        let body = String::from_utf8_lossy(&rejected.body).replace("%2D", "-").replace("%5F", "_");
+        assert!(rejected.status == 400 && !body.contains(signature.get(..12).unwrap()), "{body}");
+    }
+    let monitor = stage.make("monitor", &["cache:read", "cache:purge"]).await;
+    let named = "/cdn/n/photos/cat.png";
+    assert_eq!(by_url(&stage, &monitor, "GET", "/blobs/{}", named).await.code(), "SCOPE_MISSING");
+    assert_eq!(by_url(&stage, &monitor, "GET", "/blobs/{}", &signed).await.status, 200);
+    assert_eq!(by_url(&stage, &monitor, "DELETE", "/cache/{}", named).await.status, 202);
+    let bob = json!({"name": "bob", "scopes": ["*"], "owners": ["bob"]});
+    let bob = stage.ask("POST", "/keys").json(&bob).send().await.json();
+    let detail = async |url: &str| {
+        let rejected = purge(&stage, bob["key"].as_str().unwrap(), &json!({"ids": [url]})).await;
+        (rejected.status, rejected.json()["detail"].as_str().unwrap().replace(url, ""))
+    };
+    assert_eq!(detail(named).await, detail("/cdn/n/nowhere/cat.png").await);
+}
+
+#[tokio::test]
+async fn a_vault_larger_than_one_batch_gets_the_same_responses() {
+    let stage = stage().await;
+    for part in 0..5 {
+        let names: Vec<String> = (0..50).map(|n| format!("{part}/{n}.txt")).collect();
+        let files: Vec<(&str, &[u8])> = names.iter().map(|it| (&**it, it.as_bytes())).collect();
+        let sent = stage.ask("POST", "/files").body(form(&[("vault", "photos")], &files), FORM);
+        assert_eq!(sent.send().await.status, 201);
+    }
+    let pinned = by_url(&stage, &stage.key, "PUT", "/pins/{}", "/cdn/n/photos/dog.png").await;
+    assert_eq!(pinned.status, 202);
+    assert_eq!(purge(&stage, &stage.key, &json!({"vault": "photos"})).await.status, 409);
+    let ask = async || {
+        let asking = stage.ask("POST", "/invalidate").header("idempotency-key", "deploy-7");
+        asking.json(&json!({"vault": "photos", "force": true})).send().await.json()
+    };
+    let (first, again) = (ask().await, ask().await);
+    assert_eq!((&first["matched"], &first["purge"]["ids"]), (&json!(252), &json!(252)));
+    assert_eq!(first, again);
+    let deleted = stage.ask("DELETE", "/vaults/photos?files=true").send().await;
+    let change = deleted.json()["changes"][0].clone();
+    assert_eq!(
+        (deleted.status.as_u16(), deleted.json()),
+        (202, json!({"files": 252, "changes": [change]}))
+    );
+    let receipt = stage.bare("GET", deleted.header("location")).header("x-api-key", &stage.key);
+    assert_eq!(receipt.send().await.json()["change"], change);
+    assert_eq!(stage.ask("GET", "/vaults/photos").send().await.status, 404);
 }

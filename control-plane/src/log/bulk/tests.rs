@@ -44,7 +44,7 @@ async fn start(store: &Store) -> (Log, Arc<Mutex<Published>>) {
         let mut sink = sink.lock();
         sink.most_frames = sink.most_frames.max(commit.frames.len());
         for frame in commit.frames {
-            for (_, change) in frame.events().unwrap().iter() {
+            for (_, change) in frame.events().iter() {
                 match change {
                     Change::Purge(Purge::Ids(ids)) => sink.blobs.extend(ids),
                     Change::Names(names) => sink.names += names.len(),
