@@ -4,7 +4,7 @@ use std::{ffi::OsString, path::PathBuf};
 
 use clap::{Args as ClapArgs, Parser, Subcommand};
 use clap_complete::Shell;
-use wcdn_proto::{ContentId, Position, Removable, Span};
+use wcdn_proto::{ContentId, Position, Span};
 
 pub(crate) use self::{
     alerts::{
@@ -208,8 +208,8 @@ pub(crate) enum Command {
 /// Which ids.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct IdArgs {
-    /// Blob ids (43 characters), quilt patch ids (50 characters), URLs of edges or aggregators with one; and, but to pin and
-    /// preload, CIDs of IPFS
+    /// Blob IDs (43 characters), quilt patch IDs (50 characters), or URLs (including named and signed URLs); IPFS CIDs
+    /// are accepted except by pin, unpin and preload
     #[arg(value_name = "ID")]
     pub(crate) ids: Vec<String>,
     /// Read ids from a file, or from standard input if it is "-": a list as `wcdn blocks import` takes
@@ -314,9 +314,9 @@ pub(crate) struct EventsArgs {
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ExplainArgs {
-    /// A blob id, a quilt patch id or a CID of IPFS, or a URL with one
-    #[arg(value_parser = Removable::named)]
-    pub(crate) id: Removable,
+    /// A blob ID, a quilt patch ID, an IPFS CID, or a URL (including a named or signed URL)
+    #[arg(value_parser = crate::ids::one)]
+    pub(crate) id: String,
 }
 
 /// The same arguments, with ids that look like options put behind "--".

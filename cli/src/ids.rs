@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, fmt};
 
-use wcdn_proto::{Denylist, InvalidLine, Removable};
+use wcdn_proto::{Denylist, InvalidLine, ListedUrl, Removable, VaultUrl};
 
 use crate::{
     args::IdArgs,
@@ -31,29 +31,39 @@ pub(crate) struct Told(Vec<String>, u64);
 /// More than anybody reads.
 const MAX_LISTED: usize = 100;
 
-/// All ids and CIDs of the arguments and the file, each once; at least one, at most `most`.
-pub(crate) fn read(args: &IdArgs, most: usize) -> Result<Vec<Removable>, InvalidIds> {
-    let list = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
+/// All IDs, CIDs and named or signed URLs of the arguments and the file, each once; at least one, at most `most`.
+pub(crate) fn read(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
+    let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
     leave_out(list.not_served.count(), "name what no edge serves");
-    checked(&args.ids, named, &list, most)
+    checked(&args.ids, named, (&list, &urls), most)
 }
 
 /// The same, of a command that keeps no reasons but its own.
-pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<Removable>, InvalidIds> {
-    let list = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
-    if list.denied().any(|(_, reason)| !reason.is_empty()) {
+pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
+    let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
+    let reasons = list.denied().map(|(_, reason)| reason);
+    if reasons.chain(urls.iter().map(|it| &*it.reason)).any(|reason| !reason.is_empty()) {
         complain("the list says why, which is not kept here: `wcdn blocks import` keeps it");
     }
-    checked(&args.ids, named, &list, most)
+    checked(&args.ids, named, (&list, &urls), most)
 }
 
 /// The same of blobs alone, which are to be fetched. What a list names of IPFS is left out.
-pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<Removable>, InvalidIds> {
-    let mut list = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
+pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
+    let (mut list, urls) =
+        args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
     leave_out(list.not_served.count(), "name what no edge serves");
     leave_out(list.cids.len() as u64, "name content of IPFS: upload it first");
     list.cids.clear();
-    checked(&args.ids, named_blobs, &list, most)
+    checked(&args.ids, named_blobs, (&list, &urls), most)
+}
+
+/// Parses an argument that identifies one blob, and returns the text to send.
+pub(crate) fn one(text: &str) -> Result<String, InvalidLine> {
+    match VaultUrl::parse(text) {
+        Some(url) => Ok(url.expose().to_owned()),
+        None => Removable::named(text).map(|id| id.to_string()),
+    }
 }
 
 /// All that an argument names.
@@ -78,17 +88,29 @@ fn leave_out(lines: u64, why: &str) {
 fn checked(
     args: &[String],
     named: fn(&str) -> Result<Vec<Removable>, InvalidLine>,
-    list: &Denylist,
+    (list, urls): (&Denylist, &[ListedUrl]),
     most: usize,
-) -> Result<Vec<Removable>, InvalidIds> {
+) -> Result<Vec<String>, InvalidIds> {
     let (mut ids, mut wrong) = (Vec::new(), Vec::new());
-    for text in args {
+    // Several URLs may be pasted as one argument. A single URL may have unencoded spaces.
+    let texts = args.iter().flat_map(|arg| {
+        let words: Vec<&str> = arg.split_whitespace().collect();
+        let are_whole =
+            words.iter().all(|word| VaultUrl::parse(word).is_some() || named(word).is_ok());
+        if are_whole && !words.is_empty() { words } else { vec![arg.as_str()] }
+    });
+    for text in texts {
+        if let Some(url) = VaultUrl::parse(text) {
+            ids.push(url.expose().to_owned());
+            continue;
+        }
         match named(text) {
-            Ok(all) => ids.extend(all),
+            Ok(all) => ids.extend(all.iter().map(Removable::to_string)),
             Err(problem) => wrong.push(told(None, text, &problem)),
         }
     }
-    ids.extend(list.denied().map(|(content, _)| content));
+    ids.extend(list.denied().map(|(content, _)| content.to_string()));
+    ids.extend(urls.iter().map(|listed| listed.url.expose().to_owned()));
     let damaged = list.damaged_lines.iter();
     let count = (ids.len() + wrong.len()) as u64 + list.damaged;
     let all_wrong = wrong.len() as u64 + list.damaged;
@@ -109,7 +131,7 @@ fn checked(
 
 fn told(line: Option<u64>, text: &str, problem: &InvalidLine) -> String {
     let line = line.map(|line| format!("line {line}, ")).unwrap_or_default();
-    let text: String = text.chars().take(80).collect();
+    let text: String = VaultUrl::redact(text).chars().take(80).collect();
     format!("{line}\"{}\" ({problem})", plain(&text))
 }
 
@@ -131,11 +153,19 @@ mod tests {
     }
 
     fn of(args: &[String], file: &str, most: usize) -> Result<Vec<String>, String> {
-        let mut reader = DenylistReader::default();
+        let mut reader = DenylistReader::with_urls();
         reader.push(file.as_bytes()).unwrap();
-        let ids = checked(args, named, &reader.end().unwrap(), most);
-        let ids = ids.map(|ids| ids.iter().map(Removable::to_string).collect());
-        ids.map_err(|error| error.to_string())
+        let (list, urls) = reader.end_with_urls().unwrap();
+        checked(args, named, (&list, &urls), most).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn named_and_signed_urls_are_sent_to_the_control_plane() {
+        let args = [format!("http://a/cdn/n/v/a?version=2\n{}", id(1)), "/cdn/n/v/a b".into()];
+        let sent = ["/cdn/n/v/a?version=2", &id(1), "/cdn/n/v/a b", "/cdn/l/1~1~f~x/v/c"];
+        assert_eq!(of(&args, "http://a/cdn/l/1~1~f~x/v/c spam", 10).unwrap(), sent);
+        let error = of(&["see /cdn/l/1~1~f~SECRET/v/c".into()], "", 10).unwrap_err();
+        assert!(error.contains("/cdn/l/REDACTED/v/c"), "{error}");
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use wcdn_proto::{Denylist, DenylistReader, DenylistTooLarge};
+use wcdn_proto::{Denylist, DenylistReader, DenylistTooLarge, ListedUrl};
 
 use crate::{
     files,
@@ -43,21 +43,23 @@ pub(crate) enum InvalidList {
 const PIECE: usize = 64 << 10;
 
 /// Reads a list that is to be sent as it is.
-pub(crate) fn whole(path: &Path, lenient: bool) -> Result<Denylist, InvalidList> {
-    let list = read(path)?;
+pub(crate) fn whole(path: &Path, lenient: bool) -> Result<(Denylist, Vec<ListedUrl>), InvalidList> {
+    let (list, urls) = read(path)?;
     match list.damaged {
         1.. if !lenient => Err(InvalidList::Damaged { list: list.into() }),
-        _ if list.is_none() => Err(InvalidList::Nothing { path: path.to_owned() }),
-        _ => Ok(list),
+        _ if list.is_none() && urls.is_empty() => {
+            Err(InvalidList::Nothing { path: path.to_owned() })
+        }
+        _ => Ok((list, urls)),
     }
 }
 
-/// Reads a list; `-` is standard input.
-pub(crate) fn read(path: &Path) -> Result<Denylist, InvalidList> {
+/// Reads a list and its named and signed URLs, which the control plane resolves. `-` is standard input.
+pub(crate) fn read(path: &Path) -> Result<(Denylist, Vec<ListedUrl>), InvalidList> {
     let unreadable = |cause| InvalidList::Unreadable { path: path.to_owned(), cause };
     let too_large = |cause| InvalidList::TooLarge { path: path.to_owned(), cause };
     let mut source = files::open(path).map_err(unreadable)?;
-    let (mut reader, mut piece) = (DenylistReader::default(), vec![0; PIECE]);
+    let (mut reader, mut piece) = (DenylistReader::with_urls(), vec![0; PIECE]);
     loop {
         let read = match source.read(&mut piece) {
             Ok(0) => break,
@@ -67,7 +69,7 @@ pub(crate) fn read(path: &Path) -> Result<Denylist, InvalidList> {
         };
         reader.push(piece.get(..read).unwrap_or_default()).map_err(too_large)?;
     }
-    reader.end().map_err(too_large)
+    reader.end_with_urls().map_err(too_large)
 }
 
 /// The damaged lines of a list, as far as they are known.

@@ -131,6 +131,12 @@ fn sentence(change: &Change) -> String {
     };
     let at = text::wire_position(change.last);
     let at = at.as_deref().unwrap_or(text::NOTHING);
+    if change.committed_at_ms == 0 {
+        return text::plain(&format!(
+            "{} is running in the background as {}",
+            change.kind, change.id
+        ));
+    }
     text::plain(&format!("{what} is committed at {at} as {}", change.id))
 }
 

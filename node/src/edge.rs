@@ -58,8 +58,13 @@ use self::metrics::EdgeMetrics;
 #[doc(hidden)]
 pub use self::old_names::*;
 pub(crate) use self::{
-    accept::accept, connection::Transport, cordon::Cordon, cors::Cors, named::Sites,
-    own_content::OwnContent, response_headers::ResponseHeaders,
+    accept::accept,
+    connection::Transport,
+    cordon::Cordon,
+    cors::Cors,
+    named::{Sites, rule_file},
+    own_content::OwnContent,
+    response_headers::ResponseHeaders,
 };
 use crate::{
     access_log::AccessLog,

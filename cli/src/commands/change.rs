@@ -1,11 +1,8 @@
 //! Purge, block, unblock, pin, unpin, barrier: what goes into the log, and its receipt.
 
-use wcdn_proto::{
-    Removable,
-    pb::admin::v1::{
-        BarrierRequest, BlockRequest, Change, FileSelector, GetReceiptRequest, PinRequest,
-        PurgeRequest, UnblockRequest, UnpinRequest,
-    },
+use wcdn_proto::pb::admin::v1::{
+    BarrierRequest, BlockRequest, Change, FileSelector, GetReceiptRequest, PinRequest,
+    PurgeRequest, UnblockRequest, UnpinRequest,
 };
 
 use crate::{
@@ -45,7 +42,7 @@ impl Asked {
         let files = selector(&args.files);
         let ids = match args.all || files.is_some() {
             true => Vec::new(),
-            false => texts(&ids::read(&args.ids, MAX_PURGED)?),
+            false => ids::read(&args.ids, MAX_PURGED)?,
         };
         Ok(Self::Purge(PurgeRequest {
             ids,
@@ -58,24 +55,24 @@ impl Asked {
     }
 
     pub(super) fn block(args: &BlockArgs) -> Result<Self, InvalidIds> {
-        let ids = texts(&ids::read_to_block(&args.ids, MAX_BLOCKED)?);
+        let ids = ids::read_to_block(&args.ids, MAX_BLOCKED)?;
         let (reason, idempotency_token) = (args.reason.clone(), args.token.text());
         Ok(Self::Block(BlockRequest { ids, reason, idempotency_token }))
     }
 
     pub(super) fn unblock(args: &UnblockArgs) -> Result<Self, InvalidIds> {
-        let ids = texts(&ids::read(&args.ids, MAX_BLOCKED)?);
+        let ids = ids::read(&args.ids, MAX_BLOCKED)?;
         Ok(Self::Unblock(UnblockRequest { ids, idempotency_token: args.token.text() }))
     }
 
     pub(super) fn pin(args: &PinArgs) -> Result<Self, InvalidIds> {
-        let ids = texts(&ids::read_blobs(&args.ids, MAX_PINNED)?);
+        let ids = ids::read_blobs(&args.ids, MAX_PINNED)?;
         let (note, idempotency_token) = (args.note.clone(), args.token.text());
         Ok(Self::Pin(PinRequest { ids, note, idempotency_token }))
     }
 
     pub(super) fn unpin(args: &UnpinArgs) -> Result<Self, InvalidIds> {
-        let ids = texts(&ids::read_blobs(&args.ids, MAX_PINNED)?);
+        let ids = ids::read_blobs(&args.ids, MAX_PINNED)?;
         Ok(Self::Unpin(UnpinRequest { ids, idempotency_token: args.token.text() }))
     }
 
@@ -134,7 +131,7 @@ impl Asked {
             Self::Purge(asked) => {
                 let rpc = async |admin: &mut Admin, request| admin.purge(request).await;
                 let answer = client.call("purge", asked, rpc).await?;
-                // Of very many files there are several changes: the last one is answered, and proves all.
+                // An older control plane splits a large purge into several changes, and returns the last one.
                 let of_all = |it: Change| Change { ids: it.ids.max(answer.matched), ..it };
                 ("purge", answer.change.map(of_all))
             }
@@ -192,8 +189,4 @@ fn selector(args: &SelectorArgs) -> Option<FileSelector> {
         prefix: prefix.unwrap_or_default(),
         pattern: pattern.unwrap_or_default(),
     })
-}
-
-fn texts(ids: &[Removable]) -> Vec<String> {
-    ids.iter().map(Removable::to_string).collect()
 }

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use wcdn_proto::{
-    ByteSize, Removable,
+    ByteSize,
     pb::{
         admin::v1::{ExplainRequest, ExplainResponse, NodeHolding},
         edge::v1::{Holding, Keeping, PinState},
@@ -59,10 +59,10 @@ struct HoldingDocument<'a> {
 pub(super) async fn id(
     client: &mut Client,
     output: &Output,
-    id: Removable,
+    id: String,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.explain(request).await;
-    let found = client.call("explain", ExplainRequest { id: id.to_string() }, rpc).await?;
+    let found = client.call("explain", ExplainRequest { id }, rpc).await?;
     if output.is_json() {
         output.document(&Document::from(&found))?;
         return Ok(Outcome::Done);

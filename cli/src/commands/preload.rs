@@ -93,7 +93,6 @@ impl Preload {
             Some(job) => Asked::Look(job.clone()),
             None => {
                 let ids = ids::read_blobs(&args.ids, MAX_PRELOADED)?;
-                let ids = ids.iter().map(ToString::to_string).collect();
                 let regions = args.regions.iter().map(ToString::to_string).collect();
                 Asked::Begin(PreloadRequest { ids, regions })
             }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use serde::Serialize;
-use wcdn_proto::{ContentId, pb::admin::v1::PurgeRequest};
+use wcdn_proto::{ContentId, VaultUrl, pb::admin::v1::PurgeRequest};
 
 use super::{change::Asked, confirm::confirm, pins};
 use crate::{
@@ -68,7 +68,8 @@ impl Purge {
 
     async fn preview(&self, client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
         if let Asked::Purge(request) = &self.asked
-            && request.files.is_some()
+            && (request.files.is_some()
+                || request.ids.iter().any(|id| VaultUrl::parse(id).is_some()))
         {
             return count_files(client, output, request.clone()).await;
         }
@@ -105,7 +106,7 @@ impl Purge {
     }
 }
 
-/// Tells how many blobs a purge of files would remove: the control plane knows them.
+/// Tells how many blobs a purge of files or URLs would remove: the control plane knows them.
 async fn count_files(
     client: &mut Client,
     output: &Output,

@@ -247,7 +247,11 @@ async fn empty(
     }
     let rpc = async |admin: &mut Admin, request| admin.vaults.empty_vault(request).await;
     let done = client.call(VAULT, EmptyVaultRequest { vault: id }, rpc).await?;
-    let told = format!("vault {name:?} is empty: {} deleted", count(done.files, "file"));
+    let files = count(done.files, "file");
+    let told = match is_running(&done.changes) {
+        true => format!("vault {name:?} is being emptied in the background: {files} to delete"),
+        false => format!("vault {name:?} is empty: {files} deleted"),
+    };
     emptied(client, output, &told, done.files, done.changes, wait).await
 }
 
@@ -269,8 +273,15 @@ async fn remove(
     let request = DeleteVaultRequest { vault: id, files: with_files };
     let rpc = async |admin: &mut Admin, request| admin.vaults.delete_vault(request).await;
     let done = client.call(VAULT, request, rpc).await?;
-    let told = format!("vault {name:?} is deleted, with {} in it", count(done.files, "file"));
+    let state =
+        if is_running(&done.changes) { "being deleted in the background" } else { "deleted" };
+    let told = format!("vault {name:?} is {state}, with {} in it", count(done.files, "file"));
     emptied(client, output, &told, done.files, done.changes, wait).await
+}
+
+/// Whether the deletion continues in the background.
+fn is_running(changes: &[Change]) -> bool {
+    changes.iter().any(|change| change.committed_at_ms == 0)
 }
 
 /// Tells what was deleted, and waits until edges have forgotten it, if that is wanted. The last change proves all.

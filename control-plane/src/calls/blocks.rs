@@ -6,19 +6,26 @@
 use std::sync::Arc;
 
 use tokio::task::spawn_blocking;
-use wcdn_proto::{Denylist, DenylistReader, Removable, pb::admin::v1 as admin};
+use wcdn_proto::{Denylist, DenylistReader, ListedUrl, Removable, pb::admin::v1 as admin};
 
 use super::{
-    changes::{append, note_refused},
+    changes::{
+        append, note_refused,
+        urls::{self, Resolver},
+    },
     page::Page,
     parse::{self, MAX_BLOCKED},
 };
 use crate::{
     auth::Caller,
     model::change::Action,
+    nodes::Nodes,
     records::Records,
     refusal::{Refusal, Violation},
 };
+
+/// Maximum number of damaged lines in a response.
+const MAX_REPORTED: usize = 100;
 
 pub(crate) async fn list(
     records: &Records,
@@ -45,6 +52,7 @@ pub(crate) async fn list(
 
 pub(crate) async fn import(
     records: &Records,
+    nodes: &Nodes,
     caller: &Caller,
     request: admin::ImportBlocksRequest,
 ) -> Result<admin::ImportBlocksResponse, Refusal> {
@@ -55,9 +63,14 @@ pub(crate) async fn import(
     }
     // A hundred thousand lines take a while.
     let list = spawn_blocking(move || read(&list, lenient)).await;
-    let list = list.expect("reading a list does not panic, and is not aborted")?;
+    let (mut list, listed) = list.expect("reading a list does not panic, and is not aborted")?;
+    let resolver = Resolver::new(records, nodes, caller);
+    let unresolved = add_urls(resolver, &mut list, listed, lenient).await?;
     let (new, already) = lacking(records, &list, &reason).await;
     let mut response = summary(&list, new.len(), already);
+    response.damaged += unresolved.len() as u64;
+    response.damaged_lines.extend(unresolved);
+    response.damaged_lines.truncate(MAX_REPORTED);
     let most = records.log.most().blocks;
     if records.log.state().read().blocks().len() + new.len() > most {
         let refusal = Refusal::BlocksFull { most };
@@ -73,13 +86,46 @@ pub(crate) async fn import(
     Ok(response)
 }
 
-fn read(list: &[u8], lenient: bool) -> Result<Denylist, Refusal> {
-    let mut reader = DenylistReader::default();
-    let read = reader.push(list).and_then(|()| reader.end());
-    let list = read.map_err(|error| Refusal::invalid("list", error.to_string()))?;
+/// Adds the content behind the list's named and signed URLs to it. With `lenient`, returns the lines that did not resolve.
+async fn add_urls(
+    mut resolver: Resolver<'_>,
+    list: &mut Denylist,
+    listed: Vec<ListedUrl>,
+    lenient: bool,
+) -> Result<Vec<admin::DamagedLine>, Refusal> {
+    let mut unresolved = Vec::new();
+    for ListedUrl { line, url, reason } in listed {
+        match resolver.resolve(&url).await? {
+            Ok(contents) => list.blocks.extend(contents.into_iter().map(|id| (id, reason.clone()))),
+            Err(problem) => {
+                let (text, problem) = (urls::shown(&url), format!("the URL {problem}"));
+                unresolved.push(admin::DamagedLine { number: line, text, problem });
+            }
+        }
+    }
+    if lenient || unresolved.is_empty() {
+        return Ok(unresolved);
+    }
+    let violation = |line: &admin::DamagedLine| Violation {
+        field: format!("line {}", line.number),
+        problem: format!("is {:?}: {}", line.text, line.problem),
+    };
+    Err(Refusal::Invalid {
+        violations: unresolved.iter().take(MAX_REPORTED).map(violation).collect(),
+    })
+}
+
+fn read(list: &[u8], lenient: bool) -> Result<(Denylist, Vec<ListedUrl>), Refusal> {
+    let mut reader = DenylistReader::with_urls();
+    let read = reader.push(list).and_then(|()| reader.end_with_urls());
+    let (list, urls) = read.map_err(|error| Refusal::invalid("list", error.to_string()))?;
     if list.damaged == 0 || lenient {
         let problem = "names nothing: was it fetched, and is it the right one?";
-        return if list.is_none() { Err(Refusal::invalid("list", problem)) } else { Ok(list) };
+        return if list.is_none() && urls.is_empty() {
+            Err(Refusal::invalid("list", problem))
+        } else {
+            Ok((list, urls))
+        };
     }
     let violation = |line: &wcdn_proto::DamagedLine| Violation {
         field: format!("line {}", line.number),

@@ -2,6 +2,7 @@
 
 pub(crate) mod bulk;
 mod purge;
+pub(crate) mod urls;
 
 use std::sync::Arc;
 
@@ -17,15 +18,18 @@ use crate::{
         author::Author,
         change::{self, Action},
     },
+    nodes::Nodes,
     records::Records,
     refusal::Refusal,
 };
 
 pub(crate) async fn block(
     records: &Records,
+    nodes: &Nodes,
     caller: &Caller,
-    request: admin::BlockRequest,
+    mut request: admin::BlockRequest,
 ) -> Result<admin::BlockResponse, Refusal> {
+    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::blocked(&request.ids)?;
     let reason: Arc<str> = parse::text("reason", request.reason)?.into();
     let token = parse::token(request.idempotency_token)?;
@@ -36,9 +40,11 @@ pub(crate) async fn block(
 
 pub(crate) async fn unblock(
     records: &Records,
+    nodes: &Nodes,
     caller: &Caller,
-    request: admin::UnblockRequest,
+    mut request: admin::UnblockRequest,
 ) -> Result<admin::UnblockResponse, Refusal> {
+    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::blocked(&request.ids)?;
     let token = parse::token(request.idempotency_token)?;
     let change = append(records, Action::Unblock(ids), caller, token).await?;
@@ -47,9 +53,11 @@ pub(crate) async fn unblock(
 
 pub(crate) async fn pin(
     records: &Records,
+    nodes: &Nodes,
     caller: &Caller,
-    request: admin::PinRequest,
+    mut request: admin::PinRequest,
 ) -> Result<admin::PinResponse, Refusal> {
+    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
     let note = parse::text("note", request.note)?;
     let token = parse::token(request.idempotency_token)?;
@@ -59,9 +67,11 @@ pub(crate) async fn pin(
 
 pub(crate) async fn unpin(
     records: &Records,
+    nodes: &Nodes,
     caller: &Caller,
-    request: admin::UnpinRequest,
+    mut request: admin::UnpinRequest,
 ) -> Result<admin::UnpinResponse, Refusal> {
+    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
     let token = parse::token(request.idempotency_token)?;
     let change = append(records, Action::Unpin(ids), caller, token).await?;

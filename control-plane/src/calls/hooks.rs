@@ -19,6 +19,7 @@ use crate::{
         hook::{Bounds, Hook, Token},
         key::Key,
     },
+    nodes::Nodes,
     records::Records,
     refusal::Refusal,
     store::{hooks::HookRefused, now_ms},
@@ -216,14 +217,18 @@ impl HookCall<'_> {
     ///
     /// # Errors
     /// Why it is not done, as the caller is told.
-    pub(crate) async fn receive(self, body: &[u8]) -> Result<admin::PurgeResponse, Refusal> {
+    pub(crate) async fn receive(
+        self,
+        nodes: &Nodes,
+        body: &[u8],
+    ) -> Result<admin::PurgeResponse, Refusal> {
         let author = self.author.clone();
         let records = self.records;
-        let done = self.pass(body).await;
+        let done = self.pass(nodes, body).await;
         done.inspect_err(|refusal| note_refused(records, "hook.call", author, refusal))
     }
 
-    async fn pass(self, body: &[u8]) -> Result<admin::PurgeResponse, Refusal> {
+    async fn pass(self, nodes: &Nodes, body: &[u8]) -> Result<admin::PurgeResponse, Refusal> {
         let Self { records, access, hook, key, headers, address, author } = self;
         let signed = access.hook_root.secret(&hook.id).verify(headers, body, now_ms() / 1_000);
         let id = match signed {
@@ -250,7 +255,7 @@ impl HookCall<'_> {
         let idempotency_token = format!("{}.{id}", hook.id);
         let files = changes::named(&ids, all, [vault, owner, tag, prefix, pattern])?;
         let request = admin::PurgeRequest { ids, all, force, idempotency_token, files, dry_run };
-        let purged = changes::purge(records, &caller, request).await?;
+        let purged = changes::purge(records, nodes, &caller, request).await?;
         // It did what it should: that this is noted is not worth an error.
         if let Err(error) = records.store.in_time(records.store.hook_used(&hook)).await {
             tracing::warn!(error = &error as &dyn std::error::Error, "use of a hook is not noted");

@@ -130,10 +130,11 @@ fn to_wire(
 pub(crate) async fn explain(
     records: &Records,
     nodes: &Nodes,
-    _: &Caller,
+    caller: &Caller,
     request: admin::ExplainRequest,
 ) -> Result<admin::ExplainResponse, Refusal> {
-    let named = parse::content("id", &request.id)?;
+    let id = super::changes::urls::resolve_one(records, nodes, caller, &request.id).await?;
+    let named = parse::content("id", &id)?;
     let content = named.id();
     let (blocked, pinned) = {
         let state = records.log.state().read();

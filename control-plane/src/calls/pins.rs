@@ -9,6 +9,7 @@ use wcdn_proto::{
 };
 
 use super::{
+    changes::urls,
     page::Page,
     parse,
     streams::{Responses, Sender, Streams},
@@ -76,9 +77,11 @@ pub(crate) async fn list(
 pub(crate) async fn get(
     records: &Records,
     nodes: &Nodes,
-    _: &Caller,
-    id: BlobId,
+    caller: &Caller,
+    id: &str,
 ) -> Result<admin::PinnedId, Refusal> {
+    let id =
+        parse::content("id", &urls::resolve_one(records, nodes, caller, id).await?)?.id().blob();
     let row = records.store.in_time(records.store.pin(&id)).await?;
     let row = row.ok_or_else(|| Refusal::NotPinned { id: id.to_string() })?;
     Ok(to_wire(&nodes.pins.lock(), row))
@@ -94,8 +97,9 @@ pub(crate) async fn watch(
     nodes: &Arc<Nodes>,
     streams: &Streams,
     caller: &Caller,
-    request: admin::WatchPinsRequest,
+    mut request: admin::WatchPinsRequest,
 ) -> Result<Responses<admin::WatchPinsResponse>, Refusal> {
+    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
     let room = streams.permit(caller)?;
     if !records.log.catch_up(request.after.into()).await {

@@ -7,6 +7,7 @@ use tokio::time::{Instant, sleep};
 use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{
+    changes::urls,
     parse,
     streams::{Responses, Sender, Streams},
 };
@@ -22,12 +23,13 @@ use crate::{
 /// Between two messages.
 const BETWEEN: Duration = Duration::from_millis(200);
 
-pub(crate) fn begin(
+pub(crate) async fn begin(
     records: &Records,
     nodes: &Nodes,
     caller: &Caller,
-    request: admin::PreloadRequest,
+    mut request: admin::PreloadRequest,
 ) -> Result<admin::PreloadResponse, Refusal> {
+    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
     let regions = parse::regions(&request.regions)?;
     let mut preloads = nodes.preloads.lock();

@@ -24,25 +24,25 @@ impl AdminService for Admin {
     type WatchPreloadStream = ResponseStream<admin::WatchPreloadResponse>;
 
     async fn purge(&self, request: Request<admin::PurgeRequest>) -> Answer<admin::PurgeResponse> {
-        answer!(self, request, changes::purge, records)
+        answer!(self, request, changes::purge, records, nodes)
     }
 
     async fn block(&self, request: Request<admin::BlockRequest>) -> Answer<admin::BlockResponse> {
-        answer!(self, request, changes::block, records)
+        answer!(self, request, changes::block, records, nodes)
     }
 
     async fn unblock(
         &self,
         request: Request<admin::UnblockRequest>,
     ) -> Answer<admin::UnblockResponse> {
-        answer!(self, request, changes::unblock, records)
+        answer!(self, request, changes::unblock, records, nodes)
     }
 
     async fn import_blocks(
         &self,
         request: Request<admin::ImportBlocksRequest>,
     ) -> Answer<admin::ImportBlocksResponse> {
-        answer!(self, request, blocks::import, records)
+        answer!(self, request, blocks::import, records, nodes)
     }
 
     async fn list_blocks(
@@ -53,11 +53,11 @@ impl AdminService for Admin {
     }
 
     async fn pin(&self, request: Request<admin::PinRequest>) -> Answer<admin::PinResponse> {
-        answer!(self, request, changes::pin, records)
+        answer!(self, request, changes::pin, records, nodes)
     }
 
     async fn unpin(&self, request: Request<admin::UnpinRequest>) -> Answer<admin::UnpinResponse> {
-        answer!(self, request, changes::unpin, records)
+        answer!(self, request, changes::unpin, records, nodes)
     }
 
     async fn list_pins(
@@ -78,7 +78,7 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::PreloadRequest>,
     ) -> Answer<admin::PreloadResponse> {
-        answer!(self, request, now preloads::begin, records, nodes)
+        answer!(self, request, preloads::begin, records, nodes)
     }
 
     async fn watch_preload(

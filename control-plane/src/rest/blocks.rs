@@ -41,7 +41,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Block>>, Problem> {
 ///
 /// It is answered with 451 from then on, and running responses are cut.
 #[utoipa::path(put, path = "/blocks/{id}", tag = "blocks", operation_id = "block",
-    params(("id" = String, Path, description = "a blob id, a quilt patch id, or a CID of IPFS")),
+    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL")),
     request_body(content = Option<NewBlock>),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response, Problem> {
@@ -50,20 +50,22 @@ pub(super) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response,
     let NewBlock { reason } = read::json_or_nothing(&call.head, body).await?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::BlockRequest { ids: vec![id], reason, idempotency_token };
-    let done = changes::block(&call.services.records, &caller, request).await?;
+    let done =
+        changes::block(&call.services.records, &call.services.nodes, &caller, request).await?;
     Ok(changed(done.change))
 }
 
 /// Withhold an id no longer
 #[utoipa::path(delete, path = "/blocks/{id}", tag = "blocks", operation_id = "unblock",
-    params(("id" = String, Path, description = "a blob id, a quilt patch id, or a CID of IPFS")),
+    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL")),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Unblock).await?;
     let id = id.read()?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::UnblockRequest { ids: vec![id], idempotency_token };
-    let done = changes::unblock(&call.services.records, &caller, request).await?;
+    let done =
+        changes::unblock(&call.services.records, &call.services.nodes, &caller, request).await?;
     Ok(changed(done.change))
 }
 
@@ -100,7 +102,8 @@ pub(super) async fn import(call: ApiCall, body: Body) -> Result<Response, Proble
     let How { reason, dry_run, lenient } = how;
     let list = read::text(&call.head.headers, body, LARGE_BODY).await?;
     let request = admin::ImportBlocksRequest { list, reason, dry_run, lenient };
-    let imported = blocks::import(&call.services.records, &caller, request).await?;
+    let imported =
+        blocks::import(&call.services.records, &call.services.nodes, &caller, request).await?;
     let status = if imported.changes.is_empty() { StatusCode::OK } else { StatusCode::ACCEPTED };
     Ok((status, Json(Imported::from(imported))).into_response())
 }

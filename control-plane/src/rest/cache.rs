@@ -41,7 +41,8 @@ const ANSWER: Duration = Duration::from_secs(1);
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub(super) struct Invalidation {
-    /// Blob ids, quilt patch ids, or CIDs of IPFS, 100,000 at most. A patch stands for its whole quilt.
+    /// Blob IDs, quilt patch IDs, IPFS CIDs, or URLs (including named and signed URLs), 100,000 at most. Purging a patch
+    /// purges its whole quilt.
     #[schema(example = json!(["AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc"]))]
     ids: Option<Vec<String>>,
     /// Everything instead.
@@ -107,7 +108,7 @@ pub(super) async fn invalidate(call: ApiCall, body: Body) -> Result<Response, Pr
 
 /// Remove one blob from every edge
 #[utoipa::path(delete, path = "/cache/{id}", tag = "cache", operation_id = "purgeOne",
-    params(("id" = String, Path, description = "a blob id, a quilt patch id, or a CID of IPFS"), Force),
+    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL"), Force),
     responses((status = 202, body = Purged, headers(("location" = String)))))]
 pub(super) async fn forget(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let (caller, Force { force }) = call.admit_asking(Operation::Purge).await?;
@@ -133,7 +134,7 @@ async fn purge_these(
 ) -> Result<Response, Problem> {
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::PurgeRequest { idempotency_token, ..request };
-    Ok(purged(changes::purge(&call.services.records, caller, request).await?))
+    Ok(purged(changes::purge(&call.services.records, &call.services.nodes, caller, request).await?))
 }
 
 /// A purge that was made, and where its receipt is; or how much it would remove.
@@ -202,7 +203,7 @@ pub(super) fn patience(asked: Option<Span>, call_timeout: Span) -> Duration {
 
 /// What is known of a blob
 #[utoipa::path(get, path = "/blobs/{id}", tag = "blobs", operation_id = "getBlob",
-    params(("id" = String, Path, description = "a blob id, a quilt patch id, or a CID of IPFS")),
+    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL")),
     responses((status = 200, body = Blob)))]
 pub(super) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
     Ok(Json(explained(call, id).await?.into()))
@@ -210,7 +211,7 @@ pub(super) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
 
 /// What every live node holds of a blob, and why
 #[utoipa::path(get, path = "/blobs/{id}/explain", tag = "blobs", operation_id = "explain",
-    params(("id" = String, Path, description = "a blob id, a quilt patch id, or a CID of IPFS")),
+    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL")),
     responses((status = 200, body = Explanation)))]
 pub(super) async fn explain(call: ApiCall, id: Id) -> Result<Json<Explanation>, Problem> {
     Ok(Json(explained(call, id).await?.into()))

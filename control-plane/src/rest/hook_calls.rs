@@ -26,5 +26,5 @@ pub(super) async fn call(
     )
     .await?;
     let body = read::bytes(body, LARGE_BODY).await?;
-    Ok(purged(hook_call.receive(&body).await?))
+    Ok(purged(hook_call.receive(&call.services.nodes, &body).await?))
 }

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     auth::Operation,
-    calls::{changes, parse, pins},
+    calls::{changes, pins},
     refusal::Refusal,
 };
 
@@ -70,7 +70,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Pin>>, Problem> {
 
 /// Keep a blob ready in every region
 #[utoipa::path(put, path = "/pins/{id}", tag = "pins", operation_id = "pin",
-    params(("id" = String, Path, description = "a blob id or a quilt patch id")),
+    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL")),
     request_body(content = Option<NewPin>),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, Problem> {
@@ -79,31 +79,31 @@ pub(super) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, P
     let NewPin { note } = read::json_or_nothing(&call.head, body).await?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::PinRequest { ids: vec![id], note, idempotency_token };
-    let done = changes::pin(&call.services.records, &caller, request).await?;
+    let done = changes::pin(&call.services.records, &call.services.nodes, &caller, request).await?;
     Ok(changed(done.change))
 }
 
 /// How far a pin is
 #[utoipa::path(get, path = "/pins/{id}", tag = "pins", operation_id = "getPin",
-    params(("id" = String, Path, description = "a blob id or a quilt patch id")),
+    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL")),
     responses((status = 200, body = Pin)))]
 pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Pin>, Problem> {
     let caller = call.admit(Operation::ListPins).await?;
     let id = id.read()?;
-    let blob = parse::content("id", &id)?.id().blob();
-    let pin = pins::get(&call.services.records, &call.services.nodes, &caller, blob).await?;
+    let pin = pins::get(&call.services.records, &call.services.nodes, &caller, &id).await?;
     Ok(Json(pin.into()))
 }
 
 /// Keep a blob no longer than others
 #[utoipa::path(delete, path = "/pins/{id}", tag = "pins", operation_id = "unpin",
-    params(("id" = String, Path, description = "a blob id or a quilt patch id")),
+    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL")),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn unpin(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Unpin).await?;
     let id = id.read()?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::UnpinRequest { ids: vec![id], idempotency_token };
-    let done = changes::unpin(&call.services.records, &caller, request).await?;
+    let done =
+        changes::unpin(&call.services.records, &call.services.nodes, &caller, request).await?;
     Ok(changed(done.change))
 }

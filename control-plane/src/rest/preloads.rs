@@ -33,7 +33,8 @@ pub(super) async fn begin(call: ApiCall, body: Body) -> Result<Response, Problem
         &call.services.nodes,
         &caller,
         admin::PreloadRequest { ids, regions },
-    )?;
+    )
+    .await?;
     let job = begun.job.unwrap_or_default();
     let location = format!("{HOME}/preload/{}", job.id);
     Ok((StatusCode::ACCEPTED, [(LOCATION, location)], Json(Preload::from(job))).into_response())

@@ -226,8 +226,10 @@ fn with_problem(
     };
     let (code, status) = problem.code();
     metrics.refused(code);
+    // The path may contain a signed URL in place of an ID.
+    let path = wcdn_proto::VaultUrl::redact(path);
     let document =
-        problem.document(path, &context.request_id, context.names_one.load(Ordering::Relaxed));
+        problem.document(&path, &context.request_id, context.names_one.load(Ordering::Relaxed));
     let mut response = (status, Json(document)).into_response();
     let headers = response.headers_mut();
     // What the router said besides, such as Allow.

@@ -9,6 +9,7 @@ use wcdn_proto::{
 
 use crate::{
     cache::{Cache, Lookup, fill::Fills},
+    edge::{Edge, rule_file},
     entry::{Key, Part, Record},
     quilt,
     self_test::SelfTest,
@@ -20,12 +21,13 @@ pub struct Inspector {
     cache: Arc<Cache>,
     fills: Fills,
     self_test: Option<Arc<SelfTest>>,
+    edge: Option<Arc<Edge>>,
 }
 
 impl Inspector {
     /// What there is to look into.
     pub fn new(cache: Arc<Cache>, fills: Fills) -> Self {
-        Self { cache, fills, self_test: None }
+        Self { cache, fills, self_test: None, edge: None }
     }
 
     /// Enables responses to self-test requests.
@@ -33,8 +35,19 @@ impl Inspector {
         Self { self_test: Some(Arc::new(self_test)), ..self }
     }
 
+    /// Enables responses to requests for a website's rule file.
+    pub(crate) fn with_edge(self, edge: Arc<Edge>) -> Self {
+        Self { edge: Some(edge), ..self }
+    }
+
     /// The answer to a question.
-    pub async fn answer(&self, Ask { id, content, self_test, .. }: Ask) -> Answer {
+    pub async fn answer(&self, Ask { id, content, self_test, read_rules }: Ask) -> Answer {
+        if let Some(edge) = self.edge.as_ref().filter(|_| read_rules)
+            && let Ok(content) = ContentId::try_from(&content[..])
+        {
+            let rules = Box::pin(rule_file(edge, content)).await.map(Into::into);
+            return Answer { id, rules, ..Answer::default() };
+        }
         if let Some((runner, request)) = self.self_test.as_ref().zip(self_test) {
             return Answer {
                 id,

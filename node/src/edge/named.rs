@@ -25,7 +25,7 @@ use http::{
 };
 use wcdn_proto::pb::edge::v1::FindNamesRequest;
 
-pub(crate) use self::site::Sites;
+pub(crate) use self::site::{Sites, rule_file};
 use self::{access::Admitted, path::NamedPath, site::RuleFiles, terms::Said};
 pub(super) use self::{
     access::Refused,

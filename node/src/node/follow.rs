@@ -105,7 +105,7 @@ pub(super) fn names(config: &Config, log: &Arc<Log>, metrics: &Metrics) -> Arc<N
 pub(super) fn start(
     config: &Config,
     secrets: &Secrets,
-    (edge, metrics): (&Edge, &Metrics),
+    (shared, metrics): (&Arc<Edge>, &Metrics),
     kept: Option<(Arc<Disk>, Kept)>,
     address: SocketAddr,
     (tasks, shutdown): (&TaskTracker, &CancellationToken),
@@ -115,6 +115,7 @@ pub(super) fn start(
     };
     let endpoints = endpoint::listed(&config.control, secrets, key.expose());
     let endpoints = endpoints.map_err(io::Error::other)?;
+    let edge: &Edge = shared;
     let (log, cache) = (Arc::clone(&edge.log), Arc::clone(&edge.cache));
     let outcomes = Arc::new(Outcomes::new(Arc::clone(&log.metrics)));
     let redis = edge.fills.redis().map(|redis| {
@@ -167,7 +168,9 @@ pub(super) fn start(
             cache: Arc::clone(&cache),
             machine,
         },
-        inspector: Inspector::new(cache, edge.fills.clone()).with_self_test(self_test),
+        inspector: Inspector::new(cache, edge.fills.clone())
+            .with_self_test(self_test)
+            .with_edge(Arc::clone(shared)),
         origins,
         committees,
         names: Arc::clone(&edge.names),

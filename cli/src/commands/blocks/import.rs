@@ -8,7 +8,7 @@ use std::{io, iter::Peekable};
 
 use serde::Serialize;
 use wcdn_proto::{
-    Denylist, NotServed, Removable,
+    Denylist, ListedUrl, NotServed, Removable,
     pb::admin::v1::{Change, ImportBlocksRequest, ImportBlocksResponse},
 };
 
@@ -29,14 +29,19 @@ const WHAT: &str = "the import";
 /// As many as fit into one change.
 const MAX_IDS: usize = 10_000;
 
+/// Number of named or signed URLs per request.
+const MAX_URLS: usize = 500;
+
 /// Bytes of one piece: half of what a call may have.
 const MAX_BYTES: usize = 4 << 20;
 
 /// A list to be sent.
 pub(in crate::commands) struct Import {
     list: Denylist,
+    urls: Vec<ListedUrl>,
     reason: String,
     dry_run: bool,
+    lenient: bool,
 }
 
 /// What came of it.
@@ -85,7 +90,8 @@ struct LineDocument<'a> {
 impl Import {
     pub(in crate::commands) fn read(args: ImportArgs) -> Result<Self, InvalidList> {
         let ImportArgs { file, reason, dry_run, lenient } = args;
-        Ok(Self { list: list::whole(&file, lenient)?, reason, dry_run })
+        let (list, urls) = list::whole(&file, lenient)?;
+        Ok(Self { list, urls, reason, dry_run, lenient })
     }
 
     /// Sends it, and prints what came of it.
@@ -102,12 +108,19 @@ impl Import {
     }
 
     async fn send(&self, client: &mut Client, progress: &Progress) -> Result<Done, Failure> {
-        let (mut done, mut sent, of) = (Done::default(), 0, self.list.denies());
-        for (ids, piece) in Pieces::of(&self.list) {
-            let answer = self.surely(client, piece).await;
+        let (mut done, mut sent, of) = (Done::default(), 0, self.list.denies() + self.urls.len());
+        // URLs go first, because only the control plane can tell whether they resolve.
+        let urls =
+            self.urls.chunks(MAX_URLS).map(|urls| (urls.len(), url_lines(urls), self.lenient));
+        let ids = Pieces::of(&self.list).map(|(ids, piece)| (ids, piece, false));
+        for (ids, piece, lenient) in urls.chain(ids) {
+            let answer = self.surely(client, piece, lenient).await;
             let answer = answer.map_err(|failure| failure.partly(sent, of))?;
             sent += ids;
             progress.changed(&format!("{sent} of {} sent", text::count(of as u64, "id")));
+            for line in &answer.damaged_lines {
+                complain(&text::plain(&format!("left out: {} ({})", line.text, line.problem)));
+            }
             done.changes.extend(answer.changes);
             done.blocked += answer.blocked;
             done.already += answer.already;
@@ -120,12 +133,13 @@ impl Import {
         &self,
         client: &mut Client,
         piece: String,
+        lenient: bool,
     ) -> Result<ImportBlocksResponse, Failure> {
         let request = ImportBlocksRequest {
             list: piece.into(),
             reason: self.reason.clone(),
             dry_run: self.dry_run,
-            lenient: false,
+            lenient,
         };
         let rpc = async |admin: &mut Admin, request| admin.import_blocks(request).await;
         match client.call(WHAT, request.clone(), rpc).await {
@@ -175,7 +189,7 @@ impl Import {
         let NotServed { ipfs, ipns, hashed } = *not_served;
         Document {
             lines: *lines,
-            ids: self.list.denies(),
+            ids: self.list.denies() + self.urls.len(),
             blocked: done.blocked,
             already: done.already,
             allowed: *allowed,
@@ -193,6 +207,12 @@ impl Import {
             changes: done.changes.iter().map(ChangeDocument::from).collect(),
         }
     }
+}
+
+/// Formats URLs and their reasons as CSV rows.
+fn url_lines(urls: &[ListedUrl]) -> String {
+    let cell = |text: &str| format!("\"{}\"", text.replace('"', "\"\""));
+    urls.iter().map(|it| [cell(it.url.expose()), cell(&it.reason)].join(",") + "\n").collect()
 }
 
 impl<'a> Pieces<'a> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use wcdn_proto::{BlobId, Purge, Removable, Scope, pb::admin::v1 as admin};
 
-use super::{append, bulk, note_refused};
+use super::{append, bulk, note_refused, urls};
 use crate::{
     auth::Caller,
     calls::parse,
@@ -16,6 +16,7 @@ use crate::{
         },
         file_change::Selector,
     },
+    nodes::Nodes,
     records::Records,
     refusal::Refusal,
     store::{now_ms, pins::Spared},
@@ -26,6 +27,7 @@ const INLINE_PAGES: usize = 32;
 
 pub(crate) async fn purge(
     records: &Records,
+    nodes: &Nodes,
     caller: &Caller,
     mut request: admin::PurgeRequest,
 ) -> Result<admin::PurgeResponse, Refusal> {
@@ -37,6 +39,7 @@ pub(crate) async fn purge(
         return of_files(records, caller, request, files).await;
     }
     let token = parse::token(std::mem::take(&mut request.idempotency_token))?;
+    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let action = match parse::purge(&request)? {
         Some(content) if caller.key.settings.is_bound() => {
             return of_own_ids(records, caller, &request, content, token).await;

@@ -1,5 +1,6 @@
 //! The content of the files that a selector matches, read page by page on a reader.
 
+mod by_name;
 pub(in crate::store) mod sharing;
 #[cfg(test)]
 pub(crate) mod tests;

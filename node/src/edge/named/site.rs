@@ -9,6 +9,7 @@ use wcdn_proto::ContentId;
 use super::{Decision, Open, overrides::with_encoding, path::has_empty_part, terms::Said};
 use crate::{
     cache::fill::{Obtained, Ready, Want},
+    clients::Account,
     config,
     edge::{Edge, error::ServeError, lookup, serve::Asked},
     entry::Entry,
@@ -113,7 +114,7 @@ pub(super) async fn read(
     let (mut bytes, mut are_there) = ([Vec::new(), Vec::new()], true);
     for (file, bytes) in files.into_iter().zip(&mut bytes) {
         let Some(content) = file else { continue };
-        match entry(edge, asked, content).await {
+        match entry(edge, asked.account(), content).await {
             Ok(Some(entry)) if is_readable(&entry) => *bytes = entry.slices().concat(),
             Ok(_) => {}
             // It may be there in a moment.
@@ -129,13 +130,25 @@ pub(super) async fn read(
     Ok(rules)
 }
 
+/// Returns a rule file for a control plane: empty if this edge would ignore it, and `None` if it cannot be fetched.
+pub(crate) async fn rule_file(edge: &Edge, content: ContentId) -> Option<Vec<u8>> {
+    if edge.log.withholds(&content) {
+        return Some(Vec::new());
+    }
+    match entry(edge, &edge.viewers.clients.own_account(), content).await {
+        Ok(Some(entry)) if is_readable(&entry) => Some(entry.slices().concat()),
+        Ok(_) => Some(Vec::new()),
+        Err(error) => error.is_absence().then(Vec::new),
+    }
+}
+
 /// What an id names, if it is no larger than rules may be: more than its beginning is not waited for.
 async fn entry(
     edge: &Edge,
-    asked: &Asked,
+    account: &Account,
     content: ContentId,
 ) -> Result<Option<Arc<Entry>>, ServeError> {
-    let (account, patience) = (asked.account(), edge.patience);
+    let patience = edge.patience;
     let key = match content {
         ContentId::Blob(id) => lookup::blob_key(id),
         ContentId::Patch(id) => {
