@@ -13,3 +13,14 @@ it("continues a file search past empty pages", async () => {
   await signIn("wcdn_test");
   expect(await request("listFiles", { q: "needle" })).toEqual(pages.b);
 });
+
+it("fills a list of vaults from short pages", async () => {
+  const pages = {
+    "": { items: [{ name: "one" }], next: "a" },
+    a: { items: [{ name: "two" }], next: "b" },
+  };
+  callInstead(controlPlane({ listVaults: ({ cursor }) => pages[(cursor ?? "") as "a"] as never }));
+  await signIn("wcdn_test");
+  const items = [{ name: "one" }, { name: "two" }];
+  expect(await request("listVaults", { limit: 2 })).toEqual({ items, next: "b" });
+});

@@ -132,6 +132,14 @@ export async function request<Name extends Operation>(
   const { client } = useSession.getState();
   // What can be left out for this call can be so in `takes`; a type variable cannot tell.
   const answer = await client.call(name, ...([takes, { signal }] as unknown as Taken<Name>));
+  if (name === "listVaults") {
+    // Vault pickers read one page, and its size limit must not hide vaults from them.
+    const { items, next } = answer as Page<unknown>;
+    const limit = ((takes as Takes<"listVaults"> | undefined)?.limit ?? 0) - items.length;
+    if (limit <= 0 || !next) return answer;
+    const rest = await request("listVaults", { ...takes, cursor: next, limit }, signal);
+    return { ...rest, items: [...items, ...rest.items] } as Gives<Name>;
+  }
   if (name !== "listFiles") return answer;
   // A search reads a limited number of files per request, so an empty page need not be the last.
   const { items, next } = answer as Page<unknown>;
