@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Args as ClapArgs, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
+use clap::{Args as ClapArgs, Subcommand, ValueEnum};
 use wcdn_proto::{Span, audit::AuditLink};
 
 use crate::text::{self, Moment};
@@ -15,7 +15,7 @@ pub(crate) struct AuditArgs {
     #[command(flatten)]
     pub(crate) filter: FilterArgs,
     /// The latest so many
-    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", default_value_t = 50)]
     pub(crate) limit: u32,
 }
 
@@ -48,7 +48,7 @@ pub(crate) enum AuditCommand {
     },
 }
 
-/// Which entries: all that is given must hold. What is empty would stand for all, and is no filter.
+/// Which entries: all that is given must hold.
 #[derive(Debug, Clone, Default, ClapArgs)]
 pub(crate) struct FilterArgs {
     /// From then on: a time, or a span back from now, such as 24h
@@ -58,22 +58,22 @@ pub(crate) struct FilterArgs {
     #[arg(long, value_name = "WHEN", value_parser = text::parse_past)]
     pub(crate) until: Option<Moment>,
     /// authentication, operation or system
-    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long)]
     pub(crate) class: Option<String>,
     /// Such as purge; with a dot at the end, all that begin so: "key."
-    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long)]
     pub(crate) action: Option<String>,
     /// done, refused or failed
-    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long)]
     pub(crate) outcome: Option<String>,
     /// The id or the name of a key
-    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long)]
     pub(crate) key: Option<String>,
     /// Such as a change, a key or a node
-    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long)]
     pub(crate) target: Option<String>,
     /// By which a request is found in other logs
-    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long)]
     pub(crate) request_id: Option<String>,
 }
 

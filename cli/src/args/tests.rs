@@ -49,8 +49,6 @@ fn a_list_is_not_of_everything_because_a_filter_is_empty() {
         "files --vault",
         "files list --tag",
         "vaults --owner",
-        "audit --key",
-        "audit --target",
         "stats --region",
         "stats --node",
         "stats --vault",
@@ -67,5 +65,13 @@ fn a_list_is_not_of_everything_because_a_filter_is_empty() {
         assert!(asked("").is_err(), "{line}");
         assert!(asked("x").is_ok(), "{line}");
     }
-    assert!(Args::try_parse_from(["wcdn", "audit", "--limit", "0"]).is_err());
+}
+
+#[test]
+fn audit_accepts_empty_filters_and_a_limit_of_zero() {
+    for option in ["--class", "--action", "--outcome", "--key", "--target", "--request-id"] {
+        assert!(Args::try_parse_from(["wcdn", "audit", option, ""]).is_ok(), "{option}");
+        assert!(Args::try_parse_from(["wcdn", "audit", "export", option, ""]).is_ok(), "{option}");
+    }
+    assert!(Args::try_parse_from(["wcdn", "audit", "--limit", "0"]).is_ok());
 }

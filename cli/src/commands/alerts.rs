@@ -99,10 +99,18 @@ async fn list(
     ended: bool,
     limit: u32,
 ) -> Result<Outcome, Failure> {
-    let request = ListAlertsRequest { ended, page_size: limit, page_token: String::new() };
-    let rpc = async |admin: &mut Admin, request| admin.alerts.list_alerts(request).await;
-    let told = client.call("the list of alerts", request, rpc).await?;
-    let alerts: Vec<_> = told.alerts.into_iter().map(AlertDocument::from).collect();
+    let (mut alerts, mut page_token) = (Vec::new(), String::new());
+    // A page is also limited in bytes, so it can be shorter than requested.
+    while let Ok(page_size @ 1..) = u32::try_from((limit as usize).saturating_sub(alerts.len())) {
+        let request = ListAlertsRequest { ended, page_size, page_token };
+        let rpc = async |admin: &mut Admin, request| admin.alerts.list_alerts(request).await;
+        let page = client.call("the list of alerts", request, rpc).await?;
+        alerts.extend(page.alerts.into_iter().map(AlertDocument::from));
+        page_token = page.next_page_token;
+        if page_token.is_empty() {
+            break;
+        }
+    }
     if output.is_json() {
         output.document(&Document { alerts })?;
         return Ok(Outcome::Done);

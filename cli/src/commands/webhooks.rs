@@ -130,12 +130,7 @@ pub(super) async fn run(
         Some(C::Test { webhook }) => test(client, output, TestWebhookRequest { webhook }).await,
         Some(C::Deliveries { webhook, state, limit }) => {
             let state = state.map_or(DeliveryState::Unspecified, DeliveryState::from).into();
-            let (page_size, page_token) = (limit, String::new());
-            let request = ListDeliveriesRequest { webhook, state, page_size, page_token };
-            let rpc =
-                async |admin: &mut Admin, request| admin.webhooks.list_deliveries(request).await;
-            let told = client.call("the list of messages", request, rpc).await?;
-            print(output, told.deliveries)
+            print(output, deliveries(client, &webhook, state, limit).await?)
         }
         Some(C::Resend { id }) => {
             let rpc =
@@ -155,6 +150,28 @@ pub(super) async fn run(
             Ok(Outcome::Done)
         }
     }
+}
+
+/// Returns the latest deliveries. A page is also limited in bytes, so this can take several requests.
+async fn deliveries(
+    client: &mut Client,
+    webhook: &str,
+    state: i32,
+    limit: u32,
+) -> Result<Vec<Delivery>, Failure> {
+    let (mut all, mut page_token) = (Vec::new(), String::new());
+    while let Ok(page_size @ 1..) = u32::try_from((limit as usize).saturating_sub(all.len())) {
+        let request =
+            ListDeliveriesRequest { webhook: webhook.to_owned(), state, page_size, page_token };
+        let rpc = async |admin: &mut Admin, request| admin.webhooks.list_deliveries(request).await;
+        let page = client.call("the list of messages", request, rpc).await?;
+        all.extend(page.deliveries);
+        page_token = page.next_page_token;
+        if page_token.is_empty() {
+            break;
+        }
+    }
+    Ok(all)
 }
 
 async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
