@@ -38,6 +38,8 @@ mod pages;
 mod sign_in;
 #[path = "rest/stage.rs"]
 mod stage;
+#[path = "rest/tenants.rs"]
+mod tenants;
 #[path = "rest/tusky.rs"]
 mod tusky;
 #[path = "rest/upload_limits.rs"]

@@ -172,6 +172,11 @@ async fn found(
         fence: None,
     };
     let linkable = importing.look(&head.vault, content).await?;
+    // An imported file is stored again when its vault renews, so a tenant's file size limit applies.
+    let most = caller.key.settings.max_file;
+    if caller.key.settings.is_bound() && most > 0 && linkable.bytes > most {
+        return Err(Refusal::FileTooLarge { most });
+    }
     Ok((head, linkable))
 }
 

@@ -25,7 +25,7 @@ use crate::{
 
 /// What arrived.
 #[derive(Debug)]
-struct Message {
+pub(crate) struct Message {
     id: String,
     timestamp: String,
     signatures: Vec<String>,
@@ -38,8 +38,8 @@ type Answers = Arc<Mutex<VecDeque<(u16, &'static [u8])>>>;
 /// The body of an answer that says nothing.
 const NOTHING: &[u8] = b"";
 
-struct Receiver {
-    url: String,
+pub(crate) struct Receiver {
+    pub(crate) url: String,
     arriving: mpsc::Receiver<Message>,
     _serving: AbortOnDropHandle<()>,
 }
@@ -59,7 +59,7 @@ async fn receive(
 }
 
 impl Receiver {
-    async fn start(answers: &[(u16, &'static [u8])]) -> Self {
+    pub(crate) async fn start(answers: &[(u16, &'static [u8])]) -> Self {
         Self::at(TcpListener::bind("127.0.0.1:0").await.unwrap(), answers)
     }
 
@@ -74,7 +74,7 @@ impl Receiver {
         Self { url, arriving, _serving: AbortOnDropHandle::new(serving) }
     }
 
-    async fn next(&mut self) -> Message {
+    pub(crate) async fn next(&mut self) -> Message {
         timeout(PATIENCE, self.arriving.recv()).await.expect("a message arrives").unwrap()
     }
 
@@ -91,7 +91,7 @@ impl Receiver {
 }
 
 impl Message {
-    fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         serde_json::from_slice(&self.body).unwrap()
     }
 

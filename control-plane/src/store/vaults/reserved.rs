@@ -228,3 +228,6 @@ async fn insert(tx: &mut Tx, name: &ReservedName, operator_limit: u64) -> Result
     .await?;
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;
