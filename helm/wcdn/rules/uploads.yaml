@@ -18,6 +18,22 @@ groups:
           summary: "Nothing that was uploaded gets to Walrus; wcdn files says why"
           description: "{{ $value | printf \"%.0f\" }} files wait. Do publishers answer (`wcdn origins`), and is storing.max_frost_per_day spent?"
           runbook: docs/troubleshooting.md#uploads-fail
+      - alert: WcdnRenewalsOverdue
+        expr: max(wcdn_storing_renewals_overdue) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Files have not been renewed, and expire when this epoch ends"
+          description: "{{ $value | printf \"%.0f\" }} files are overdue. Check the publishers (`wcdn origins`), their wallets and storing.max_frost_per_day."
+          runbook: docs/uploads.md#expiry-and-renewal
+      - alert: WcdnFilesExpiring
+        expr: max(wcdn_storing_files_expiring) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Files expire within 14 days, and their vaults do not renew"
+          description: "{{ $value | printf \"%.0f\" }} files are affected. `wcdn audit --action vault.expiring` lists the vaults."
+          runbook: docs/uploads.md#expiry-and-renewal
       # Of a publisher of your own, by what it tells itself.
       - alert: WcdnPublisherGone
         expr: up{job=~".*-publisher"} == 0

@@ -82,3 +82,22 @@ async fn slack_hears_within_half_a_minute_that_an_origin_died_and_once_that_it_i
     let told = slack.hears(ILL, CALM).await.expect("it is told that it is back");
     assert!(told.starts_with("over after "), "one alert for all of it: {told}");
 }
+
+#[tokio::test]
+async fn a_default_alert_fires_for_files_that_are_about_to_expire() {
+    let (mut fleet, uploader) = fleet(|_| {}).await;
+    uploader.has_vault(json!({"name": "photos", "epochs": 20})).await;
+    let file = uploader.upload("a", &bytes(1, 100)).await;
+    let end = uploader.sees(&file, "certified", 3).await["endEpoch"].as_u64().unwrap();
+    // An epoch lasts a day. The control plane reads the new epoch when it starts.
+    fleet.cluster.stop_control_plane().await;
+    let chain = &fleet.cluster.standin().unwrap().chain;
+    chain.change(|state| state.epoch = u32::try_from(end).unwrap() - 1);
+    fleet.cluster.start_control_plane(None).await.unwrap();
+    let uploader = Uploader::of(&fleet);
+    eventually("the alert fires", async || {
+        let alerts = uploader.ask(Method::GET, "/alerts", "text/plain", "").await.json();
+        alerts["items"].as_array().unwrap().iter().any(|alert| alert["rule"] == "files-expiring")
+    })
+    .await;
+}

@@ -2,10 +2,12 @@
 
 use http::StatusCode;
 use serde_json::json;
-use wcdn_proto::BlobId;
+use wcdn_proto::{BlobId, ByteSize};
 use wcdn_tests::{
     Fleet, bytes, eventually, operator::Operator, program::EdgeProcess, redis::Redis,
 };
+
+use crate::uploads::{self, Uploader, id_of};
 
 async fn fleet(edges_per_region: u16, redis: Option<&Redis>) -> (Fleet, Operator) {
     let fleet = Fleet::with(|topology| {
@@ -109,4 +111,40 @@ async fn what_a_killed_node_leaves_undone_another_of_its_region_does() {
     fleet.fault_all(json!({})).await;
     let told = operator.preloaded(&job).await;
     assert_eq!((told.regions[0].done, told.regions[0].failed), (200, 0));
+}
+
+/// Uploads 60 kB, and waits until the file is served everywhere. Returns how many edges had preloaded it.
+async fn preloaded_edges(fleet: &Fleet, uploader: &Uploader, vault: &str, seed: u64) -> usize {
+    let content = bytes(seed, 60_000);
+    let file = uploader.upload_to(vault, &seed.to_string(), &content).await;
+    uploader.sees(&file, "certified", 3).await;
+    let (path, mut hits) = (format!("/cdn/{}", id_of(fleet.encoding, &content)), 0);
+    for edge in 0..3 {
+        let reply = fleet.client.get(&fleet.edge(edge, &path)).await;
+        assert_eq!((reply.status, &reply.body), (StatusCode::OK, &content));
+        hits += usize::from(reply.header("x-cache") == "HIT");
+    }
+    hits
+}
+
+#[tokio::test]
+async fn uploads_beyond_an_owners_budget_are_served_on_demand() {
+    let (fleet, uploader) = uploads::fleet(|topology| {
+        topology.control.storing.preload_per_hour = ByteSize::new(100_000)
+    })
+    .await;
+    for (name, owner) in [("bulk", "ann"), ("more", "ann"), ("site", "ben")] {
+        uploader.has_vault(json!({"name": name, "owner": owner})).await;
+    }
+    assert_eq!(preloaded_edges(&fleet, &uploader, "bulk", 1).await, 3);
+    assert_eq!(preloaded_edges(&fleet, &uploader, "more", 2).await, 0);
+    assert_eq!(preloaded_edges(&fleet, &uploader, "site", 3).await, 3);
+}
+
+#[tokio::test]
+async fn with_preloading_disabled_an_upload_is_still_reported_as_served() {
+    let (fleet, uploader) =
+        uploads::fleet(|topology| topology.control.storing.preload = false).await;
+    uploader.has_vault(json!({"name": "photos"})).await;
+    assert_eq!(preloaded_edges(&fleet, &uploader, "photos", 1).await, 0);
 }

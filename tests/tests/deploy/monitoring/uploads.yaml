@@ -8,6 +8,8 @@ tests:
     input_series:
       - {series: 'wcdn_storing_failing{publisher="a"}', values: "0 1 1 0x200"}
       - {series: 'wcdn_storing_open', values: "5x200"}
+      - {series: 'wcdn_storing_renewals_overdue', values: "0x200"}
+      - {series: 'wcdn_storing_files_expiring', values: "0x200"}
       - {series: 'wcdn_storing_seconds_count{publisher="a"}', values: "0+1x200"}
       - {series: 'up{job="wcdn-publisher",instance="publisher:31416"}', values: "1x200"}
       - series: 'http_server_request_duration_seconds_count{job="wcdn-publisher",instance="publisher:31416",http_route="/v1/blobs",http_response_status_code="200",http_response_part="headers"}'
@@ -32,3 +34,16 @@ tests:
           - {labels: '{alertname="WcdnUploadsWait"}', value: 1}
           - {labels: '{alertname="WcdnPublisherGone"}', value: 1}
           - {labels: '{alertname="WcdnPublisherErrors"}', value: 1}
+
+  - name: renewals fail, and other files are about to expire
+    interval: 1m
+    input_series:
+      - {series: 'wcdn_storing_renewals_overdue{instance="a"}', values: "3x200"}
+      - {series: 'wcdn_storing_renewals_overdue{instance="b"}', values: "0x200"}
+      - {series: 'wcdn_storing_files_expiring', values: "7x200"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 100m
+        exp_samples:
+          - {labels: '{alertname="WcdnRenewalsOverdue"}', value: 1}
+          - {labels: '{alertname="WcdnFilesExpiring"}', value: 1}
