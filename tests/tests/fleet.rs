@@ -23,6 +23,8 @@ mod bad_input;
 mod block;
 #[path = "fleet/cached_aggregators.rs"]
 mod cached_aggregators;
+#[path = "fleet/cli_transfers.rs"]
+mod cli_transfers;
 #[path = "fleet/columns.rs"]
 mod columns;
 #[path = "fleet/committee.rs"]
