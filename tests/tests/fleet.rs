@@ -99,6 +99,8 @@ mod protocols;
 mod purchases;
 #[path = "fleet/purge.rs"]
 mod purge;
+#[path = "fleet/purge_tenants.rs"]
+mod purge_tenants;
 #[path = "fleet/quilts.rs"]
 mod quilts;
 #[path = "fleet/ranges.rs"]

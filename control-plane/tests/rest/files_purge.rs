@@ -165,10 +165,9 @@ async fn every_call_that_takes_an_id_takes_a_named_or_signed_url() {
         assert_eq!(explained.json()["id"], file["blobId"], "{url}");
         for (list, route) in [("/pins", "/pins/{}"), ("/blocks", "/blocks/{}")] {
             assert_eq!(by_url(&stage, &stage.key, "PUT", route, url).await.status, 202);
-            assert_eq!(
-                stage.ask("GET", list).send().await.json()["items"][0]["id"],
-                file["blobId"]
-            );
+            let listed = stage.ask("GET", list).send().await.json();
+            let mut items = listed["items"].as_array().unwrap().iter();
+            assert!(items.any(|item| item["id"] == file["blobId"]), "{url}: {listed}");
             assert_eq!(by_url(&stage, &stage.key, "DELETE", route, url).await.status, 202);
             assert_eq!(stage.ask("GET", list).send().await.json()["items"], json!([]));
         }

@@ -36,7 +36,7 @@ impl Store {
         selector: &Selector,
         cursor: &mut Cursor,
     ) -> Result<Claims, StoreError> {
-        let on = &mut *self.readers.acquire().await?;
+        let on = &mut *self.read_by_index().await?;
         let files;
         (files, *cursor) = match &*cursor {
             Cursor::Start => (Vec::new(), start(on, selector).await?),

@@ -104,8 +104,7 @@ impl Store {
         T: for<'r> sqlx::FromRow<'r, sqlx::any::AnyRow> + Send + Unpin,
     {
         self.in_time(async {
-            let mut tx = self.read_at_once().await?;
-            disable_jit(&mut tx).await?;
+            let mut tx = self.read_by_index().await?;
             Ok(statement(&tx).build_as().fetch_all(&mut *tx).await?)
         })
         .await

@@ -1,4 +1,4 @@
-use sqlx::{AssertSqlSafe, Row as _};
+use sqlx::AssertSqlSafe;
 use wcdn_proto::BlobId;
 
 use super::*;
@@ -6,7 +6,7 @@ use crate::{
     model::{file_change::Deletion, vault::VaultId},
     store::{
         files::delete,
-        testing::{Backend, add_vault, on_both},
+        testing::{Backend, add_vault, on_both, plan},
     },
 };
 
@@ -78,7 +78,7 @@ async fn a_scan_finds_every_file_even_if_many_share_a_name(on: Backend) {
     seed(&store, "ann", 0, 700).await;
     seed(&store, "ben", 700, 5).await;
     store
-        .run("UPDATE files SET trashed_at_ms = 1, name = '10000200' WHERE folded LIKE '100002%'")
+        .run("UPDATE files SET trashed_at_ms = 1, name = CAST('10000200' AS BLOB) WHERE folded LIKE '100002%'")
         .await;
     store.run("INSERT INTO tagged (tag, subject) SELECT 'a', id FROM files WHERE folded LIKE '%0' OR folded > '10000350'").await;
     assert_eq!(scan(&store, &of("ann")).await.len(), 700);
@@ -132,36 +132,35 @@ async fn pages_and_claims_use_indexes(on: Backend) {
     let (_fresh, store) = on.store().await;
     let vault = seed(&store, "ann", 0, 20_000).await;
     seed(&store, "ben", 20_000, 10).await;
-    let (explain, column) = match on {
-        Backend::Sqlite => ("EXPLAIN QUERY PLAN ", 3),
-        Backend::Postgres => {
-            store.run("ANALYZE").await;
-            ("EXPLAIN ", 0)
-        }
-    };
+    if matches!(on, Backend::Postgres) {
+        store.run("ANALYZE").await;
+    }
     let some = || Some("1".to_owned());
     let selector = Selector { prefix: some(), pattern: some(), ..of("ann") };
     let (id, deletion) = (seeded(1), Deletion::OfVault(vault.clone()));
-    let mut tx = store.read_at_once().await.unwrap();
-    for statement in [
+    let mut tx = store.read_by_index().await.unwrap();
+    let files: Vec<String> = (0..9).map(|n| format!("fil_00000000000000001000000{n}")).collect();
+    let reads = [
         vault_page(&tx, &selector, vault.as_str(), b"1"),
-        delete::page_statement(&tx, &deletion, Some(9), b"", 48),
-        contents(&tx, &selector.reach, &["a".to_owned(), "b".to_owned()]),
-        sharing::claims_statement(&tx, &selector, &[id, seeded(2)]),
+        contents(&tx, &selector.reach, &files),
+        sharing::claims_statement(&tx, &selector, &[id, seeded(20_001)]),
         sharing::evictable_statement(&tx, &selector.reach, &[(&id, &1), (&seeded(2), &1)]),
-        sharing::unused_statement(&tx, &[((id, "ann"), 1), ((seeded(2), "ann"), 1)]),
-    ] {
-        let steps = statement.explained(explain).build().fetch_all(&mut *tx).await.unwrap();
-        let plan =
-            steps.iter().map(|step| step.get::<String, _>(column) + "\n").collect::<String>();
-        let slow = ["on files", "on versions", "on blobs"].map(|table| format!("Seq Scan {table}"));
-        let slow = slow.iter().map(String::as_str).chain([
-            "Sort",
-            "SCAN f",
-            "SCAN r",
-            "SCAN b",
-            "TEMP B-TREE",
-        ]);
-        assert!(!slow.into_iter().any(|step| plan.contains(step)), "{plan}");
+    ];
+    for (case, statement) in reads.into_iter().enumerate() {
+        assert_bounded(&plan::explain(&mut tx, statement).await, case);
     }
+    let mut tx = store.write().await.unwrap();
+    let writes = [
+        delete::page_statement(&tx, &deletion, Some(9), b"", 48),
+        delete::page_statement(&tx, &Deletion::LongTrashed(9), None, b"", 48),
+        sharing::unused_statement(&tx, &[((id, "ann"), 1), ((seeded(2), "ann"), 1)]),
+    ];
+    for (case, statement) in writes.into_iter().enumerate() {
+        assert_bounded(&plan::explain(&mut tx, statement).await, case);
+    }
+}
+
+fn assert_bounded(plan: &plan::Plan, case: usize) {
+    plan.assert_reads_at_most(PAGE.into(), &case);
+    assert!(!plan.steps.iter().any(|step| step.contains("TEMP B-TREE")), "{plan:#?}");
 }
