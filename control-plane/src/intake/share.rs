@@ -4,15 +4,18 @@ use super::Intake;
 use crate::{model::vault::Vault, refusal::Refusal};
 
 impl Intake {
-    /// Checks that an upload and its owner's retained uploads fit into half of the spool.
+    /// Checks that an upload fits into half of the spool, together with its owner's stuck uploads.
     ///
     /// # Errors
-    /// [`Refusal::SpoolFull`] if they do not. An owner without retained uploads always passes.
+    /// [`Refusal::SpoolFull`] if it does not. An owner without stuck uploads always passes.
     pub(crate) async fn check_share(&self, vault: &Vault, length: u64) -> Result<(), Refusal> {
-        let store = &self.0.store;
-        let retained = store.in_time(store.retained_bytes(&vault.settings.owner)).await?;
         let share = self.0.config.max_spool.bytes() / 2;
-        if retained > 0 && retained.saturating_add(length) > share {
+        if self.0.spool.free().await? > share.saturating_add(length) {
+            return Ok(());
+        }
+        let store = &self.0.store;
+        let stuck = store.in_time(store.stuck_bytes(&vault.settings.owner)).await?;
+        if stuck > 0 && stuck.saturating_add(length) > share {
             return Err(Refusal::SpoolFull);
         }
         Ok(())

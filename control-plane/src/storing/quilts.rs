@@ -36,8 +36,11 @@ impl Turn {
         let Some((parts, quilt)) = self.make(&files).await else { return };
         let place = |file: &Certified| (file.id, Some(file.content));
         let places: Vec<_> = quilt.files.iter().map(place).collect();
-        self.surely("place", || self.store().place_blobs(self.fence, &places)).await;
-        self.store_made(&files, parts, quilt).await;
+        let vault = files.first().map_or("", |file| &file.vault);
+        // Otherwise the next look plans another quilt.
+        if self.surely("place", || self.store().place_blobs(self.fence, vault, &places)).await {
+            self.store_made(&files, parts, quilt).await;
+        }
     }
 
     /// Stores one that was made before.
@@ -56,7 +59,7 @@ impl Turn {
         self.surely("write off", || self.store().write_off_quilt(self.fence, &id, payer, &ids))
             .await;
         let places: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
-        self.surely("place", || self.store().place_blobs(self.fence, &places)).await;
+        self.surely("place", || self.store().place_blobs(self.fence, payer, &places)).await;
     }
 
     async fn store_made(&self, files: &[OpenBlob], parts: Vec<QuiltPart>, quilt: Quilt) {

@@ -177,6 +177,7 @@ async fn search_index(connection: &mut AnyConnection) -> Result<Option<Index>, s
 
 async fn build(connection: &mut AnyConnection, index: &Index) -> Result<(), sqlx::Error> {
     let Index { name, definition } = index;
+    let table = definition.split_whitespace().nth(1).unwrap_or_default();
     let is_valid: Option<bool> =
         sqlx::query_scalar("SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass($1)")
             .bind(name)
@@ -190,6 +191,8 @@ async fn build(connection: &mut AnyConnection, index: &Index) -> Result<(), sqlx
         // An interrupted build leaves an invalid index.
         format!("DROP INDEX CONCURRENTLY IF EXISTS {name}"),
         format!("CREATE INDEX CONCURRENTLY {name} {definition}"),
+        // Without statistics for a new column, the planner ignores a partial index on it.
+        format!("ANALYZE {table}"),
     ] {
         connection.execute(sqlx::raw_sql(AssertSqlSafe(statement))).await?;
     }

@@ -24,25 +24,24 @@ from_row! {
         vault: String,
         vault_name: String,
         owner: String,
-        blob: Vec<u8>,
         digest: Vec<u8>,
-        received_at_ms: i64,
+        held_since_ms: i64,
     }
 }
 
 impl Row {
     /// Orders the rows of one content so that its first holder is the least. A later upload or import never takes its place.
-    fn precedence(&self) -> (bool, usize, i64) {
+    fn precedence(&self) -> (bool, i64) {
         // A patch ID comes from the upload that was batched; an import of it has no digest.
         let is_imported_patch = self.id.len() > size_of::<BlobId>() && self.digest.is_empty();
-        // The key of every row but the first has a suffix.
-        (is_imported_patch, self.blob.len(), self.received_at_ms)
+        (is_imported_patch, self.held_since_ms)
     }
 }
 
 /// Selects the rows of some contents, each with one of its files.
 const SELECT: &str = "SELECT b.content AS id, f.name AS file, v.id AS vault, v.name AS vault_name, \
-    v.owner, b.id AS blob, b.digest, b.received_at_ms FROM blobs b \
+    v.owner, b.digest, \
+    (SELECT MIN(r.created_at_ms) FROM versions r WHERE r.blob = b.id) AS held_since_ms FROM blobs b \
     JOIN files f ON f.id = COALESCE( \
       (SELECT r.file FROM versions r JOIN files g ON g.id = r.file \
        JOIN vaults w ON w.id = g.vault WHERE r.blob = b.id AND w.owner = b.owner LIMIT 1), \

@@ -39,7 +39,10 @@ pub(in crate::store) async fn blobs(
             "UPDATE blobs SET state = $1, content = $2, publisher = $3, \
              object = CASE WHEN $4 = '' THEN object ELSE $4 END, end_epoch = $5, \
              cost_frost = cost_frost + $6, estimated_cost_frost = estimated_cost_frost + $11, \
-             problem = '', retained = '', certified_at_ms = $7, \
+             problem = CASE WHEN retained <> '' AND (ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9)) \
+             THEN problem ELSE '' END, \
+             retained = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN retained \
+             ELSE '' END, certified_at_ms = $7, \
              next_at_ms = $7, attempts = 0, remote = '', spool = CASE WHEN ABS(epochs) > $9 \
              OR (epochs <= 0 AND $10 > $9) THEN spool ELSE '' END WHERE id = $8",
         )

@@ -317,22 +317,31 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Notes where they will be; nowhere yet, if the quilt is another one by now.
+    /// Records the patch IDs of a planned quilt, or clears them if the quilt has changed.
+    ///
+    /// Returns false, and records nothing, if a row has been deleted or has left `vault` since the quilt was planned.
     pub(crate) async fn place_blobs(
         &self,
         fence: Fence,
+        vault: &str,
         places: &[(BlobKey, Option<ContentId>)],
-    ) -> Result<(), StoreError> {
+    ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         for (id, content) in places {
-            sqlx::query("UPDATE blobs SET content = $1 WHERE id = $2 AND spool <> ''")
-                .bind(content.map(|content| content.to_vec()).unwrap_or_default())
-                .bind(id.to_vec())
-                .execute(&mut *tx)
-                .await?;
+            let holder: Option<String> = sqlx::query_scalar(
+                "UPDATE blobs SET content = $1 WHERE id = $2 AND spool <> '' RETURNING vault",
+            )
+            .bind(content.map(|content| content.to_vec()).unwrap_or_default())
+            .bind(id.to_vec())
+            .fetch_optional(&mut *tx)
+            .await?;
+            if content.is_some() && !holder.is_some_and(|it| it.is_empty() || it == vault) {
+                return Ok(false);
+            }
         }
-        Ok(tx.commit().await?)
+        tx.commit().await?;
+        Ok(true)
     }
 }
 

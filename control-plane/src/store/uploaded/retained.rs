@@ -89,17 +89,25 @@ impl Store {
         Ok(queued)
     }
 
-    /// Returns the bytes that an owner's failed uploads occupy in the spool.
-    pub(crate) async fn retained_bytes(&self, owner: &str) -> Result<u64, StoreError> {
-        let bytes: i64 = sqlx::query_scalar(
-            "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT) FROM blobs b \
-             LEFT JOIN vaults v ON v.id = b.vault WHERE b.retained <> '' \
-             AND COALESCE(v.owner, b.owner) = $1",
+    /// Returns the spool bytes of an owner's failed uploads, plus those of its pending ones if it has failed uploads.
+    ///
+    /// Where there are other owners, a delayed upload counts like a failed one: the spool must not fill with uploads that will
+    /// all be retained.
+    pub(crate) async fn stuck_bytes(&self, owner: &str) -> Result<u64, StoreError> {
+        let (bytes, failed, delayed, other_owners): (i64, i64, i64, i64) = sqlx::query_as(
+            "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT), COUNT(NULLIF(b.retained, '')), \
+             COUNT(NULLIF(b.problem, '')), \
+             (SELECT COUNT(*) FROM (SELECT id FROM vaults WHERE owner <> $1 LIMIT 1) AS others) \
+             FROM (SELECT length, retained, problem, vault, owner FROM blobs WHERE retained <> '' \
+             UNION ALL SELECT length, '', CASE WHEN state = 1 THEN problem ELSE '' END, vault, owner \
+             FROM blobs WHERE spool <> '') AS b \
+             LEFT JOIN vaults v ON v.id = b.vault WHERE COALESCE(v.owner, b.owner) = $1",
         )
         .bind(owner)
         .fetch_one(&self.readers)
         .await?;
-        Ok(number(bytes))
+        let is_stuck = failed > 0 || (delayed > 0 && other_owners > 0);
+        Ok(if is_stuck { number(bytes) } else { 0 })
     }
 
     /// Returns the spool names of retained uploads that have been deleted or replaced, each only once.

@@ -154,7 +154,8 @@ async fn adopt(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<BlobKey, Stor
         "INSERT INTO blobs (id, vault, owner, length, digest, cid, media_type, state, spool, retained, \
          epochs, batches, received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, \
          object, end_epoch, cost_frost, estimated_cost_frost, certified_at_ms, served) \
-         SELECT $1, $2, $3, length, digest, cid, media_type, state, spool, retained, epochs, batches, \
+         SELECT $1, $2, $3, length, digest, cid, media_type, state, spool, retained, \
+         CASE WHEN vault = '' THEN $6 ELSE epochs END, batches, \
          received_at_ms, next_at_ms, 0, '', problem, \
          CASE WHEN state <> 3 AND LENGTH(content) > 32 THEN $4 ELSE content END, publisher, object, \
          end_epoch, CASE WHEN owner = $3 THEN cost_frost ELSE 0 END, \
@@ -166,6 +167,8 @@ async fn adopt(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<BlobKey, Stor
     .bind(&vault.settings.owner)
     .bind(Vec::<u8>::new())
     .bind(key.to_vec())
+    // An older row has the longest term that any of its vaults asked for.
+    .bind(i64::from(vault.settings.epochs))
     .execute(&mut **tx)
     .await?;
     sqlx::query(
@@ -192,8 +195,10 @@ pub(in crate::store) async fn follow_move(
 ) -> Result<bool, StoreError> {
     let from = vaults::locked(tx, from).await?.ok_or(DAMAGED)?;
     let to = vaults::locked(tx, to).await?.ok_or(DAMAGED)?;
-    let is_wider = to.settings.access == Access::Public || to.settings.owner != from.settings.owner;
-    let widens_access = from.settings.access != Access::Public && is_wider;
+    let widens_access = from.settings.access != Access::Public
+        && (to.settings.access == Access::Public
+            || to.settings.owner != from.settings.owner
+            || has_other_readers(tx, &to, &from).await?);
     let keys: Vec<Vec<u8>> =
         sqlx::query_scalar("SELECT DISTINCT blob FROM versions WHERE file = $1 ORDER BY blob")
             .bind(file.as_str())
@@ -206,6 +211,21 @@ pub(in crate::store) async fn follow_move(
         }
     }
     Ok(true)
+}
+
+/// Checks whether `vault` has a member or a bound key that `other` does not have.
+async fn has_other_readers(tx: &mut Tx, vault: &Vault, other: &Vault) -> Result<bool, StoreError> {
+    let reader: Option<String> = sqlx::query_scalar(
+        "SELECT member FROM members WHERE vault = $1 \
+         AND member NOT IN (SELECT member FROM members WHERE vault = $2) \
+         UNION ALL SELECT id FROM api_keys WHERE REPLACE(vaults, $1, '') <> vaults \
+         AND REPLACE(vaults, $2, '') = vaults LIMIT 1",
+    )
+    .bind(vault.id.as_str())
+    .bind(other.id.as_str())
+    .fetch_optional(&mut **tx)
+    .await?;
+    Ok(reader.is_some())
 }
 
 /// Checks whether the owner of `from` has other bytes of a non-public vault in the quilt of a row.

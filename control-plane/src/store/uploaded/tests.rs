@@ -299,12 +299,14 @@ async fn files_of_a_quilt_are_found_by_it_and_placed_anew(on: Backend) {
     assert!(scene.version("1").await.stored.content.is_none());
     let patch = |n: u8| ContentId::Patch(QuiltPatchId::new(blob(9), n.into(), 9).unwrap());
     let places = [1, 2].map(|n| (key(n), Some(patch(n))));
-    scene.store.place_blobs(scene.fence, &places).await.unwrap();
+    assert!(!scene.store.place_blobs(scene.fence, "vlt_former", &places).await.unwrap());
+    assert!(scene.store.open_blobs_of(&blob(9)).await.unwrap().is_empty(), "they have moved");
+    assert!(scene.store.place_blobs(scene.fence, scene.vault.id.as_str(), &places).await.unwrap());
     let of = scene.store.open_blobs_of(&blob(9)).await.unwrap();
     assert_eq!(of.len(), 2);
     assert!(of.iter().all(|file| file.quilt == Some(blob(9)) && file.batches));
     assert_eq!(scene.version("1").await.stored.content, Some(patch(1)));
-    scene.store.place_blobs(scene.fence, &[(key(2), None)]).await.unwrap();
+    scene.store.place_blobs(scene.fence, "", &[(key(2), None)]).await.unwrap();
     assert_eq!(scene.store.open_blobs_of(&blob(9)).await.unwrap().len(), 1);
     scene.certify(9, &[(1, patch(1))], 40, 0).await;
     assert!(scene.upload("again", 1, 0).await, "its quilt may end too early");
@@ -344,7 +346,7 @@ async fn whoever_lost_the_turn_writes_nothing(on: Backend) {
     assert!(lost(store.postpone_blobs(fence, &ids, "", false, 0).await));
     assert!(lost(store.give_up_blobs(fence, &blob(1), "", &ids, "").await));
     assert!(lost(store.let_last(fence, &scene.open().await[0]).await));
-    assert!(lost(store.place_blobs(fence, &[(ids[0], None)]).await));
+    assert!(lost(store.place_blobs(fence, "", &[(ids[0], None)]).await.map(drop)));
     assert!(lost(store.note_served(fence, "here", &[blob(1)]).await));
     assert!(lost(store.take_over_storing(fence).await));
     assert!(lost(store.expire_blobs(fence, 99).await.map(drop)));

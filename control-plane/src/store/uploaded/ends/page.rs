@@ -167,7 +167,10 @@ pub(super) fn contents(on: &AnyConnection, epoch: u32, start: &[u8], rows: u32) 
 pub(super) fn files(on: &AnyConnection, epoch: u32, start: &[u8], last: &BlobId) -> Statement {
     let mut select = Statement::new(
         on,
-        "SELECT b.content, b.epochs, b.spool, b.certified_at_ms, v.id AS vault, \
+        // An older row that several vaults share has the longest term of them all.
+        "SELECT b.content, CASE WHEN b.vault = '' AND EXISTS (SELECT 1 FROM versions s \
+         CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \
+         THEN v.epochs ELSE b.epochs END AS epochs, b.spool, b.certified_at_ms, v.id AS vault, \
          v.name AS vault_name, v.renews, COUNT(*) AS files \
          FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
          WHERE r.blob = b.id AND f.id = r.file AND f.current = r.number AND f.trashed_at_ms = 0 \
@@ -175,7 +178,6 @@ pub(super) fn files(on: &AnyConnection, epoch: u32, start: &[u8], last: &BlobId)
     );
     select.bind(i64::from(epoch)).push(" AND b.content > ").bind(start.to_vec());
     select.push(" AND b.content < ").bind(behind(last));
-    select
-        .push(" GROUP BY b.content, b.epochs, b.spool, b.certified_at_ms, v.id, v.name, v.renews");
+    select.push(" GROUP BY b.id, v.id");
     select
 }

@@ -13,6 +13,8 @@ on_both!(
     a_block_by_one_patch_covers_the_same_bytes_in_every_vault,
     an_unconfirmed_purchase_stays_with_its_vault,
     retained_bytes_are_retried_or_released,
+    delayed_uploads_count_against_their_owner_only_among_several_owners,
+    a_short_renewal_by_another_vault_leaves_a_failed_extension_retained,
 );
 
 fn patch(quilt: u8, start: u16) -> ContentId {
@@ -83,7 +85,10 @@ async fn a_shared_row_of_an_older_version_is_split_by_the_next_upload(on: Backen
     scene.upload("old", 1, 0).await;
     scene.store.run("UPDATE versions SET blob = SUBSTR(blob, 1, 32)").await;
     scene.store.run("DELETE FROM blobs WHERE LENGTH(id) > 32").await;
-    scene.store.run("UPDATE blobs SET vault = ''").await;
+    scene.store.run("UPDATE blobs SET vault = '', epochs = 53").await;
+    scene.store.run("UPDATE vaults SET renews = 1 WHERE name = 'photos'").await;
+    let renewals = scene.store.expiry_page(40, None, 10).await.unwrap().renewals(26);
+    assert_eq!(renewals[0].epochs, 5, "the term of the vault that pays");
     for rows in [0, 100] {
         let (mixed, _) = scene.store.mixed_quilts(&[], rows).await.unwrap();
         let vaults = mixed[0].vaults.iter().map(|it| (&*it.name, it.is_public, it.files));
@@ -129,6 +134,11 @@ async fn a_move_takes_its_row_along_unless_it_exposes_private_neighbours(on: Bac
     scene.switch("theirs", "another", Access::Private).await;
     assert_eq!(scene.move_file("private", "a", &scene.vault).await, refused);
     scene.switch("archive", "somebody", Access::Private).await;
+    let member = "INSERT INTO members (vault, member, role, until_ms, recipient, created_at_ms, \
+                  created_by) SELECT id, 'guest', 1, 0, '', 1, 'test' FROM vaults WHERE name = 'archive'";
+    scene.store.run(member).await;
+    assert_eq!(scene.move_file("private", "a", &scene.vault).await, refused);
+    scene.store.run("DELETE FROM members").await;
     scene.move_file("private", "a", &scene.vault).await.unwrap();
     assert_eq!(scene.move_file("archive", "a", &public).await, refused, "nor in two steps");
 }
@@ -168,8 +178,8 @@ async fn retained_bytes_are_retried_or_released(on: Backend) {
     let names = ["place of a".to_owned(), "place of b".to_owned()];
     assert_eq!(store.needed_in_spool(&names).await.unwrap().len(), 2);
     assert_eq!(store.stored_figures(now_ms() + 9 * DAY_MS).await.unwrap().uploads_retained, 2);
-    assert_eq!(store.retained_bytes("somebody").await.unwrap(), 200);
-    assert_eq!(store.retained_bytes("another").await.unwrap(), 0);
+    assert_eq!(store.stuck_bytes("somebody").await.unwrap(), 200);
+    assert_eq!(store.stuck_bytes("another").await.unwrap(), 0);
     assert_eq!(store.retry_uploads(&VaultId::new(1), None, &by).await.unwrap(), 0);
 
     let file = scene.file_in("photos", "a").await.id;
@@ -179,4 +189,30 @@ async fn retained_bytes_are_retried_or_released(on: Backend) {
     assert!(store.release_retained().await.unwrap().is_empty(), "both are needed");
     assert!(scene.upload("c", 2, 0).await, "a new copy replaces the retained one");
     assert_eq!(store.release_retained().await.unwrap(), ["place of b"]);
+}
+
+async fn delayed_uploads_count_against_their_owner_only_among_several_owners(on: Backend) {
+    let mut scene = scene(on, false, false).await;
+    scene.upload("a", 1, 0).await;
+    scene.upload("b", 2, 0).await;
+    scene.store.postpone_blobs(scene.fence, &[key(1)], "no publisher", true, 0).await.unwrap();
+    assert_eq!(scene.store.stuck_bytes("somebody").await.unwrap(), 0);
+    scene.switch("theirs", "another", Access::Public).await;
+    scene.upload("c", 3, 0).await;
+    assert_eq!(scene.store.stuck_bytes("somebody").await.unwrap(), 200);
+    assert_eq!(scene.store.stuck_bytes("another").await.unwrap(), 0);
+}
+
+async fn a_short_renewal_by_another_vault_leaves_a_failed_extension_retained(on: Backend) {
+    let scene = scene(on, false, false).await;
+    let content = [(1, ContentId::Blob(blob(1)))];
+    scene.upload("a", 1, 0).await;
+    scene.certify(1, &content, 40, 0).await;
+    scene.upload("a", 1, 53).await;
+    scene.give_up(1, "no publisher").await;
+    for (epochs, retained) in [(2, 100), (53, 0)] {
+        scene.certify_for(epochs, 1, &content, 40 + epochs, 0).await;
+        assert_eq!(scene.store.stuck_bytes("somebody").await.unwrap(), retained);
+        assert_eq!(scene.version("a").await.stored.problem.is_empty(), retained == 0);
+    }
 }
