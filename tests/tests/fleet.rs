@@ -115,6 +115,7 @@ mod replicas;
 mod rotation;
 #[path = "fleet/serving.rs"]
 mod serving;
+#[path = "fleet/shared_bytes.rs"]
 mod shared_bytes;
 #[path = "fleet/smuggling.rs"]
 mod smuggling;
