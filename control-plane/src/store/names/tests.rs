@@ -165,7 +165,9 @@ async fn each_way_to_move_a_name_tells_where_it_leads_by_now(on: Backend) {
     let name = Some(FileName::parse("b.txt").unwrap());
     update(FileChange { name, ..FileChange::default() }).await.unwrap();
     let renamed = [scene.nowhere("a.txt"), scene.to("b.txt", &file, 1, 1)];
+    assert!(store.is_name_pending(&file.vault, &file.name).await.unwrap());
     assert_eq!(scene.told().await, Led::from(renamed));
+    assert!(!store.is_name_pending(&file.vault, &file.name).await.unwrap());
     update(FileChange { tags: Some(Vec::new()), ..FileChange::default() }).await.unwrap();
     assert!(scene.told().await.is_empty());
 
