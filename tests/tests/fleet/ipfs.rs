@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use http::{Method, StatusCode};
+use serde_json::json;
 use wcdn_dev::ipfs::Hostile;
 use wcdn_ipfs::Cid;
 use wcdn_proto::ByteSize;
@@ -272,4 +273,56 @@ async fn names_in_a_folder_lead_nowhere_else_and_the_first_of_two_counts() {
     assert!(page.contains("..%2Fout") && !page.contains("href=\"../"), "{page}");
     let twice = fleet.get(&format!("/ipfs/{folder}/twice")).await;
     assert_eq!((twice.status, twice.body), (StatusCode::OK, vec![8_u8; 100_000].into()));
+}
+
+#[tokio::test]
+async fn an_unsupported_hash_affects_only_its_own_entry() {
+    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let field = |tag: u8, data: &[u8]| [&[tag, u8::try_from(data.len()).unwrap()], data].concat();
+    let entry = |name: &[u8], hash: Vec<u8>| {
+        let cid = [&b"\x01\x55"[..], &hash].concat();
+        field(0x12, &[field(0x0A, &cid), field(0x12, name)].concat())
+    };
+    let (inline, sha512) = (field(0, b"hi"), field(0x13, &[0; 64]));
+    let block = [entry(b"a", inline), entry(b"b", sha512), field(0x0A, b"\x08\x01")].concat();
+    let folder = Cid::try_from(&[&b"\x01\x70"[..], &field(0, &block)].concat()[..]).unwrap();
+    assert_eq!(fleet.get(&format!("/ipfs/{folder}/a")).await.body, "hi");
+    assert_eq!(fleet.get(&format!("/ipfs/{folder}/")).await.status, StatusCode::OK);
+    assert_eq!(fleet.get(&format!("/ipfs/{folder}/b")).await.code(), "NOT_ACCEPTABLE");
+}
+
+#[tokio::test]
+async fn accept_selects_a_block_and_an_index_page_has_the_etag_of_its_folder() {
+    const RAW: &str = "application/vnd.ipld.raw";
+    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let page = Bytes::from([&b"<html>"[..], &[b' '; 10_000], b"caf\xE9"].concat());
+    let folder = fleet.ipfs().add_folder(&[("index.html", page.clone())]);
+    let path = format!("/ipfs/{folder}/");
+    let of_file = format!("\"{}\"", fleet.ipfs().add_file(&page));
+    let index = asked(&fleet, &path, ("if-none-match", &of_file)).await;
+    assert_eq!((index.header("content-type"), &index.body), ("text/html", &page));
+    assert_eq!((index.header("etag"), index.header("vary")), (&*format!("\"{folder}\""), "accept"));
+    let known = asked(&fleet, &path, ("if-none-match", index.header("etag"))).await;
+    assert_eq!((known.status, known.header("vary")), (StatusCode::NOT_MODIFIED, "accept"));
+
+    let block = asked(&fleet, &format!("/ipfs/{folder}"), ("accept", RAW)).await;
+    assert_eq!((block.header("content-type"), block.header("vary")), (RAW, "accept"));
+    assert!(folder.verifies(&block.body) && block.header("cache-control").starts_with("private"));
+    let car = asked(&fleet, &path, ("accept", "application/vnd.ipld.car")).await;
+    assert_eq!(car.status, StatusCode::NOT_ACCEPTABLE);
+}
+
+#[tokio::test]
+async fn a_range_is_served_although_a_block_outside_it_is_missing() {
+    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let body = bytes(1, 600_000);
+    let url = fleet.edge(0, &format!("/ipfs/{}", fleet.ipfs().add_file(&body)));
+    let middle = fleet.ipfs().add_file(&body.slice(1 << 18..2 << 18));
+    fleet.fault_gateways(json!({"lacks": middle.to_string()})).await;
+    for (range, part) in [("bytes=5-9", 5..10), ("bytes=-5", 599_995..600_000)] {
+        let reply = fleet.client.range(&url, range).await;
+        assert_eq!((reply.status, reply.body), (StatusCode::PARTIAL_CONTENT, body.slice(part)));
+    }
+    let inside = fleet.client.range(&url, "bytes=300000-300009").await;
+    assert_eq!(inside.status, StatusCode::NOT_FOUND);
 }

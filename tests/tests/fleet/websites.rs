@@ -1,5 +1,10 @@
 //! A vault as a website: pages at short addresses, redirects and headers as its files say, and scripts that reach no other site.
 
+#[path = "websites/content_types.rs"]
+mod content_types;
+#[path = "websites/signed_url_scope.rs"]
+mod signed_url_scope;
+
 use http::{Method, StatusCode};
 use serde_json::json;
 use wcdn_tests::client::Reply;

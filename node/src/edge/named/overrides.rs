@@ -99,14 +99,12 @@ impl Lead {
 /// Returns another type for a body that contradicts `media`.
 fn corrected(media: &MediaType, about: &About) -> Option<MediaType> {
     let About::Entry(entry) = about else { return None };
-    let media = if media.as_bytes() == MPEG_TS.as_bytes() {
-        &Some(media_type::of_file("source.ts", entry.beginning(), None)).filter(|it| it != media)?
-    } else if entry.contradicts(media) {
-        media
-    } else {
-        return None;
-    };
-    Some(if entry.contradicts(media) { media.without_charset() } else { media.clone() })
+    let start = &entry.beginning()[..entry.beginning().len().min(media_type::MARKUP)];
+    if media.as_bytes() == MPEG_TS.as_bytes() && media_type::is_text(start) {
+        let text = media_type::of_file("source.ts", start, None);
+        return Some(if entry.contradicts(&text) { text.without_charset() } else { text });
+    }
+    entry.contradicts(media).then(|| media.without_charset())
 }
 
 /// Whether a body starts as this encoding requires. Brotli and deflate have no signature, so only readable text is ruled out.
