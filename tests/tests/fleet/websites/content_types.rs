@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
-use wcdn_tests::Fleet;
+use wcdn_tests::{Fleet, eventually};
 
 use crate::{
     links::link,
@@ -72,7 +72,11 @@ async fn a_name_serves_the_declared_type_or_that_of_its_extension_with_a_verifie
     // The same bytes with another type correct the file, and no file of another vault.
     upload(&fleet, &owner, "b", &[("health.csv", GENERIC, b"BMI,age")]).await;
     upload(&fleet, &owner, "a", &[("health.csv", "application/x-table", b"BMI,age")]).await;
-    assert_type(&fleet, "/cdn/n/a/health.csv", "application/x-table").await;
+    eventually("every edge serves the corrected type", async || {
+        let replies = from_each(&fleet, "/cdn/n/a/health.csv").await;
+        replies.iter().all(|reply| reply.header("content-type") == "application/x-table")
+    })
+    .await;
     assert_type(&fleet, "/cdn/n/b/health.csv", "text/csv; charset=utf-8").await;
 }
 
