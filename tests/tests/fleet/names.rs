@@ -1,5 +1,8 @@
 //! A name in a vault leads every region to the newest version that Walrus has, and nowhere once a receipt says so.
 
+#[path = "names/tenants.rs"]
+mod tenants;
+
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
