@@ -17,11 +17,13 @@ pub(crate) async fn uploads(
     let (vault, file) = match (request.file.as_str(), request.vault.as_str()) {
         ("", "") => return Err(Refusal::invalid("file", "is empty; set either file or vault")),
         ("", vault) => (vaults::find(records, caller, vault).await?.id, None),
-        (file, "") => {
+        (file, vault) => {
             let file = files::find(records, caller, file).await?;
+            if !vault.is_empty() {
+                return Err(Refusal::invalid("vault", "cannot be combined with file"));
+            }
             (file.vault.clone(), Some(file))
         }
-        _ => return Err(Refusal::invalid("vault", "cannot be combined with file")),
     };
     let (store, by) = (&records.store, caller.author());
     let queued =

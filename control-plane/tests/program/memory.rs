@@ -59,6 +59,7 @@ impl Capped {
             .unwrap();
         let mut log = Log::of(&mut child);
         let logged = log.until("control plane serves").await;
+        #[expect(clippy::disallowed_methods, reason = "the task ends with the process's log")]
         tokio::spawn(async move {
             while let Ok(Some(line)) = log.0.next_line().await {
                 eprintln!("{line}");

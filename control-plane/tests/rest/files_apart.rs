@@ -167,6 +167,7 @@ async fn no_call_of_one_customer_touches_what_is_anothers() {
                 | "UpdateFile"
                 | "ListVersions"
                 | "UseVersion"
+                | "RetryUploads"
                 | "WatchFile"
                 | "ListMembers"
                 | "SetMember"

@@ -1,7 +1,7 @@
 //! A store moves: from SQLite to PostgreSQL, and from a primary to its promoted standby.
 
 use bytes::Bytes;
-use http::{Method, StatusCode};
+use http::Method;
 use serde_json::json;
 use tokio::process::Command;
 use wcdn_postgres::Postgres;

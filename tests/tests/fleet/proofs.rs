@@ -61,7 +61,7 @@ async fn without_storage_nodes_two_origins_must_agree_before_a_body_ends() {
     // So the one that contradicts the liar is the only one that can give the truth.
     fleet.fault(1, json!({"refuse": true})).await;
     for (seed, reply) in (0..).zip(burst(&fleet, 0, &ids).await) {
-        assert_eq!(reply.body, bytes(seed, 10_000), "{seed}");
+        assert!(reply.body == bytes(seed, 10_000), "{seed}: {} {:?}", reply.status, reply.headers);
     }
     eventually("every blob is checked in the end", || async {
         let replies = burst(&fleet, 0, &ids).await;

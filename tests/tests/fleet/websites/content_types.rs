@@ -55,7 +55,7 @@ async fn a_name_serves_the_declared_type_or_that_of_its_extension_with_a_verifie
     owner.has_vault(json!({"name": "a", "batch": true})).await;
     owner.has_vault(json!({"name": "b"})).await;
     let late_latin1 = [&b"<html>"[..], &[b' '; 10_000], b"caf\xE9"].concat();
-    let files: [((&str, &str, &[u8]), &str); 6] = [
+    let files: [((_, _, &[u8]), _); 6] = [
         (("health.csv", GENERIC, b"BMI,age"), "text/csv; charset=utf-8"),
         (("late.html", "text/html; charset=utf-8", &late_latin1), "text/html"),
         (("old.html", "text/html; charset=iso-8859-1", b"\xE9"), "text/html; charset=iso-8859-1"),
