@@ -277,12 +277,13 @@ impl Intake {
         &self,
         vault: &Vault,
         media: &str,
+        old_name: &FileName,
         name: &FileName,
     ) -> Result<(), Refusal> {
         match vault.settings.is_encrypted {
             // It is served as what it is: nobody here knows what is in it.
             true => Ok(()),
-            false => self.0.media.admit_name(media, name.as_str()),
+            false => self.0.media.admit_rename(media, old_name.as_str(), name.as_str()),
         }
     }
 

@@ -166,7 +166,7 @@ async fn may_be_called(
     // It was there a moment ago.
     let vault = vault.ok_or_else(|| Refusal::NoFile { file: file.id.to_string() })?;
     let kinds = store.in_time(store.media_types(&file.id)).await?;
-    kinds.iter().try_for_each(|media| intake.may_be_called(&vault, media, name))
+    kinds.iter().try_for_each(|media| intake.may_be_called(&vault, media, &file.name, name))
 }
 
 /// What tells edges of names, if any was moved. From the trash none leads anywhere.

@@ -112,7 +112,7 @@ impl Shared {
             name: head.name.clone(),
             tags: head.tags.clone(),
             metadata: head.metadata.clone(),
-            media_type: stored_type(head),
+            media_type: stored_type(&head.media_type, head.name.as_str()),
             blob: ReceivedBlob {
                 id: link.id(),
                 length: bytes,
@@ -137,15 +137,28 @@ fn admits(vault: &Vault) -> Result<(), Refusal> {
 }
 
 /// Returns the type to store for linked content, whose bytes were not seen: the declared one, unless it is generic.
-fn stored_type(head: &Head) -> String {
-    let name = head.name.as_str();
-    match MediaType::declared(&head.media_type) {
+fn stored_type(declared: &str, name: &str) -> String {
+    match MediaType::declared(declared) {
         Some(media) if media.is_generic() => MediaType::OCTET_STREAM.as_str().to_owned(),
-        // Edges remove the default charset if the bytes contradict it.
-        Some(media) if media_type::named(media.as_str(), name).starts_with(media.as_str()) => {
-            media.as_str().to_owned()
-        }
         Some(media) => media_type::exact(media.as_str(), name),
         None => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_imported_file_has_only_the_charset_that_was_declared() {
+        for declared in ["text/plain", "text/plain; charset=iso-8859-1", "text/csv"] {
+            for name in ["a.txt", "a.csv", "a"] {
+                assert_eq!(
+                    media_type::named(&stored_type(declared, name), name),
+                    declared,
+                    "{name}"
+                );
+            }
+        }
     }
 }

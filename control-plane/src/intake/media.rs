@@ -80,26 +80,43 @@ impl MediaRules {
             MediaType::declared(text).unwrap_or(MediaType::OCTET_STREAM).without_charset()
         };
         let media = allowed_by_name.cloned();
-        let media = media.unwrap_or_else(|| parse(&media_type::named(found, name)));
+        let named = media_type::named(found, name);
+        let media =
+            media.unwrap_or_else(|| parse(if self.permits(&named) { &named } else { found }));
         // A rename must not turn a file into a kind of text that the rules exclude.
         let sniffed = (!is_text || self.permits(TEXT)).then(|| parse(found));
         Ok(Detected { media, sniffed })
     }
 
     fn denies(&self, media: &str) -> bool {
-        self.deny.iter().any(|range| range.has(media))
+        covers(&self.deny, media)
     }
 
     fn permits(&self, media: &str) -> bool {
-        let is_allowed = self.allow.is_empty() || self.allow.iter().any(|range| range.has(media));
+        let is_allowed = self.allow.is_empty() || covers(&self.allow, media);
         is_allowed && !self.denies(media)
+    }
+
+    /// Checks a rename of a version with the stored type `media`. It must not change the served type to an excluded one.
+    ///
+    /// # Errors
+    /// [`Refusal::MediaRefused`].
+    pub(super) fn admit_rename(&self, media: &str, from: &str, to: &str) -> Result<(), Refusal> {
+        self.admit_name(media, to)?;
+        let served = media_type::named(media, to);
+        // An imported file may have no type.
+        let is_changed = !served.is_empty() && served != media_type::named(media, from);
+        if is_changed && !self.permits(&served) {
+            return Err(Refusal::MediaRefused { media: served });
+        }
+        Ok(())
     }
 
     /// Whether what is `media` by its content may be called so: to whoever gets it by its name it may be something else.
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
-    pub(super) fn admit_name(&self, media: &str, name: &str) -> Result<(), Refusal> {
+    fn admit_name(&self, media: &str, name: &str) -> Result<(), Refusal> {
         let media = media_type::named(media, name);
         if self.denies(&media) { Err(Refusal::MediaRefused { media }) } else { Ok(()) }
     }
@@ -124,6 +141,12 @@ impl Detected {
         let mut fitting = from_bytes.filter(|it| media_type::named(it, name) == media.as_str());
         fitting.next().unwrap_or_else(|| media_type::exact(media.as_str(), name))
     }
+}
+
+/// Whether one of the ranges matches a type. WOFF fonts also match by their name from before RFC 8081.
+fn covers(ranges: &[MediaRange], media: &str) -> bool {
+    let is_woff = matches!(media.split(';').next(), Some("font/woff" | "font/woff2"));
+    ranges.iter().any(|range| range.has(media) || is_woff && range.has("application/font-woff"))
 }
 
 fn is_kind_of_text(essence: &str) -> bool {

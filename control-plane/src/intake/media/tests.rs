@@ -125,6 +125,41 @@ fn no_name_makes_a_file_what_is_denied() {
     }
 }
 
+#[test]
+fn an_extension_outside_the_allow_list_is_not_served() {
+    let rules = rules(&["image/*", "text/plain", UNKNOWN], &[]);
+    for declared in ["", "text/plain"] {
+        assert_eq!(rules.served(b"hi <script>", declared, "x.html"), TEXT);
+    }
+    assert_eq!(rules.served(b"\0\x01<script>", "", "x.html"), UNKNOWN);
+}
+
+#[test]
+fn a_rename_cannot_change_the_served_type_to_one_outside_the_allow_list() {
+    let rules = rules(&["image/*", "text/plain", "text/css"], &[]);
+    let exact = rules.stored(b"words", "", "a.html").unwrap();
+    for (stored, from, to, is_accepted) in [
+        (TEXT, "a.txt", "a.html", false),
+        (TEXT, "a.txt", "a.css", true),
+        (TEXT, "a.md", "b.md", true),
+        (&exact, "a.html", "a.js", true),
+        ("video/mp4", "a.mp4", "a.html", true),
+        ("", "a.png", "a", true),
+    ] {
+        assert_eq!(rules.admit_rename(stored, from, to).is_ok(), is_accepted, "{from} {to}");
+    }
+}
+
+#[test]
+fn rules_match_woff_fonts_by_their_old_type_too() {
+    for (bytes, media) in [(b"wOFF\0\x01\0\0", "font/woff"), (b"wOF2\0\x01\0\0", "font/woff2")] {
+        for range in ["application/font-woff", media] {
+            assert_eq!(rules(&[range], &[]).served(bytes, "", "a"), media);
+            assert!(rules(&[], &[range]).admit(bytes, "", "a").is_err());
+        }
+    }
+}
+
 proptest! {
     #[test]
     fn no_bytes_make_the_sniffer_panic(bytes: Vec<u8>, markup in "<[!a-z?-]{0,9}.{0,20}") {
