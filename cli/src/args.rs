@@ -315,7 +315,7 @@ pub(crate) struct EventsArgs {
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ExplainArgs {
     /// A blob ID, a quilt patch ID, an IPFS CID, or a URL (including a named or signed URL)
-    #[arg(value_parser = crate::ids::one)]
+    #[arg(value_parser = text::parse_id)]
     pub(crate) id: String,
 }
 

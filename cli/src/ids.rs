@@ -58,14 +58,6 @@ pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, Inva
     checked(&args.ids, named_blobs, (&list, &urls), most)
 }
 
-/// Parses an argument that identifies one blob, and returns the text to send.
-pub(crate) fn one(text: &str) -> Result<String, InvalidLine> {
-    match VaultUrl::parse(text) {
-        Some(url) => Ok(url.expose().to_owned()),
-        None => Removable::named(text).map(|id| id.to_string()),
-    }
-}
-
 /// All that an argument names.
 fn named(text: &str) -> Result<Vec<Removable>, InvalidLine> {
     match Removable::all_named(text) {

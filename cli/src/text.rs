@@ -4,12 +4,20 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use wcdn_proto::{
-    ContentId, InvalidMoment, Position, Span, moment_ms, pb::event::v1 as event,
-    written::is_invisible,
+    ContentId, InvalidLine, InvalidMoment, Position, Removable, Span, VaultUrl, moment_ms,
+    pb::event::v1 as event, written::is_invisible,
 };
 
 /// What stands where there is nothing.
 pub(crate) const NOTHING: &str = "-";
+
+/// Parses an argument that identifies one blob, and returns the text to send.
+pub(crate) fn parse_id(text: &str) -> Result<String, InvalidLine> {
+    match VaultUrl::parse(text) {
+        Some(url) => Ok(url.expose().to_owned()),
+        None => Removable::named(text).map(|id| id.to_string()),
+    }
+}
 
 /// A text that is no position.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
