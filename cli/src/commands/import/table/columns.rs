@@ -10,18 +10,19 @@ use super::{Damaged, List, Row, line_of};
 /// Titles of ID columns, in order of precedence: the blob ID of a file in a quilt identifies the whole quilt.
 const IDS: [&str; 9] =
     ["quiltpatchid", "patchid", "contentid", "blobid", "blob", "id", "cid", "url", "link"];
+/// Titles of name columns, in order of precedence.
 const NAMES: [&str; 11] = [
     "path",
     "name",
     "filename",
     "file",
-    "title",
     "filepath",
     "relativepath",
     "fullpath",
     "pathname",
     "objectkey",
     "identifier",
+    "title",
 ];
 const MEDIA: [&str; 4] = ["contenttype", "mimetype", "mediatype", "type"];
 
@@ -57,6 +58,15 @@ impl Columns {
         let Some((at, mut columns, _)) = best else { return (Self::default(), None) };
         if columns.name.is_none() {
             columns.name = columns.infer_name(&sample[at], rows, list);
+        }
+        let names: Vec<&str> =
+            sample[at].iter().filter(|it| NAMES.contains(&title(it).as_str())).collect();
+        if let Some(name) = columns.name.filter(|_| names.len() > 1) {
+            list.warnings.push(format!(
+                "line {}: the columns {names:?} could all hold file names, and {:?} is used; to use another, remove the rest",
+                line_of(&sample[at]),
+                &sample[at][name]
+            ));
         }
         (columns, Some(at))
     }

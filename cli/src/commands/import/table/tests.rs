@@ -134,6 +134,14 @@ fn names_are_found_under_unknown_titles_and_below_title_rows() {
 }
 
 #[test]
+fn a_file_name_column_wins_over_a_title_with_a_warning() {
+    let (named, warnings) = names("title,file_path,blob_id\nmy cat,cat.jpg,A\n");
+    assert_eq!(named, ["cat.jpg"]);
+    assert!(warnings.len() == 1 && warnings[0].contains("\"file_path\" is used"), "{warnings:?}");
+    assert_eq!(names("title,blob_id\nmy cat,A\n"), (vec!["my cat".to_owned()], vec![]));
+}
+
+#[test]
 fn an_unclear_header_is_an_error_that_names_the_fix() {
     for (text, line, expected) in [
         (
