@@ -56,8 +56,9 @@ Patterns of --exclude are relative to each source folder. A .wcdnignore file lis
 .git/, .env files or private keys go to an unencrypted vault, the command asks on a terminal; in a script it warns.
 
 HTML, _redirects and _headers are sent after the other files are served. Without --wait, they are sent anyway, with a
-warning, if storing makes no progress for 20 seconds. --delete affects only the folder that a source is uploaded to: for
-dist/ that is --prefix or the whole vault, and for dist it is dist/.
+warning, after --timeout or once a file has reported a problem for 20 seconds. A website keeps its old pages if a file
+fails. --delete affects only the folder that a source is uploaded to: for dist/ that is --prefix or the whole vault, and
+for dist it is dist/.
 
 An upload of a name that is there is a new version of that file; the same bytes once more are none. The same
 command goes on where it was broken off, at any control plane of the network.

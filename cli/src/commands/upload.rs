@@ -46,7 +46,7 @@ use crate::{
     text::{count, quoted},
 };
 
-/// Time without progress after which pages stop waiting for their assets, unless the user asked to wait.
+/// Time after which pages stop waiting for assets that report a problem, unless the user asked to wait.
 const STALL: Duration = Duration::from_secs(20);
 
 /// Sensitive files that a warning lists.
@@ -198,9 +198,9 @@ impl Upload {
         }
         done.is_sent = true;
         if !self.args.wait {
-            return Ok(Outcome::Done);
+            return Ok(if done.withheld.is_empty() { Outcome::Done } else { Outcome::Incomplete });
         }
-        let wait = Wait { tokens: None, progress, limit, stall: Duration::MAX, is_optional: false };
+        let wait = Wait { tokens: None, progress, limit, stall: Duration::MAX };
         let is_in_time = wait.run(client, &mut done.files).await?;
         if !is_in_time || !done.files.iter().all(is_stored) || !done.withheld.is_empty() {
             return Ok(Outcome::Incomplete);
@@ -229,17 +229,21 @@ impl Upload {
             tokens: pool.needs_tokens.then_some(&done.tokens),
             progress: pool.progress,
             limit: self.args.timeout.duration(),
-            stall: STALL,
-            is_optional: !self.args.wait,
+            stall: if self.args.wait { Duration::MAX } else { STALL },
         };
-        match wait.run(client, &mut done.files).await {
+        let is_settled = match wait.run(client, &mut done.files).await {
             Err(failure) if self.args.wait => return Err(failure),
-            Err(failure) => complain(&format!("warning: {}", failure.line())),
-            Ok(_is_in_time) => {}
-        }
+            Err(failure) => {
+                complain(&format!("warning: {}", failure.line()));
+                false
+            }
+            Ok(is_in_time) => is_in_time,
+        };
+        // An upload token does not report a failed state: the file only leaves the wait without being stored.
+        let has_failed = done.files.iter().any(is_failed) || is_settled && pool.needs_tokens;
         match done.files.iter().filter(|file| !is_stored(file)).count() {
             0 => {}
-            _ if is_site && self.args.wait => return Ok(false),
+            _ if is_site && (self.args.wait || has_failed) => return Ok(false),
             missing => complain(&format!(
                 "warning: uploading the HTML and rule files with {} not stored yet, so a page may go live before a file \
                  that it needs{}",
@@ -264,7 +268,7 @@ impl Upload {
         print::done(output, &done)?;
         if is_interrupted && !done.is_sent {
             complain("interrupted; the same command goes on where it was");
-        } else if self.args.wait && ended.is_ok() {
+        } else if ended.is_ok() && (self.args.wait || done.files.iter().any(is_failed)) {
             report_unstored(&done.files);
         }
         if !done.withheld.is_empty() {
@@ -316,6 +320,10 @@ fn report_unstored(files: &[File]) {
 
 fn is_stored(file: &File) -> bool {
     waiting::state(file) == VersionState::Certified
+}
+
+fn is_failed(file: &File) -> bool {
+    matches!(waiting::state(file), VersionState::Failed | VersionState::Expired)
 }
 
 /// Returns the terms that follow from the vault alone. The response to an upload replaces them.

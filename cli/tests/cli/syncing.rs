@@ -55,8 +55,50 @@ async fn patterns_come_from_flags_and_from_ignore_files_at_every_level() {
         shell.run(&line).await.done();
         assert_eq!(names(&control_plane), ["a.js", "b.log", "keep.map", "x/tmp/a"], "{pattern}");
     }
-    shell.run("upload dist/a.js dist/a.map dist/tmp --vault www --exclude tmp -q").await.done();
+    let line = "upload dist/a.js dist/a.map dist/tmp --vault www --exclude tmp -q";
+    assert!(shell.run(line).await.failed(2).contains("every file is excluded"));
+    shell.file(".wcdnignore", "");
+    shell.run(line).await.done();
     assert_eq!(names(&control_plane), ["a.js"]);
+}
+
+#[tokio::test]
+async fn patterns_apply_to_the_folders_of_sources_that_a_wildcard_chose() {
+    let (control_plane, shell) = scene(&["a.pdf", "old"], &["site/drafts/a.pdf"]).await;
+    let public = shell.file("site/public/b.pdf", "text");
+    let home = public.ancestors().nth(3).expect("the working directory");
+    let own_name = home.file_name().expect("a name").display();
+    for sources in [
+        "site/drafts/a.pdf site/public/b.pdf".to_owned(),
+        format!("site/drafts/a.pdf {} --exclude {own_name}", public.display()),
+        "site/drafts/ site/public/ --delete".to_owned(),
+    ] {
+        shell.run(&format!("upload {sources} --vault www --exclude drafts/ -q")).await.done();
+        assert_eq!(names(&control_plane), ["b.pdf"], "{sources}");
+    }
+    assert_eq!(trashed(&control_plane), ["old"]);
+}
+
+#[tokio::test]
+async fn the_ignore_file_of_the_working_directory_applies_to_every_source() {
+    let (control_plane, shell) = scene(&["old.map"], &["dist/a.js", "dist/a.map", "dist/b"]).await;
+    let home = shell.file(".wcdnignore", "*.map\n/dist/b\n").with_file_name("");
+    let elsewhere = Shell::bare();
+    elsewhere.file("build/a.map", "text");
+    elsewhere.file("build/keep.map", "text");
+    let outside = elsewhere.file("build/.wcdnignore", "!keep.map").with_file_name("");
+    let link = outside.with_file_name("link");
+    symlink(&home, &link).expect("a link");
+    let own_name = home.file_name().expect("a name").display();
+    for (source, expected) in [
+        (format!("../{own_name}/dist/"), "a.js"),
+        (format!("{}/dist/", link.display()), "a.js"),
+        (format!("{}/", outside.display()), "keep.map"),
+    ] {
+        shell.run(&format!("upload {source} --vault www --delete -q")).await.done();
+        assert_eq!(names(&control_plane), [expected], "{source}");
+    }
+    assert!(!trashed(&control_plane).contains(&"old.map".to_owned()));
 }
 
 #[tokio::test]
@@ -130,7 +172,10 @@ async fn delete_with_several_sources_compares_with_all_of_them() {
 #[tokio::test]
 async fn delete_refuses_an_empty_source_and_does_nothing_after_a_failure() {
     let (control_plane, shell) = scene(&["old"], &["dist/a.js", "maps/a.map", "bad/a.exe"]).await;
-    for sources in ["maps/", "dist/ maps/", "dist/a.js"] {
+    for name in [".gitkeep", "x/.keep", ".gitignore", ".wcdnignore", ".DS_Store", "Thumbs.db"] {
+        shell.file(&format!("empty/{name}"), "");
+    }
+    for sources in ["maps/", "dist/ maps/", "dist/a.js", "empty/"] {
         let line = format!("upload {sources} --vault www --exclude *.map --delete");
         assert!(shell.run(&line).await.failed(2).contains("--delete"), "{sources}");
     }
@@ -195,6 +240,17 @@ async fn a_website_keeps_its_pages_only_if_the_command_fails_anyway() {
     ] {
         let ran = shell.run(&format!("upload dist/ {arguments} --vault www -q")).await;
         assert_eq!((ran.code, names(&control_plane).len()), (Some(code), sent), "{ran:?}");
+        assert!(ran.stderr.contains(message), "{ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_failed_asset_withholds_the_pages_of_a_website_without_wait() {
+    let (control_plane, shell) = scene(&[], &["dist/index.html", "dist/a.js"]).await;
+    control_plane.state().shelf.fate = VersionState::Failed;
+    let ran = shell.run("upload dist/ --vault www -q").await;
+    assert_eq!((ran.code, names(&control_plane)), (Some(5), vec!["a.js".to_owned()]), "{ran:?}");
+    for message in ["www/a.js is not on Walrus", "1 HTML or rule file withheld"] {
         assert!(ran.stderr.contains(message), "{ran:?}");
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{
     collections::HashMap,
-    env, io,
+    io,
     path::{Component, Path, PathBuf},
 };
 
@@ -26,6 +26,8 @@ pub(super) struct Rules {
     lead: PathBuf,
     /// The patterns of each `.wcdnignore`, by its folder. These paths start with `lead`.
     files: HashMap<PathBuf, Gitignore>,
+    /// The working directory's `.wcdnignore`, if the folder is not below it. It has the lowest precedence.
+    outer: Option<Gitignore>,
 }
 
 impl Rules {
@@ -44,7 +46,12 @@ impl Rules {
                 add(&mut flags, &format!("/{rest}"), "--exclude")?;
             }
         }
-        let mut rules = Self { flags: build(&flags, "--exclude")?, lead, files: HashMap::new() };
+        let mut rules =
+            Self { flags: build(&flags, "--exclude")?, lead, files: HashMap::new(), outer: None };
+        if below.is_none() {
+            rules.read(Path::new(""), PathBuf::new())?;
+            rules.outer = rules.files.remove(Path::new(""));
+        }
         for parent in below.iter().flat_map(|below| below.ancestors().skip(1)) {
             rules.read(parent, normalized(parent))?;
         }
@@ -64,7 +71,9 @@ impl Rules {
         let by_files = path.ancestors().skip(1).filter_map(|folder| {
             Some(self.files.get(folder)?.matched(path.strip_prefix(folder).ok()?, is_folder))
         });
-        let mut verdicts = [self.flags.matched(&*relative, is_folder)].into_iter().chain(by_files);
+        let by_outer = self.outer.iter().map(|outer| outer.matched(&*relative, is_folder));
+        let mut verdicts =
+            [self.flags.matched(&*relative, is_folder)].into_iter().chain(by_files).chain(by_outer);
         match verdicts.find(|verdict| !verdict.is_none()) {
             Some(verdict) => verdict.is_ignore(),
             None => false,
@@ -127,13 +136,27 @@ fn build(builder: &GitignoreBuilder, place: &str) -> Result<Gitignore, UploadErr
     builder.build().map_err(|error| invalid(error.to_string()))
 }
 
+/// Returns the path from the working directory to a folder. Symbolic links are resolved only until the path is inside it.
 fn below_working_directory(folder: &Path) -> Option<PathBuf> {
-    let relative = match folder.is_absolute() {
-        true => folder.strip_prefix(env::current_dir().ok()?).ok()?,
-        false => folder,
+    let working = canonical(Path::new(""))?;
+    let below = |start: &Path| {
+        let relative =
+            canonical(start)?.strip_prefix(&working).ok()?.join(folder.strip_prefix(start).ok()?);
+        let parts = relative.components().filter(|part| *part != Component::CurDir);
+        parts.map(|part| matches!(part, Component::Normal(_)).then_some(part)).collect()
     };
-    let parts = relative.components().filter(|part| *part != Component::CurDir);
-    parts.map(|part| matches!(part, Component::Normal(_)).then_some(part)).collect()
+    folder.ancestors().filter_map(below).last()
+}
+
+/// Whether a folder is the working directory or one of its parents.
+pub(super) fn contains_working_directory(folder: &Path) -> bool {
+    let paths = canonical(Path::new("")).zip(canonical(folder));
+    paths.is_some_and(|(working, folder)| working.starts_with(folder))
+}
+
+/// Resolves a path. An empty one is the working directory.
+fn canonical(path: &Path) -> Option<PathBuf> {
+    Path::new(".").join(path).canonicalize().ok()
 }
 
 /// Returns a path in NFC, without `.` parts or a trailing slash.

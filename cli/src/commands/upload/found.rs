@@ -12,10 +12,13 @@ use tokio::task::spawn_blocking;
 use wcdn_proto::composed;
 
 use super::{
-    exclude::{IGNORE_FILE, Rules},
+    exclude::{IGNORE_FILE, Rules, contains_working_directory},
     stdin::Stdin,
 };
 use crate::{args::UploadArgs, failure::UploadError, output::complain, text::count};
+
+/// Files that tools leave in an otherwise empty folder.
+const PLACEHOLDERS: [&str; 5] = [".gitkeep", ".keep", ".gitignore", ".DS_Store", "Thumbs.db"];
 
 /// Something to be sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,17 +84,10 @@ pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
         }
         let about = metadata(path)?;
         // Of several sources, a shell may have chosen some with a wildcard.
-        if about.is_file() || args.paths.len() > 1 && !means_inside(path) {
-            let parent = path.parent().unwrap_or(path);
-            let rules = match parents.entry(parent) {
-                Entry::Occupied(known) => known.into_mut(),
-                Entry::Vacant(new) => new.insert(Rules::new(parent, &args.exclude)?),
-            };
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            if rules.excludes(&name, about.is_dir()) {
-                finding.exclude(path, &joined(folder, &name), about.is_dir());
-                continue;
-            }
+        let depth = if args.paths.len() > 1 { usize::MAX } else { usize::from(about.is_file()) };
+        if is_excluded(path.ancestors().take(depth), &args.exclude, &mut parents)? {
+            finding.exclude_source(path, folder, about.is_dir())?;
+            continue;
         }
         if about.is_dir() {
             if args.name.is_some() {
@@ -125,6 +121,30 @@ pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
     }
 }
 
+/// Whether the patterns exclude one of `paths`: a source and its parent folders. `known` caches the rules of each parent.
+fn is_excluded<'a>(
+    paths: impl Iterator<Item = &'a Path>,
+    patterns: &[String],
+    known: &mut BTreeMap<&'a Path, Rules>,
+) -> Result<bool, UploadError> {
+    for path in paths {
+        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { break };
+        let is_folder = path.is_dir();
+        // An absolute path may start with the working directory, which is never excluded.
+        if is_folder && contains_working_directory(path) {
+            break;
+        }
+        let rules = match known.entry(parent) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => new.insert(Rules::new(parent, patterns)?),
+        };
+        if rules.excludes(&name.to_string_lossy(), is_folder) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Whether a folder is named as what is in it: `dist/`, `.`.
 fn means_inside(folder: &Path) -> bool {
     let text = folder.as_os_str().as_bytes();
@@ -132,7 +152,8 @@ fn means_inside(folder: &Path) -> bool {
 }
 
 impl Selection {
-    /// Adds the files in a folder, and returns their number. Links to folders are not followed, because they could form a cycle.
+    /// Adds the files in a folder, and returns their number without placeholders. Links to folders are not followed, because
+    /// they could form a cycle.
     fn walk(&mut self, top: &Path, name: &str, patterns: &[String]) -> Result<usize, UploadError> {
         let (mut rules, mut files) = (Rules::new(top, patterns)?, 0);
         let mut folders = vec![(top.to_owned(), String::new())];
@@ -158,7 +179,10 @@ impl Selection {
                     Ok(about) if about.is_file() => {
                         let stamp = Some(Stamp::of(&about));
                         self.add(&joined(name, &within), named(&path)?, &path, stamp)?;
-                        files += 1;
+                        let is_placeholder = PLACEHOLDERS
+                            .iter()
+                            .any(|it| entry.file_name().eq_ignore_ascii_case(it));
+                        files += usize::from(!is_placeholder);
                     }
                     Err(cause) if !kind.is_symlink() => {
                         return Err(UploadError::Unreadable { path, cause });
@@ -174,6 +198,27 @@ impl Selection {
         let prefix = if name.is_empty() { String::new() } else { format!("{}/", composed(name)) };
         self.folders.push(Folder { prefix, rules });
         Ok(files)
+    }
+
+    /// Skips a source, and protects the names that it would have under `folder` from `--delete`.
+    fn exclude_source(
+        &mut self,
+        path: &Path,
+        folder: &str,
+        is_folder: bool,
+    ) -> Result<(), UploadError> {
+        if !means_inside(path) {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            self.exclude(path, &joined(folder, &name), is_folder);
+            return Ok(());
+        }
+        let unreadable = |cause| UploadError::Unreadable { path: path.to_owned(), cause };
+        for entry in fs::read_dir(path).map_err(unreadable)? {
+            let name = joined(folder, &entry.map_err(unreadable)?.file_name().to_string_lossy());
+            self.skipped.insert(composed(&name).into_owned());
+        }
+        self.excluded.push(path.join(""));
+        Ok(())
     }
 
     fn exclude(&mut self, path: &Path, name: &str, is_folder: bool) {

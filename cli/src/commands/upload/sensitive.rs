@@ -5,7 +5,8 @@ const KEY: &str = "private key";
 const CREDENTIALS: &str = "credentials";
 
 /// Folders of which everything is sensitive.
-const FOLDERS: [(&str, &[&str]); 2] = [
+const FOLDERS: [(&str, &[&str]); 3] = [
+    ("environment files", &[".env*"]),
     (VCS, &[".git", ".hg", ".svn", ".bzr", ".jj"]),
     (CREDENTIALS, &[".ssh", ".aws", ".azure", ".gnupg", ".kube", ".docker", ".sui", ".terraform"]),
 ];
@@ -142,6 +143,8 @@ mod tests {
             ".env",
             "a/.ENV.local",
             "prod.env",
+            ".envs/.production/.django",
+            "a/.env.d/prod",
             "id_ed25519",
             "tls.pem",
             ".aws/config",

@@ -32,10 +32,8 @@ pub(super) struct Wait<'a> {
     pub(super) tokens: Option<&'a HashMap<String, String>>,
     pub(super) progress: &'a Progress,
     pub(super) limit: Duration,
-    /// Time without progress after which the wait ends early.
+    /// The wait ends early after this time without progress, counted only while a pending file reports a problem.
     pub(super) stall: Duration,
-    /// Whether it may end early while Walrus lacks some of the files.
-    pub(super) is_optional: bool,
 }
 
 /// The files with their latest known state.
@@ -71,11 +69,14 @@ impl Wait<'_> {
     async fn expire(&self, tracked: &RefCell<Tracked<'_>>) {
         let (began, mut ticks) = (Instant::now(), interval(TICK));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut healthy_at = began;
         for tick in 0_u64.. {
             ticks.tick().await;
             let tracked = tracked.borrow();
-            let is_stalled = tracked.progressed_at.elapsed() >= self.stall
-                && (self.is_optional || !tracked.files.iter().any(is_on_its_way));
+            if !tracked.has_problem() {
+                healthy_at = Instant::now();
+            }
+            let is_stalled = healthy_at.max(tracked.progressed_at).elapsed() >= self.stall;
             if is_stalled || began.elapsed() >= self.limit {
                 return;
             }
@@ -182,6 +183,11 @@ impl Tracked<'_> {
         self.pending.iter().take(BATCH).map(|at| (*at, self.files[*at].id.clone())).collect()
     }
 
+    fn has_problem(&self) -> bool {
+        let mut versions = self.pending.iter().filter_map(|at| self.files[*at].current.as_ref());
+        versions.any(|version| !version.problem.is_empty())
+    }
+
     fn update(&mut self, at: usize, file: File) {
         if is_settled(&file) {
             self.settle(at);
@@ -228,5 +234,26 @@ pub(super) fn is_settled(file: &File) -> bool {
     match file.current.as_ref().filter(|it| it.state() == VersionState::Certified) {
         Some(current) => current.urls.keys().all(|region| current.served.contains(region)),
         None => !is_on_its_way(file),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_proto::pb::admin::v1::Version;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_a_file_with_a_problem_ends_the_wait_early() {
+        let (progress, stall) = (Progress::new(true), TICK);
+        for (problem, limit) in [("", 4 * TICK), ("the wallet is empty", Duration::from_secs(60))] {
+            let state = VersionState::Storing.into();
+            let current = Version { state, problem: problem.to_owned(), ..Version::default() };
+            let files = &mut [File { current: Some(current), ..File::default() }];
+            let began = Instant::now();
+            let tracked = RefCell::new(Tracked { files, pending: vec![0], progressed_at: began });
+            Wait { tokens: None, progress: &progress, limit, stall }.expire(&tracked).await;
+            assert_eq!(began.elapsed() >= limit, problem.is_empty(), "{problem}");
+        }
     }
 }
