@@ -122,7 +122,7 @@ async fn became(
 /// Rejects a finished upload whose name no longer resolves to it, so that the client uploads again.
 ///
 /// # Errors
-/// [`Refusal::NoUpload`] if the file was deleted, trashed, renamed or moved, has another current version, or is not stored.
+/// [`Refusal::NoUpload`] if the file is being deleted, was deleted, trashed, renamed or moved, has another current version, or is not stored.
 pub(crate) async fn check_current(
     records: &Records,
     caller: &Caller,
@@ -141,6 +141,10 @@ async fn current_file(
     upload: &Upload,
 ) -> Result<Option<File>, Refusal> {
     let became = upload.became.as_ref().ok_or(Refusal::NoUpload)?;
+    // Checked first: a job that deletes the file between the two reads is then noticed by the second.
+    if records.store.in_time(records.store.is_being_deleted(&became.file)).await? {
+        return Ok(None);
+    }
     match files::find(records, caller, became.file.as_str()).await {
         Ok(file) if file.current.number == became.version && is_there(&file, &upload.head) => {
             Ok(Some(file))

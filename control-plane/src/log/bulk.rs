@@ -1,4 +1,4 @@
-//! The worker that runs bulk jobs, one step of each job in turn.
+//! The worker that runs bulk jobs, one step for each API key in turn.
 //!
 //! A job runs on the control plane that accepted it. If that one stops, or a step fails, the lease expires and any control plane
 //! resumes the job from its saved progress.
@@ -35,7 +35,7 @@ use crate::{
     },
 };
 
-/// Interval between checks for jobs with an expired lease.
+/// Interval between renewals of all held leases, and between checks for jobs with an expired lease.
 const CLAIM_EVERY: Duration = Duration::from_secs(3);
 
 /// Interval between saves of a purge's progress. Each save renews the lease.
@@ -58,8 +58,8 @@ struct Run {
     job: Job,
     seen: HashSet<BlobId>,
     saved_at: Instant,
-    /// The number of files at the last attempt to delete the vault.
-    files_left: Option<u64>,
+    /// The number of files that the job had deleted at its last attempt to delete the vault.
+    deleted_before: Option<u64>,
 }
 
 impl Queue {
@@ -70,9 +70,17 @@ impl Queue {
             job,
             seen: HashSet::new(),
             saved_at: Instant::now(),
-            files_left: None,
+            deleted_before: None,
         });
         self.wake.notify_one();
+    }
+
+    /// Takes the next job, and moves the other jobs of its API key behind those of all other keys.
+    fn next(&self) -> Option<Run> {
+        let mut runs = self.runs.lock();
+        let next = runs.pop_front()?;
+        runs.make_contiguous().sort_by_key(|run| run.job.by.name == next.job.by.name);
+        Some(next)
     }
 }
 
@@ -106,14 +114,18 @@ impl Log {
         let (mut claim_all, mut claim_at) = (!store.is_shared(), Instant::now());
         loop {
             if claim_at <= Instant::now() {
+                let held =
+                    Vec::from_iter(self.queue.runs.lock().iter().map(|run| run.job.lease.clone()));
+                if let Err(error) = store.in_time(store.renew_leases(&held)).await {
+                    tracing::debug!(%error, "cannot renew the leases of bulk jobs");
+                }
                 match store.in_time(store.claim_jobs(claim_all)).await {
                     Ok(jobs) => jobs.into_iter().for_each(|job| self.queue.add(job)),
                     Err(error) => tracing::debug!(%error, "cannot check for bulk jobs"),
                 }
                 (claim_all, claim_at) = (false, Instant::now() + CLAIM_EVERY);
             }
-            let next = self.queue.runs.lock().pop_front();
-            let Some(mut run) = next else {
+            let Some(mut run) = self.queue.next() else {
                 drop(timeout_at(claim_at, self.queue.wake.notified()).await);
                 continue;
             };
@@ -182,12 +194,18 @@ impl Log {
         let job = &mut run.job;
         let Some(vault) = job.removes.take() else { return Ok(true) };
         match store.in_time(store.remove_vault(&vault, &job.by)).await? {
-            // The same count twice means that scanning makes no progress.
-            Err(VaultRefused::NotEmpty { files })
-                if run.files_left.replace(files) != Some(files) =>
-            {
+            Err(VaultRefused::NotEmpty { files }) if run.deleted_before == Some(job.deleted) => {
+                tracing::error!(
+                    job = job.lease.job,
+                    %vault,
+                    files,
+                    "vault not deleted: it is not empty, but a full scan deleted no file; repeat the request"
+                );
+            }
+            Err(VaultRefused::NotEmpty { .. }) => {
+                run.deleted_before = Some(job.deleted);
                 let deletion = Deletion::OfVault(vault.clone());
-                job.task = Task::Delete { deletion, changed_until_ms: None, from: Vec::new() };
+                job.task = Task::Delete { deletion, created_until_ms: None, from: Vec::new() };
                 job.removes = Some(vault);
             }
             _ => {

@@ -317,11 +317,12 @@ impl Refusal {
 fn pinned(Spared { some, count }: &Spared) -> String {
     let mut named: Vec<String> = some.iter().map(ToString::to_string).collect();
     let others = count.saturating_sub(named.len() as u64);
-    if others > 0 {
+    if others > 0 && !some.is_empty() {
         named.push(format!("and {others} more"));
     }
+    let colon = if some.is_empty() { "" } else { ": " };
     format!(
-        "nothing was purged, since {count} of the blobs are pinned: {}; unpin them, or purge with force: \
+        "nothing was purged, since {count} of the blobs are pinned{colon}{}; unpin them, or purge with force: \
          then the pins stay, and their bytes are fetched anew",
         named.join(", ")
     )

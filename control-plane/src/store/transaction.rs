@@ -1,7 +1,8 @@
 //! Transactions: lock order, retries after a deadlock, and snapshots for paged reads.
 //!
-//! Transactions lock rows in this order: the log head, a job, vaults by ascending ID, blobs, the audit head. The log writer
-//! commits several requests at once and can break that order, so transactions that lock vaults and blobs are also retried.
+//! Transactions lock rows in this order: the log head, a job, vaults by ascending ID, blobs, released content, the audit head.
+//! The log writer commits several requests at once and can break that order, so transactions that lock vaults and blobs are also
+//! retried.
 
 use futures_util::future::BoxFuture;
 use sqlx::{AnyConnection, Connection as _};

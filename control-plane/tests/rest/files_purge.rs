@@ -235,3 +235,22 @@ async fn a_vault_larger_than_one_batch_gets_the_same_responses() {
     assert_eq!(receipt.send().await.json()["change"], change);
     assert_eq!(stage.ask("GET", "/vaults/photos").send().await.status, 404);
 }
+
+#[tokio::test]
+async fn a_rejected_purge_shows_a_purge_only_key_no_blob_id_that_it_did_not_send() {
+    let stage = stage().await;
+    let url = "/cdn/n/photos/cat.png";
+    let explained = by_url(&stage, &stage.key, "GET", "/blobs/{}/explain", url).await.json();
+    let id = explained["id"].as_str().unwrap();
+    assert_eq!(by_url(&stage, &stage.key, "PUT", "/pins/{}", url).await.status, 202);
+    let key = stage.make("ci", &["cache:purge"]).await;
+    for (request, is_shown) in [
+        (json!({"ids": [url]}), false),
+        (json!({"vault": "photos"}), false),
+        (json!({"ids": [id]}), true),
+    ] {
+        let rejected = purge(&stage, &key, &request).await;
+        let body = String::from_utf8_lossy(&rejected.body);
+        assert_eq!((rejected.code(), body.contains(id)), ("PINNED".into(), is_shown), "{body}");
+    }
+}

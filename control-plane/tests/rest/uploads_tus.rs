@@ -4,6 +4,7 @@ use std::{path::Path, time::Duration};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::json;
+use sqlx::{Connection as _, SqliteConnection};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
@@ -345,4 +346,28 @@ async fn as_many_uploads_begin_as_can_end_and_one_key_does_not_take_all_the_room
         let answer = asking.header("upload-offset", "0").body(bytes, BYTES).send().await;
         assert_eq!(answer.status, 204, "{answer:?}");
     }
+}
+
+#[tokio::test]
+async fn a_finished_upload_is_unknown_while_a_job_is_going_to_delete_its_file() {
+    let mut url = String::new();
+    let (stage, spool) =
+        with_vault(|config| url = format!("sqlite:{}", config.store.path.display())).await;
+    let upload = begin(&stage, "a.txt", 5).await;
+    assert_eq!(patch(&stage, &upload, 0, b"hello").await.status, 204);
+    let file = became(&stage, &upload, &spool, b"hello").await;
+    assert_eq!(offset(&stage, &upload).await, 5);
+    // A stored job whose lease another control plane holds.
+    let job = json!({
+        "by": {"key_id": "", "name": "first", "address": "", "request_id": ""},
+        "summary": {"is_deletion": true, "digest": vec![0; 32], "detail": {}, "ids": 0},
+        "task": {"Delete": {"deletion": {"OfVault": file["vaultId"]}, "changed_until_ms": i64::MAX, "from": []}},
+        "force": true,
+        "names": [],
+    });
+    let insert =
+        sqlx::query("INSERT INTO bulk_jobs VALUES ('chg_a', 'first', 'a', $1, x'', 'other', $2)");
+    let mut store = SqliteConnection::connect(&url).await.unwrap();
+    insert.bind(job.to_string()).bind(i64::MAX).execute(&mut store).await.unwrap();
+    assert_eq!(ask(&stage, "HEAD", &upload).send().await.status, 404);
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
-use wcdn_proto::{BlobId, Purge, Removable, Scope, pb::admin::v1 as admin};
+use wcdn_proto::{BlobId, Purge, Removable, Scope, VaultUrl, pb::admin::v1 as admin};
 
 use super::{append, bulk, note_refused, urls};
 use crate::{
@@ -25,11 +25,33 @@ use crate::{
 /// Number of pages that a request reads itself before it leaves a selector to a bulk job.
 const INLINE_PAGES: usize = 32;
 
+/// Purges IDs, URLs, selected files or everything. A blob ID gives access to the bytes, so a caller that cannot read files
+/// sees only those IDs in an error that it sent itself.
 pub(crate) async fn purge(
     records: &Records,
     nodes: &Nodes,
     caller: &Caller,
+    request: admin::PurgeRequest,
+) -> Result<admin::PurgeResponse, Refusal> {
+    let sent = request.ids.clone();
+    let mut result = Box::pin(execute(records, nodes, caller, request, &sent)).await;
+    if let Err(Refusal::Pinned { spared }) = &mut result
+        && caller.needs(Scope::FilesRead).is_err()
+    {
+        let sent = sent.iter().filter_map(|text| Removable::named(text).ok());
+        let sent: Vec<BlobId> = sent.map(|it| it.id().blob()).collect();
+        spared.some.retain(|id| sent.contains(id));
+    }
+    result
+}
+
+/// Runs a purge. `sent` has the request's IDs before its URLs are resolved.
+async fn execute(
+    records: &Records,
+    nodes: &Nodes,
+    caller: &Caller,
     mut request: admin::PurgeRequest,
+    sent: &[String],
 ) -> Result<admin::PurgeResponse, Refusal> {
     let refused = |refusal: &Refusal| note_refused(records, "purge", caller.author(), refusal);
     if request.all {
@@ -42,7 +64,7 @@ pub(crate) async fn purge(
     urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let action = match parse::purge(&request)? {
         Some(content) if caller.key.settings.is_bound() => {
-            return of_own_ids(records, caller, &request, content, token).await;
+            return of_own_ids(records, caller, &request, sent, content, token).await;
         }
         Some(content) => Action::purge(content, request.force),
         None if request.force => Action::ForcedPurge(Purge::All),
@@ -90,6 +112,7 @@ async fn of_own_ids(
     records: &Records,
     caller: &Caller,
     request: &admin::PurgeRequest,
+    sent: &[String],
     content: Vec<Removable>,
     token: Option<String>,
 ) -> Result<admin::PurgeResponse, Refusal> {
@@ -100,9 +123,20 @@ async fn of_own_ids(
         Removable::named(text).is_ok_and(|it| !claims.contains_key(&it.id().blob()))
     };
     if let Some((n, text)) = request.ids.iter().enumerate().find(|(_, text)| is_foreign(text)) {
-        let shown: String = text.chars().take(80).collect();
-        let problem = format!("is {shown:?}, which is no file that this key may touch");
-        let refusal = Refusal::invalid(format!("ids[{n}]"), problem);
+        let problem = "was not uploaded to a vault that this API key can access";
+        let refusal = match sent.get(n) {
+            Some(sent) => {
+                let shown = VaultUrl::parse(sent)
+                    .map_or_else(|| text.chars().take(80).collect(), |url| urls::shown(&url));
+                Refusal::invalid(
+                    format!("ids[{n}]"),
+                    format!("is {shown:?}, whose content {problem}"),
+                )
+            }
+            None => {
+                Refusal::invalid("ids", format!("has a folder URL with content that {problem}"))
+            }
+        };
         note_refused(records, "purge", caller.author(), &refusal);
         return Err(refusal);
     }

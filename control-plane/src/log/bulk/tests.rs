@@ -11,14 +11,15 @@ use crate::{
     model::{
         author::Author,
         change::{CommittedChange, bulk::Summary},
+        file::{FileId, FileName},
         file_change::Selector,
         vault::{Reach, VaultId},
     },
     store::{
-        files::selected::tests::seed,
+        files::{FileChange, selected::tests::seed},
         log::Most,
         now_ms,
-        testing::{Backend, add_file, on_both, wait_for_blocked},
+        testing::{Backend, add_file, add_vault, on_both, wait_for_blocked},
     },
 };
 
@@ -26,6 +27,10 @@ on_both!(
     a_large_purge_reaches_the_log_in_small_batches_and_is_one_change,
     a_deletion_resumes_after_a_crash_and_purges_every_blob,
     emptying_keeps_later_uploads_and_a_repeated_request_joins_the_job,
+    an_upload_during_a_deletion_becomes_a_new_file_that_is_kept,
+    emptying_deletes_changed_files_and_keeps_files_that_are_moved_in,
+    a_vault_is_scanned_again_as_long_as_files_are_deleted,
+    only_held_leases_are_renewed,
 );
 
 /// The events that a log has committed.
@@ -144,4 +149,111 @@ async fn a_purge_is_committed_while_a_deletion_batch_is_stuck() {
     };
     let (emptied, purged) = tokio::join!(finish(&log, &store, &id), purge);
     assert_eq!((purged.last.seq, emptied.ids), (1, 100));
+}
+
+async fn an_upload_during_a_deletion_becomes_a_new_file_that_is_kept(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (log, _) = start(&store).await;
+    for (name, by_id, byte) in
+        [("ann", true, 1), ("ben", true, 2), ("cy", false, 1), ("di", false, 2)]
+    {
+        let vault = add_vault(&store, name).await;
+        let old = add_file(&store, &vault, "a", 1).await;
+        store.run("UPDATE files SET created_at_ms = 1").await;
+        let deletion = if by_id {
+            Deletion::Files(vec![old.clone()])
+        } else {
+            Deletion::OfVault(vault.clone())
+        };
+        assert!(!store.is_being_deleted(&old).await.unwrap());
+        let id =
+            log.submit(&store, Job::deletion(Author::program("test"), deletion, 5)).await.unwrap();
+        assert!(store.is_being_deleted(&old).await.unwrap());
+        let new = add_file(&store, &vault, "a", byte).await;
+        assert_eq!(add_file(&store, &vault, "a", byte).await, new);
+        finish(&log, &store, &id).await;
+        assert!(store.file(&old).await.unwrap().is_none(), "{name}");
+        assert_eq!(store.file(&new).await.unwrap().unwrap().current.number, 1, "{name}");
+        let vault = store.vault(name).await.unwrap().unwrap();
+        assert_eq!((vault.files, vault.bytes), (1, 10), "{name}");
+    }
+}
+
+async fn emptying_deletes_changed_files_and_keeps_files_that_are_moved_in(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (vault, by) = (seed(&store, "ann", 0, 100).await, Author::program("test"));
+    seed(&store, "ben", 100, 1).await;
+    let file =
+        |n: u32| format!("fil_0000000000000000{}", 10_000_000 + n).parse::<FileId>().unwrap();
+    let mut job = emptying(&vault, 5);
+    store.submit_job(job.clone()).await.unwrap().unwrap();
+    assert!(store.delete_batch(&mut job).await.unwrap());
+    for (n, change) in [
+        (97, FileChange { name: FileName::parse("0").ok(), ..FileChange::default() }),
+        (98, FileChange { tags: Some(vec!["a".to_owned()]), ..FileChange::default() }),
+        (100, FileChange { vault: Some(vault), ..FileChange::default() }),
+    ] {
+        store.update_file(&file(n), 0, change, &by).await.unwrap().unwrap();
+    }
+    store.set_trashed(&file(99), true, &by).await.unwrap().unwrap();
+    while !matches!(job.task, Task::Flush) {
+        assert!(store.delete_batch(&mut job).await.unwrap());
+    }
+    assert_eq!(job.deleted, 100);
+    assert!(store.file(&file(100)).await.unwrap().is_some());
+}
+
+async fn a_vault_is_scanned_again_as_long_as_files_are_deleted(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (log, _) = start(&store).await;
+    for (name, is_miscounted) in [("ann", false), ("ben", true)] {
+        let vault = add_vault(&store, name).await;
+        let job = Job { removes: Some(vault.clone()), ..emptying(&vault, 5) };
+        log.submit(&store, job).await.unwrap();
+        let mut run = log.queue.next().unwrap();
+        if is_miscounted {
+            store.run("UPDATE vaults SET files = 1").await;
+        }
+        // Each of three attempts to delete the vault finds one new file.
+        let mut uploads = 1..4;
+        while log.step(&store, &mut run).await.unwrap() {
+            if matches!(run.job.task, Task::Flush)
+                && let Some(byte) = uploads.next()
+            {
+                add_file(&store, &vault, "late", byte).await;
+            }
+        }
+        assert_eq!(run.job.deleted, 3);
+        assert_eq!(store.vault(name).await.unwrap().is_some(), is_miscounted);
+    }
+}
+
+async fn only_held_leases_are_renewed(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    for n in 0..3 {
+        store.submit_job(emptying(&VaultId::new(n), 5)).await.unwrap().unwrap();
+    }
+    let mut leases =
+        Vec::from_iter(store.claim_jobs(true).await.unwrap().into_iter().map(|job| job.lease));
+    store.run("UPDATE bulk_jobs SET until_ms = 0").await;
+    leases[0].holder = "former".to_owned();
+    store.renew_leases(&leases).await.unwrap();
+    let expired = store.claim_jobs(false).await.unwrap();
+    assert_eq!(Vec::from_iter(expired.iter().map(|job| &job.lease.job)), [&leases[0].job]);
+}
+
+#[test]
+fn keys_take_turns_however_many_jobs_they_have() {
+    let queue = Queue::default();
+    for (n, key) in (0..).zip(["ann", "ann", "ann", "ben"]) {
+        let job = Job { by: Author::program(key), ..emptying(&VaultId::new(1), 5) };
+        queue.add(Job { deleted: n, ..job });
+    }
+    let turns = [(); 7].map(|()| {
+        let run = queue.next().unwrap();
+        let n = run.job.deleted;
+        queue.runs.lock().push_back(run);
+        n
+    });
+    assert_eq!(turns, [0, 3, 1, 3, 2, 3, 0]);
 }

@@ -11,6 +11,7 @@ use super::{Action, new_id};
 use crate::model::{
     audit::detail::{self, Before},
     author::Author,
+    file::FileId,
     file_change::{Deletion, Selector},
     vault::VaultId,
 };
@@ -69,8 +70,9 @@ pub(crate) enum Task {
     /// Deletes files.
     Delete {
         deletion: Deletion,
-        /// Files changed after this time are kept: they were uploaded after the request. Unix time in milliseconds.
-        changed_until_ms: Option<u64>,
+        /// Files created after this time are kept: they were uploaded after the request. Unix time in milliseconds.
+        #[serde(rename = "changed_until_ms")]
+        created_until_ms: Option<u64>,
         /// The name at which the scan of a vault continues.
         from: Vec<u8>,
     },
@@ -115,6 +117,9 @@ pub(crate) struct Job {
     pub(crate) force: bool,
     /// The vault to delete after its files.
     pub(crate) removes: Option<VaultId>,
+    /// Number of files deleted so far.
+    #[serde(default)]
+    pub(crate) deleted: u64,
     /// Names that are not in the log yet.
     pub(crate) names: Vec<FilePath>,
     /// Blobs that are not in the log yet.
@@ -145,6 +150,19 @@ impl Summary {
     }
 }
 
+impl Task {
+    /// Whether the task is going to delete this file, which is not in the trash.
+    pub(crate) fn deletes(&self, file: &FileId, vault: &str, created_at_ms: u64) -> bool {
+        match self {
+            Self::Delete { deletion: Deletion::Files(ids), .. } => ids.contains(file),
+            Self::Delete { deletion: Deletion::OfVault(id), created_until_ms, .. } => {
+                id.as_str() == vault && created_until_ms.is_none_or(|until| created_at_ms <= until)
+            }
+            _ => false,
+        }
+    }
+}
+
 impl Lease {
     /// Creates a lease on `job` with a new holder.
     pub(crate) fn new(job: String) -> Self {
@@ -156,17 +174,28 @@ impl Job {
     /// Creates a job that has no pending events.
     pub(crate) fn new(by: Author, summary: Summary, task: Task, now_ms: u64) -> Self {
         let (lease, names, blobs) = (Lease::new(new_id(now_ms)), Vec::new(), Vec::new());
-        Self { lease, by, token: None, summary, task, force: true, removes: None, names, blobs }
+        Self {
+            lease,
+            by,
+            token: None,
+            summary,
+            task,
+            force: true,
+            removes: None,
+            deleted: 0,
+            names,
+            blobs,
+        }
     }
 
     /// Creates a job that deletes files.
     pub(crate) fn deletion(by: Author, deletion: Deletion, now_ms: u64) -> Self {
         let summary = Summary::of(&Action::DeleteFiles(deletion.clone()));
-        let changed_until_ms = matches!(deletion, Deletion::OfVault(_)).then_some(now_ms);
+        let created_until_ms = matches!(deletion, Deletion::OfVault(_)).then_some(now_ms);
         Self::new(
             by,
             summary,
-            Task::Delete { deletion, changed_until_ms, from: Vec::new() },
+            Task::Delete { deletion, created_until_ms, from: Vec::new() },
             now_ms,
         )
     }

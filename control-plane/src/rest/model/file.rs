@@ -150,6 +150,10 @@ pub(in crate::rest) struct DeletedFiles {
     results: Vec<FileResult>,
     /// What has edges forget them; null if none was deleted.
     purge: Option<Change>,
+    /// True if the operation continues in the background. Its receipt stays pending until it has finished.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    running: bool,
 }
 
 /// What became of one of many files.
@@ -246,7 +250,12 @@ impl From<admin::RestoreFilesResponse> for FileResults {
 
 impl From<admin::DeleteFilesResponse> for DeletedFiles {
     fn from(response: admin::DeleteFilesResponse) -> Self {
-        Self { results: results(response.results), purge: response.change.map(Change::from) }
+        let running = response.change.as_ref().is_some_and(crate::calls::changes::bulk::is_running);
+        Self {
+            results: results(response.results),
+            purge: response.change.map(Change::from),
+            running,
+        }
     }
 }
 
@@ -310,5 +319,17 @@ mod tests {
         let mut some: Vec<_> = some.metadata.into_iter().collect();
         some.sort();
         assert_eq!(some, [("by".into(), "Ann".into()), ("year".into(), "2026".into())]);
+    }
+
+    #[test]
+    fn a_deletion_is_running_until_its_change_is_committed() {
+        for (committed_at_ms, running) in [(0, Some(true)), (1, None)] {
+            let change = Some(admin::Change { committed_at_ms, ..admin::Change::default() });
+            let response = admin::DeleteFilesResponse { results: Vec::new(), change };
+            assert_eq!(
+                serde_json::json!(DeletedFiles::from(response))["running"].as_bool(),
+                running
+            );
+        }
     }
 }

@@ -17,7 +17,9 @@ use crate::{
         vault::Vault,
     },
     store::{
-        Store, StoreError, Tx, audit, imports, keys, names, now_ms, sql, tagged, traffic,
+        Store, StoreError, Tx, audit, imports, keys,
+        log::bulk,
+        names, now_ms, sql, tagged, traffic,
         transaction::retry_deadlocks,
         uploaded::{self, certify, scope},
         uploads::Turn,
@@ -131,7 +133,13 @@ impl Store {
         let Some(vault) = vaults::locked(&mut tx, &new.vault).await? else {
             return Ok(Err(FileRefused::NoVault));
         };
-        let known = known(&mut tx, new).await?;
+        let mut known = known(&mut tx, new).await?;
+        if let Some(file) = &known
+            && bulk::is_being_deleted(&mut tx, &file.id).await?
+        {
+            release_name(&mut tx, &file.id, new).await?;
+            known = None;
+        }
         if let Some(refused) = known.as_ref().and_then(|known| known.exceeded_by(new)) {
             return Ok(Err(refused));
         }
@@ -220,6 +228,14 @@ async fn known(tx: &mut Tx, new: &NewVersion) -> Result<Option<Known>, StoreErro
         })
     };
     found.map(known).transpose()
+}
+
+/// Trashes a file that a bulk job is going to delete, so that the upload creates a new file, which the job keeps.
+async fn release_name(tx: &mut Tx, file: &FileId, new: &NewVersion) -> Result<(), StoreError> {
+    let (now, trash) = (now_ms(), sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2"));
+    trash.bind(sql(now)).bind(file.as_str()).execute(&mut **tx).await?;
+    touch(tx, file, now).await?;
+    names::moved(tx, new.vault.as_str(), new.name.as_str().as_bytes()).await
 }
 
 async fn first(

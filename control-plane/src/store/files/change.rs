@@ -13,7 +13,9 @@ use crate::{
         vault::VaultId,
     },
     store::{
-        Store, StoreError, Tx, audit, names, now_ms, number, sql, tagged,
+        Store, StoreError, Tx, audit,
+        log::bulk,
+        names, now_ms, number, sql, tagged,
         transaction::{lock_vaults_of, retry_deadlocks},
         uploaded::scope,
         vaults,
@@ -80,6 +82,11 @@ impl Store {
         .await?;
         if vault != before.vault && !scope::follow_move(&mut tx, id, &before.vault, &vault).await? {
             return Ok(Err(FileRefused::QuiltShared));
+        }
+        // A job that is emptying the destination keeps only files that were created after its request.
+        if vault != before.vault && bulk::is_being_deleted(&mut tx, id).await? {
+            let renew = sqlx::query("UPDATE files SET created_at_ms = $1 WHERE id = $2");
+            renew.bind(sql(now_ms())).bind(id.as_str()).execute(&mut *tx).await?;
         }
         tagged::set(&mut tx, id.as_str(), &tags).await?;
         touch(&mut tx, id, now_ms()).await?;

@@ -51,7 +51,7 @@ pub(in crate::store) async fn files(
     deletion: &Deletion,
 ) -> Result<Deleted, StoreError> {
     let (deletion, from) = (deletion.clone(), Vec::new());
-    next_batch(tx, &mut Task::Delete { deletion, changed_until_ms: None, from }).await
+    next_batch(tx, &mut Task::Delete { deletion, created_until_ms: None, from }).await
 }
 
 /// Deletes the next batch of files and advances the task.
@@ -59,17 +59,19 @@ pub(in crate::store) async fn next_batch(
     tx: &mut Tx,
     task: &mut Task,
 ) -> Result<Deleted, StoreError> {
-    let Task::Delete { deletion, changed_until_ms, from } = task else {
+    let Task::Delete { deletion, created_until_ms, from } = task else {
         return Ok(Deleted::default());
     };
-    let mut page = page(tx, deletion, *changed_until_ms, from, BATCH_FILES).await?;
+    let mut page = page(tx, deletion, *created_until_ms, from, BATCH_FILES).await?;
     let ids: Vec<String> = page.iter().map(|(id, _)| id.clone()).collect();
-    let deleted = delete(tx, &ids, deletion, *changed_until_ms).await?;
+    let deleted = delete(tx, &ids, deletion, *created_until_ms).await?;
     if let Deletion::Files(files) = deletion {
         files.drain(..ids.len());
     }
     match page.pop().filter(|_| ids.len() == BATCH_FILES) {
         Some((_, name)) => *from = name,
+        // A file may have been renamed to a name that the scan had passed.
+        None if !from.is_empty() => from.clear(),
         None => *task = Task::Flush,
     }
     Ok(deleted)
@@ -79,26 +81,26 @@ pub(in crate::store) async fn next_batch(
 async fn page(
     tx: &mut Tx,
     deletion: &Deletion,
-    changed_until_ms: Option<u64>,
+    created_until_ms: Option<u64>,
     from: &[u8],
     most: usize,
 ) -> Result<Vec<(String, Vec<u8>)>, StoreError> {
     if let Deletion::Files(ids) = deletion {
         return Ok(ids.iter().take(most).map(|id| (id.to_string(), Vec::new())).collect());
     }
-    let select = page_statement(tx, deletion, changed_until_ms, from, most);
+    let select = page_statement(tx, deletion, created_until_ms, from, most);
     Ok(select.build_as().fetch_all(&mut **tx).await?)
 }
 
 pub(super) fn page_statement(
     tx: &Tx,
     deletion: &Deletion,
-    changed_until_ms: Option<u64>,
+    created_until_ms: Option<u64>,
     from: &[u8],
     most: usize,
 ) -> Statement {
     let mut select = Statement::new(tx, "SELECT f.id, f.name FROM files f WHERE ");
-    still(&mut select, deletion, changed_until_ms);
+    still(&mut select, deletion, created_until_ms);
     match deletion {
         Deletion::OfVault(_) => {
             select.push(" AND f.name >= ").bind(from.to_vec()).push(" ORDER BY f.name")
@@ -110,7 +112,7 @@ pub(super) fn page_statement(
 }
 
 /// Adds the condition that file `f` is still to be deleted.
-fn still(select: &mut Statement, deletion: &Deletion, changed_until_ms: Option<u64>) {
+fn still(select: &mut Statement, deletion: &Deletion, created_until_ms: Option<u64>) {
     match deletion {
         Deletion::Files(_) => select.push("1 = 1"),
         Deletion::OfVault(vault) => select.push("f.vault = ").bind(vault.to_string()),
@@ -118,8 +120,8 @@ fn still(select: &mut Statement, deletion: &Deletion, changed_until_ms: Option<u
             select.push("f.trashed_at_ms > 0 AND f.trashed_at_ms < ").bind(sql(*before_ms))
         }
     };
-    if let Some(until_ms) = changed_until_ms {
-        select.push(" AND f.changed_at_ms <= ").bind(sql(until_ms));
+    if let Some(until_ms) = created_until_ms {
+        select.push(" AND f.created_at_ms <= ").bind(sql(until_ms));
     }
 }
 
@@ -128,7 +130,7 @@ async fn delete(
     tx: &mut Tx,
     ids: &[String],
     deletion: &Deletion,
-    changed_until_ms: Option<u64>,
+    created_until_ms: Option<u64>,
 ) -> Result<Deleted, StoreError> {
     if ids.is_empty() {
         return Ok(Deleted::default());
@@ -137,7 +139,7 @@ async fn delete(
     // A file may have been restored, moved or replaced before the lock. As a column, the condition cannot make the planner
     // scan a vault.
     let mut select = Statement::new(tx, "SELECT f.id, CAST(CASE WHEN ");
-    still(&mut select, deletion, changed_until_ms);
+    still(&mut select, deletion, created_until_ms);
     select.push(" THEN 1 ELSE 0 END AS BIGINT) FROM files f WHERE f.id IN ");
     select.list(ids.iter().cloned());
     let ids: Vec<(String, i64)> = select.build_as().fetch_all(&mut **tx).await?;

@@ -4,6 +4,7 @@
 //! transaction, and the log publishes them afterwards. After a crash they are published again, which is harmless.
 
 use serde_json::json;
+use sqlx::AnyConnection;
 use wcdn_proto::BlobId;
 
 use super::Refused;
@@ -14,8 +15,12 @@ use crate::{
             CommittedChange,
             bulk::{Job, Lease},
         },
+        file::FileId,
     },
-    store::{Store, StoreError, Tx, audit, changes::Found, files::delete},
+    store::{
+        ROWS, Store, StoreError, Tx, audit, changes::Found, files::delete, number,
+        statement::Statement,
+    },
 };
 
 /// Maximum number of running jobs of one API key.
@@ -132,6 +137,27 @@ impl Store {
         Ok(is_held)
     }
 
+    /// Renews those of these leases that were not taken over.
+    pub(crate) async fn renew_leases(&self, leases: &[Lease]) -> Result<(), StoreError> {
+        for leases in leases.chunks(ROWS) {
+            let mut tx = self.write().await?;
+            let mut renew = Statement::new(&tx, "UPDATE bulk_jobs SET until_ms = ");
+            renew.push(lease_end!()).push(" WHERE (id, holder) IN (VALUES ");
+            renew.rows(leases, |row, lease| {
+                row.bind(lease.job.clone()).bind(lease.holder.clone());
+            });
+            renew.push(")");
+            renew.build().execute(&mut *tx).await?;
+            tx.commit().await?;
+        }
+        Ok(())
+    }
+
+    /// Whether a running job is going to delete this file.
+    pub(crate) async fn is_being_deleted(&self, file: &FileId) -> Result<bool, StoreError> {
+        is_being_deleted(&mut *self.readers.acquire().await?, file).await
+    }
+
     /// Returns a job that has not finished.
     pub(crate) async fn running_job(&self, id: &str) -> Result<Option<Job>, StoreError> {
         if id.contains('\0') {
@@ -167,6 +193,7 @@ impl Store {
             return Ok(false);
         }
         let deleted = delete::next_batch(&mut tx, &mut job.task).await?;
+        job.deleted += deleted.files.len() as u64;
         job.names.extend(deleted.names);
         job.blobs.extend(deleted.blobs);
         job.summary.ids += deleted.released as u64;
@@ -183,6 +210,25 @@ impl Store {
         tx.commit().await?;
         Ok(true)
     }
+}
+
+/// Whether a running job is going to delete this file.
+pub(in crate::store) async fn is_being_deleted(
+    on: &mut AnyConnection,
+    file: &FileId,
+) -> Result<bool, StoreError> {
+    // The text match only avoids fetching and parsing unrelated jobs.
+    let jobs: Vec<(String, String, i64)> = sqlx::query_as(
+        "SELECT j.state, f.vault, f.created_at_ms FROM files f CROSS JOIN bulk_jobs j WHERE f.id = $1 \
+         AND (j.state LIKE '%' || f.id || '%' OR j.state LIKE '%' || f.vault || '%')",
+    )
+    .bind(file.as_str())
+    .fetch_all(on)
+    .await?;
+    Ok(jobs.iter().any(|(state, vault, created_at_ms)| {
+        serde_json::from_str::<Job>(state)
+            .is_ok_and(|job| job.task.deletes(file, vault, number(*created_at_ms)))
+    }))
 }
 
 /// Deletes a finished job. Returns false if it was taken over.

@@ -22,6 +22,12 @@ use crate::{
 /// Number of blobs per statement. Each may be a quilt with hundreds of rows.
 const CHUNK: usize = 120;
 
+/// The first advisory lock key for deleted content: "cont" in ASCII, in the upper half.
+const FIRST_LOCK: i64 = 0x636f_6e74_0000_0000;
+
+/// Number of those keys. Blobs share them, so that a file with many versions cannot fill PostgreSQL's lock table.
+const LOCKS: u16 = 1_024;
+
 /// Blobs of a caller's files, each with the time of its upload in Unix milliseconds.
 pub(crate) type Claims = BTreeMap<BlobId, i64>;
 
@@ -142,6 +148,7 @@ pub(in crate::store) async fn unused(
     tx: &mut Tx,
     released: &[Released],
 ) -> Result<Vec<BlobId>, StoreError> {
+    lock(tx, released).await?;
     let mut candidates = BTreeMap::new();
     for released in released.chunks(ROWS) {
         let mut select = Statement::new(tx, "SELECT content FROM blobs WHERE content IN ");
@@ -162,6 +169,24 @@ pub(in crate::store) async fn unused(
         }
     }
     Ok(unused.into_iter().collect())
+}
+
+/// Waits for other transactions that released the same blobs. Otherwise each would see the other's row, and neither would purge.
+async fn lock(tx: &mut Tx, released: &[Released]) -> Result<(), StoreError> {
+    if released.is_empty() || !is_postgres(tx) {
+        return Ok(());
+    }
+    let key = |it: &Released| {
+        let [high, low, ..] = *it.content.blob().as_bytes();
+        FIRST_LOCK + i64::from(u16::from_be_bytes([high, low]) % LOCKS)
+    };
+    let mut lock = Statement::new(tx, "SELECT COUNT(pg_advisory_xact_lock(a.k)) FROM (VALUES ");
+    lock.rows(released.iter().map(key).collect::<BTreeSet<_>>(), |row, key| {
+        row.bind(key);
+    });
+    lock.push(") a (k)");
+    lock.build().execute(&mut **tx).await?;
+    Ok(())
 }
 
 pub(super) fn unused_statement(tx: &Tx, candidates: &[((BlobId, &str), i64)]) -> Statement {

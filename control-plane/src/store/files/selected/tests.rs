@@ -6,7 +6,7 @@ use crate::{
     model::{file_change::Deletion, vault::VaultId},
     store::{
         files::delete,
-        testing::{Backend, add_vault, on_both, plan},
+        testing::{Backend, add_vault, on_both, plan, wait_for_blocked},
     },
 };
 
@@ -163,4 +163,25 @@ async fn pages_and_claims_use_indexes(on: Backend) {
 fn assert_bounded(plan: &plan::Plan, case: usize) {
     plan.assert_reads_at_most(PAGE.into(), &case);
     assert!(!plan.steps.iter().any(|step| step.contains("TEMP B-TREE")), "{plan:#?}");
+}
+
+#[tokio::test]
+async fn the_later_of_two_concurrent_deletions_purges_shared_content() {
+    let (fresh, store) = Backend::Postgres.store().await;
+    let ann = Deletion::OfVault(seed(&store, "ann", 0, 1).await);
+    let ben = Deletion::OfVault(seed(&store, "ben", 1, 1).await);
+    let share = sqlx::query("UPDATE blobs SET content = $1").bind(seeded(0).as_bytes().to_vec());
+    share.execute(&store.writer).await.unwrap();
+    let other = fresh.open().await;
+    let (mut first, mut second) = (store.write().await.unwrap(), other.write().await.unwrap());
+    assert!(delete::files(&mut first, &ann).await.unwrap().blobs.is_empty());
+    let commit = async {
+        wait_for_blocked(&store, 1).await;
+        first.commit().await.unwrap();
+        std::future::pending().await
+    };
+    tokio::select! {
+        deleted = delete::files(&mut second, &ben) => assert_eq!(deleted.unwrap().blobs, [seeded(0)]),
+        () = commit => {}
+    }
 }
