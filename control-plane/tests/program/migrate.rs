@@ -57,10 +57,10 @@ async fn an_interrupted_migration_is_repeated_and_no_output_has_the_password() {
     let (code, _, err) = said_by(serve).await;
     assert!(code == 1 && err.contains("has not finished"), "{code} {err}");
 
-    std::fs::write(home.path().join("password"), PASSWORD).unwrap();
-    fails(&["migrate", "--to", &inline, "--password-file", "password"], "use only one").await;
-    let (code, out, err) =
-        said(&home, &["migrate", "--to", &url, "--password-file", "password"]).await;
+    let file = server.write("secret", PASSWORD.as_bytes()).unwrap();
+    let file = file.to_str().unwrap();
+    fails(&["migrate", "--to", &inline, "--password-file", file], "use only one").await;
+    let (code, out, err) = said(&home, &["migrate", "--to", &url, "--password-file", file]).await;
     assert!(code == 0 && !format!("{out}{err}").contains(PASSWORD), "{code} {out} {err}");
     for expected in [&*url, "password_file", "cluster.key", "signing.key", "keep their caches"] {
         assert!(out.contains(expected), "{expected} is missing in {out}");

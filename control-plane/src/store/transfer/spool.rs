@@ -18,6 +18,7 @@ const CHUNK: u64 = 256 << 10;
 /// Each spool file in use, with its acknowledged length. A partial upload may have more bytes on disk. They are omitted,
 /// because resuming only discards whole rows.
 const IN_USE: &str = "SELECT spool, MAX(length) FROM (SELECT spool, length FROM blobs WHERE spool <> '' \
+    UNION ALL SELECT retained, length FROM blobs WHERE retained <> '' \
     UNION ALL SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0) GROUP BY spool";
 
 /// Streams the files that the store refers to, and compares their total size. Orphaned files are skipped.

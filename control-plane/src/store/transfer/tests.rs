@@ -52,7 +52,7 @@ async fn every_column_of_every_table_is_copied() {
     let (source, store, target) = stores().await;
     // One row in each empty table, so that a future schema migration is covered too.
     let tables: Vec<(String, String)> = sqlx::query_as(
-        "SELECT t.name, (SELECT group_concat(CASE WHEN name = 'spool' THEN '''''' \
+        "SELECT t.name, (SELECT group_concat(CASE WHEN name IN ('spool', 'retained') THEN '''''' \
            WHEN type = 'BIGINT' THEN cid + 1 WHEN type = 'TEXT' THEN quote('ü\\' || name) \
            ELSE 'x''00ff''' END) FROM pragma_table_info(t.name)) \
          FROM pragma_table_list t WHERE type = 'table' AND name NOT GLOB 'sqlite_*' \
@@ -118,7 +118,7 @@ async fn a_failed_run_is_not_served_and_its_repeat_copies_the_acknowledged_uploa
     let (source, store, target) = stores().await;
     let head = store.head().await.unwrap();
     store.add_version(&whole(&store, &upload("failed")).await).await.unwrap().unwrap();
-    store.run("UPDATE blobs SET state = 4 WHERE spool = 'place-failed'").await;
+    store.run("UPDATE blobs SET state = 4, retained = spool, spool = ''").await;
     begin(&store, &Upload { received: 5, ..upload("partial") }).await;
     begin(&store, &upload("unstarted")).await;
     let write = |name: &str| std::fs::write(source.folder.path().join(name), "0123456789").unwrap();
