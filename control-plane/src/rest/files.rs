@@ -36,7 +36,7 @@ use super::{
 };
 use crate::{
     auth::{Caller, Operation},
-    calls::files,
+    calls::{files, uploads},
     model::change::Replaces,
     refusal::Refusal,
     services::Services,
@@ -119,6 +119,9 @@ pub(super) async fn get(call: ApiCall, file: Id) -> Result<Response, Problem> {
     Ok(tagged(file))
 }
 
+/// How long a request waits for edges to learn the name of a stored file. An edge that is down must not delay every request.
+const NAME_WAIT: Duration = Duration::from_secs(2);
+
 /// A file once every region has it or it has failed, or as it is after so long.
 async fn settled(
     call: &ApiCall,
@@ -135,6 +138,14 @@ async fn settled(
     while let Ok(Some(next)) = timeout_at(until, responses.next()).await {
         file = next?.file.unwrap_or(file);
     }
+    // Edges learn the name a moment after the blob. The file's state is known by now, so an error only ends this wait.
+    let named = async {
+        let mut one = uploads::Accepted::default();
+        one.push(&services.view, caller, &files::find(&services.records, caller, &file.id).await?);
+        uploads::until_served(&services.records, &services.nodes, &services.view, caller, &one)
+            .await
+    };
+    drop(timeout_at(until.min(Instant::now() + NAME_WAIT), Box::pin(named)).await);
     Ok(file)
 }
 
