@@ -236,7 +236,7 @@ export interface Operations {
    * Needs the scope `cache:read`.
    */
   getBlob: { takes: {
-    /** a blob id, a quilt patch id, or a CID of IPFS */
+    /** a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL */
     id: string;
   }; gives: Api.Blob };
   /**
@@ -245,7 +245,7 @@ export interface Operations {
    * Needs the scope `cache:read`.
    */
   explain: { takes: {
-    /** a blob id, a quilt patch id, or a CID of IPFS */
+    /** a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL */
     id: string;
   }; gives: Api.Explanation };
   /**
@@ -283,7 +283,7 @@ export interface Operations {
    * Needs the scope `blocks:write`.
    */
   unblock: { takes: {
-    /** a blob id, a quilt patch id, or a CID of IPFS */
+    /** a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL */
     id: string;
     /** the same request under the same key is one change */
     idempotencyKey?: string;
@@ -296,7 +296,7 @@ export interface Operations {
    * Needs the scope `blocks:write`.
    */
   block: { takes: {
-    /** a blob id, a quilt patch id, or a CID of IPFS */
+    /** a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL */
     id: string;
     /** the same request under the same key is one change */
     idempotencyKey?: string;
@@ -308,7 +308,7 @@ export interface Operations {
    * Needs the scope `cache:purge`.
    */
   purgeOne: { takes: {
-    /** a blob id, a quilt patch id, or a CID of IPFS */
+    /** a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL */
     id: string;
     /** Also if it is pinned. */
     force?: boolean;
@@ -408,6 +408,11 @@ export interface Operations {
    * Needs the scope `files:upload`.
    */
   uploadFiles: { takes: {
+    /**
+     * Wait up to this long after the last byte, until the URLs of all files work on every edge or a file fails. Longer durations
+     * are reduced to 25 s, and to one second less than `limits.call_timeout`. The response is 201 in every case.
+     */
+    wait?: string;
     body: FormData;
   }; gives: Api.UploadedFiles };
   /**
@@ -496,6 +501,17 @@ export interface Operations {
     /** its id */
     id: string;
   }; gives: Api.ChangedFile };
+  /**
+   * Retry a failed upload
+   *
+   * Queues every failed version of the file again, from the bytes that the control plane has retained. Storing them costs as usual.
+   *
+   * Needs the scope `files:write`.
+   */
+  retryFile: { takes: {
+    /** the file's ID, or vault/name with %2F for each slash */
+    id: string;
+  }; gives: Api.File };
   /**
    * Put a file into the trash
    *
@@ -619,8 +635,8 @@ export interface Operations {
   /**
    * Remove bytes from every edge
    *
-   * Answered once it is in the log; the purge's receipt tells which node has applied it. What files are is looked up
-   * when it is written there.
+   * Answered once it is in the log; the purge's receipt tells which node has applied it. A purge of many files that takes
+   * longer than 20 seconds returns `running: true` and continues in the background.
    *
    * Needs the scope `cache:purge`.
    */
@@ -861,7 +877,7 @@ export interface Operations {
    * Needs the scope `pins:write`.
    */
   unpin: { takes: {
-    /** a blob id or a quilt patch id */
+    /** a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL */
     id: string;
     /** the same request under the same key is one change */
     idempotencyKey?: string;
@@ -872,7 +888,7 @@ export interface Operations {
    * Needs the scope `pins:read`.
    */
   getPin: { takes: {
-    /** a blob id or a quilt patch id */
+    /** a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL */
     id: string;
   }; gives: Api.Pin };
   /**
@@ -881,7 +897,7 @@ export interface Operations {
    * Needs the scope `pins:write`.
    */
   pin: { takes: {
-    /** a blob id or a quilt patch id */
+    /** a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL */
     id: string;
     /** the same request under the same key is one change */
     idempotencyKey?: string;
@@ -921,6 +937,32 @@ export interface Operations {
      */
     wait?: string;
   }; gives: Api.Receipt };
+  /**
+   * List reserved vault names
+   *
+   * Returns the former names of renamed and deleted vaults, in name order. Requires a key that is not bound to vaults or owners.
+   *
+   * Needs the scope `files:read`.
+   */
+  listReservedNames: { takes: {
+    /** `next` of the previous page. */
+    cursor?: string;
+    /** Page size: 100 by default, 1,000 at most. */
+    limit?: number;
+    /** Only names that are reserved for this owner. */
+    owner?: string;
+  }; gives: Api.Page<Api.ReservedName> };
+  /**
+   * Release a reserved vault name
+   *
+   * Any owner can then take the name and serve files at its URLs. Requires a key that is not bound to vaults or owners.
+   *
+   * Needs the scope `files:write`.
+   */
+  releaseReservedName: { takes: {
+    /** the reserved name */
+    id: string;
+  }; gives: undefined };
   /**
    * Sign in
    *
@@ -1100,7 +1142,9 @@ export interface Operations {
    * It counts at once, and ends invitations that the key made or accepted. What the member has got until then it has; of an encrypted
    * vault the keys, too: give that new ones.
    *
-   * Needs the scope `files:write`.
+   * A member of any role can leave by naming its own key, which only requires `files:read`. Removing another key requires `files:write`.
+   *
+   * Needs the scope `files:write` or `files:read`.
    */
   removeMember: { takes: {
     /** the id or the name of the vault */
@@ -1129,6 +1173,17 @@ export interface Operations {
     id: string;
     body: Api.NewMember;
   }; gives: Api.Member };
+  /**
+   * Retry all failed uploads in a vault
+   *
+   * Files in the trash are skipped. Storing the others costs as usual.
+   *
+   * Needs the scope `files:write`.
+   */
+  retryUploads: { takes: {
+    /** the vault's ID or name */
+    id: string;
+  }; gives: Api.RetriedUploads };
   /**
    * Keys of an encrypted vault
    *
@@ -1312,6 +1367,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   updateFile: ["PATCH", "/files/{id}", ["files:write"]],
   useVersion: ["PUT", "/files/{id}/current", ["files:write"]],
   restoreFile: ["POST", "/files/{id}/restore", ["files:write"]],
+  retryFile: ["POST", "/files/{id}/retry", ["files:write"]],
   trashFile: ["POST", "/files/{id}/trash", ["files:write"]],
   listVersions: ["GET", "/files/{id}/versions", ["files:read"]],
   health: ["GET", "/health", []],
@@ -1351,6 +1407,8 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   preload: ["POST", "/preload", ["cache:preload"]],
   getPreload: ["GET", "/preload/{id}", ["cache:preload","cache:read"]],
   getPurge: ["GET", "/purges/{id}", ["cache:read","cache:purge","blocks:write","pins:write","origins:write","files:write","keys:admin","nodes:admin"]],
+  listReservedNames: ["GET", "/reserved-names", ["files:read"]],
+  releaseReservedName: ["DELETE", "/reserved-names/{id}", ["files:write"]],
   signIn: ["POST", "/sign-in", []],
   listSilences: ["GET", "/silences", ["analytics:read"]],
   createSilence: ["POST", "/silences", ["nodes:admin"]],
@@ -1368,9 +1426,10 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   createInvitation: ["POST", "/vaults/{id}/invitations", ["files:write"]],
   rotateLinkKey: ["POST", "/vaults/{id}/link-key/rotate", ["files:write"]],
   getLinkSecret: ["GET", "/vaults/{id}/link-secret", ["files:write"]],
-  removeMember: ["DELETE", "/vaults/{id}/members", ["files:write"]],
+  removeMember: ["DELETE", "/vaults/{id}/members", ["files:write","files:read"]],
   listMembers: ["GET", "/vaults/{id}/members", ["files:write"]],
   setMember: ["POST", "/vaults/{id}/members", ["files:write"]],
+  retryUploads: ["POST", "/vaults/{id}/retry", ["files:write"]],
   listVaultSecrets: ["GET", "/vaults/{id}/secrets", ["files:read","files:upload"]],
   addVaultSecret: ["POST", "/vaults/{id}/secrets", ["files:write"]],
   sealVaultSecrets: ["PUT", "/vaults/{id}/secrets", ["files:read"]],

@@ -277,9 +277,11 @@ export type Diagnosis = {
 
 /** Files that were deleted with all their versions, and what has edges forget them. */
 export type Emptied = {
-  /** One for each 10,000 files. The receipt of the last one tells of all. */
+  /** The receipt of the last change covers all files. */
   changes: Change[];
   files: number;
+  /** True if the operation continues in the background. Its receipt stays pending until it has finished. */
+  running?: boolean;
 };
 
 /** What every error of WCDN has. */
@@ -384,7 +386,7 @@ export type FileForm = {
   epochs?: number;
   /** One or more, each with its name; "/" stands between folders. */
   file: string;
-  /** As many as you like, one in each field. */
+  /** Up to 50, one in each field. */
   tag?: string;
   /** The id or the name of the vault. */
   vault: string;
@@ -545,7 +547,10 @@ export type Invalidation = {
   dryRun?: boolean;
   /** Also what is pinned. Pins stay, and their bytes are fetched anew. */
   force?: boolean;
-  /** Blob ids, quilt patch ids, or CIDs of IPFS, 100,000 at most. A patch stands for its whole quilt. */
+  /**
+   * Blob IDs, quilt patch IDs, IPFS CIDs, or URLs (including named and signed URLs), 100,000 at most. Purging a patch
+   * purges its whole quilt.
+   */
   ids?: string[] | null;
   /** Files in vaults of this owner. */
   owner?: string | null;
@@ -1226,6 +1231,8 @@ export type Purged = {
   /** Blobs that were removed, where files were named and not ids. */
   matched?: number | null;
   purge: Change;
+  /** True if the operation continues in the background. Its receipt stays pending until it has finished. */
+  running?: boolean;
 };
 
 /** Who has applied a change. */
@@ -1269,6 +1276,21 @@ export type RegionTraffic = {
   lies: number;
   region: string;
   requests: number;
+};
+
+/** The former name of a renamed or deleted vault. Only its owner can use it again. */
+export type ReservedName = {
+  name: string;
+  owner: string;
+  reservedAt?: string | null;
+  /** The vault that last had the name. */
+  vaultId: string;
+};
+
+/** The result of retrying the failed uploads of a vault. */
+export type RetriedUploads = {
+  /** The number of uploads that were queued. Identical bytes count once. */
+  queued: number;
 };
 
 /** A key that was revoked. */
@@ -1440,7 +1462,7 @@ export type Upload = {
   received: number;
 };
 
-/** Files that were taken in. */
+/** The uploaded files, in the order of the form. */
 export type UploadedFiles = {
   files: File[];
 };
@@ -1526,7 +1548,7 @@ export type Version = {
   blobId?: string | null;
   /** What IPFS calls the same bytes; null if it was uploaded before that was noted, or elsewhere. */
   cid?: string | null;
-  /** By its content. */
+  /** The declared type, else that of the file extension, else that of the first bytes. */
   contentType: string;
   /** What it cost, in FROST: 10⁻⁹ WAL. 0 if Walrus had it already. */
   costFrost: number;

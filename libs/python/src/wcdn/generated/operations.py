@@ -394,7 +394,7 @@ class Operations(Calls):
 
         Needs the scope `cache:read`.
 
-        - `id`: a blob id, a quilt patch id, or a CID of IPFS
+        - `id`: a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL
         """
         answer: api.Blob = self._call("GET", f"/blobs/{quoted(id)}")
         return answer
@@ -404,7 +404,7 @@ class Operations(Calls):
 
         Needs the scope `cache:read`.
 
-        - `id`: a blob id, a quilt patch id, or a CID of IPFS
+        - `id`: a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL
         """
         answer: api.Explanation = self._call("GET", f"/blobs/{quoted(id)}/explain")
         return answer
@@ -457,7 +457,7 @@ class Operations(Calls):
 
         Needs the scope `blocks:write`.
 
-        - `id`: a blob id, a quilt patch id, or a CID of IPFS
+        - `id`: a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL
         - `idempotency_key`: the same request under the same key is one change
         """
         answer: api.Changed = self._call(
@@ -480,7 +480,7 @@ class Operations(Calls):
 
         Needs the scope `blocks:write`.
 
-        - `id`: a blob id, a quilt patch id, or a CID of IPFS
+        - `id`: a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL
         - `idempotency_key`: the same request under the same key is one change
         """
         answer: api.Changed = self._call(
@@ -502,7 +502,7 @@ class Operations(Calls):
 
         Needs the scope `cache:purge`.
 
-        - `id`: a blob id, a quilt patch id, or a CID of IPFS
+        - `id`: a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL
         - `force`: Also if it is pinned.
         - `idempotency_key`: the same request under the same key is one change
         """
@@ -612,7 +612,7 @@ class Operations(Calls):
             query={"cursor": cursor, "limit": limit, "vault": vault, "prefix": prefix, "q": q, "tag": tag, "blobId": blob_id, "trashed": trashed},
         )
 
-    def upload_files(self, body: Form) -> api.UploadedFiles:
+    def upload_files(self, body: Form, *, wait: str | None = None) -> api.UploadedFiles:
         """Store files
 
         A name that is there already gets a new version. Each file is on the disk of the control plane when this is
@@ -620,8 +620,11 @@ class Operations(Calls):
         stored all the same.
 
         Needs the scope `files:upload`.
+
+        - `wait`: Wait up to this long after the last byte, until the URLs of all files work on every edge or a file fails. Longer durations
+        are reduced to 25 s, and to one second less than `limits.call_timeout`. The response is 201 in every case.
         """
-        answer: api.UploadedFiles = self._call("POST", "/files", body=body)
+        answer: api.UploadedFiles = self._call("POST", "/files", query={"wait": wait}, body=body)
         return answer
 
     def delete_files(self, body: api.FileList) -> api.DeletedFiles:
@@ -715,6 +718,18 @@ class Operations(Calls):
         - `id`: its id
         """
         answer: api.ChangedFile = self._call("POST", f"/files/{quoted(id)}/restore")
+        return answer
+
+    def retry_file(self, id: str) -> api.File:
+        """Retry a failed upload
+
+        Queues every failed version of the file again, from the bytes that the control plane has retained. Storing them costs as usual.
+
+        Needs the scope `files:write`.
+
+        - `id`: the file's ID, or vault/name with %2F for each slash
+        """
+        answer: api.File = self._call("POST", f"/files/{quoted(id)}/retry")
         return answer
 
     def trash_file(self, id: str) -> api.ChangedFile:
@@ -863,8 +878,8 @@ class Operations(Calls):
     def purge(self, body: api.Invalidation, *, idempotency_key: str | None = None) -> api.Purged:
         """Remove bytes from every edge
 
-        Answered once it is in the log; the purge's receipt tells which node has applied it. What files are is looked up
-        when it is written there.
+        Answered once it is in the log; the purge's receipt tells which node has applied it. A purge of many files that takes
+        longer than 20 seconds returns `running: true` and continues in the background.
 
         Needs the scope `cache:purge`.
 
@@ -1172,7 +1187,7 @@ class Operations(Calls):
 
         Needs the scope `pins:write`.
 
-        - `id`: a blob id or a quilt patch id
+        - `id`: a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL
         - `idempotency_key`: the same request under the same key is one change
         """
         answer: api.Changed = self._call(
@@ -1187,7 +1202,7 @@ class Operations(Calls):
 
         Needs the scope `pins:read`.
 
-        - `id`: a blob id or a quilt patch id
+        - `id`: a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL
         """
         answer: api.Pin = self._call("GET", f"/pins/{quoted(id)}")
         return answer
@@ -1203,7 +1218,7 @@ class Operations(Calls):
 
         Needs the scope `pins:write`.
 
-        - `id`: a blob id or a quilt patch id
+        - `id`: a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL
         - `idempotency_key`: the same request under the same key is one change
         """
         answer: api.Changed = self._call(
@@ -1246,6 +1261,40 @@ class Operations(Calls):
         """
         answer: api.Receipt = self._call("GET", f"/purges/{quoted(id)}", query={"wait": wait})
         return answer
+
+    def list_reserved_names(
+        self,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+        owner: str | None = None,
+    ) -> Pages[api.ReservedName]:
+        """List reserved vault names
+
+        Returns the former names of renamed and deleted vaults, in name order. Requires a key that is not bound to vaults or owners.
+
+        Needs the scope `files:read`.
+
+        - `cursor`: `next` of the previous page.
+        - `limit`: Page size: 100 by default, 1,000 at most.
+        - `owner`: Only names that are reserved for this owner.
+        """
+        return self._list(
+            "GET",
+            "/reserved-names",
+            query={"cursor": cursor, "limit": limit, "owner": owner},
+        )
+
+    def release_reserved_name(self, id: str) -> None:
+        """Release a reserved vault name
+
+        Any owner can then take the name and serve files at its URLs. Requires a key that is not bound to vaults or owners.
+
+        Needs the scope `files:write`.
+
+        - `id`: the reserved name
+        """
+        self._call("DELETE", f"/reserved-names/{quoted(id)}")
 
     def sign_in(self) -> api.Me:
         """Sign in
@@ -1464,7 +1513,9 @@ class Operations(Calls):
         It counts at once, and ends invitations that the key made or accepted. What the member has got until then it has; of an encrypted
         vault the keys, too: give that new ones.
 
-        Needs the scope `files:write`.
+        A member of any role can leave by naming its own key, which only requires `files:read`. Removing another key requires `files:write`.
+
+        Needs the scope `files:write` or `files:read`.
 
         - `id`: the id or the name of the vault
         - `key`: The id or the name of the key.
@@ -1490,6 +1541,18 @@ class Operations(Calls):
         - `id`: the id or the name of the vault
         """
         answer: api.Member = self._call("POST", f"/vaults/{quoted(id)}/members", body=body)
+        return answer
+
+    def retry_uploads(self, id: str) -> api.RetriedUploads:
+        """Retry all failed uploads in a vault
+
+        Files in the trash are skipped. Storing the others costs as usual.
+
+        Needs the scope `files:write`.
+
+        - `id`: the vault's ID or name
+        """
+        answer: api.RetriedUploads = self._call("POST", f"/vaults/{quoted(id)}/retry")
         return answer
 
     def list_vault_secrets(self, id: str, *, recipient: str | None = None) -> Pages[api.Secret]:

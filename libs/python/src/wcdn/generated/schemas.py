@@ -197,7 +197,7 @@ class Version(TypedDict):
     cid: NotRequired[str | None]
     """What IPFS calls the same bytes; null if it was uploaded before that was noted, or elsewhere."""
     contentType: str
-    """By its content."""
+    """The declared type, else that of the file extension, else that of the first bytes."""
     costFrost: int
     """What it cost, in FROST: 10⁻⁹ WAL. 0 if Walrus had it already."""
     endEpoch: NotRequired[int | None]
@@ -426,8 +426,10 @@ class Emptied(TypedDict):
     """Files that were deleted with all their versions, and what has edges forget them."""
 
     changes: list[Change]
-    """One for each 10,000 files. The receipt of the last one tells of all."""
+    """The receipt of the last change covers all files."""
     files: int
+    running: NotRequired[bool]
+    """True if the operation continues in the background. Its receipt stays pending until it has finished."""
 
 
 class ErrorBody(TypedDict):
@@ -517,7 +519,7 @@ class FileForm(TypedDict):
     file: str
     """One or more, each with its name; "/" stands between folders."""
     tag: NotRequired[str]
-    """As many as you like, one in each field."""
+    """Up to 50, one in each field."""
     vault: str
     """The id or the name of the vault."""
 
@@ -688,7 +690,9 @@ class Invalidation(TypedDict):
     force: NotRequired[bool]
     """Also what is pinned. Pins stay, and their bytes are fetched anew."""
     ids: NotRequired[list[str] | None]
-    """Blob ids, quilt patch ids, or CIDs of IPFS, 100,000 at most. A patch stands for its whole quilt."""
+    """Blob IDs, quilt patch IDs, IPFS CIDs, or URLs (including named and signed URLs), 100,000 at most. Purging a patch
+    purges its whole quilt.
+    """
     owner: NotRequired[str | None]
     """Files in vaults of this owner."""
     pattern: NotRequired[str | None]
@@ -1420,6 +1424,8 @@ class Purged(TypedDict):
     matched: NotRequired[int | None]
     """Blobs that were removed, where files were named and not ids."""
     purge: Change
+    running: NotRequired[bool]
+    """True if the operation continues in the background. Its receipt stays pending until it has finished."""
 
 
 class Receipt(TypedDict):
@@ -1467,6 +1473,23 @@ class RegionTraffic(TypedDict):
     """Bodies that were not the blob."""
     region: str
     requests: int
+
+
+class ReservedName(TypedDict):
+    """The former name of a renamed or deleted vault. Only its owner can use it again."""
+
+    name: str
+    owner: str
+    reservedAt: NotRequired[str | None]
+    vaultId: str
+    """The vault that last had the name."""
+
+
+class RetriedUploads(TypedDict):
+    """The result of retrying the failed uploads of a vault."""
+
+    queued: int
+    """The number of uploads that were queued. Identical bytes count once."""
 
 
 class Revoked(TypedDict):
@@ -1658,7 +1681,7 @@ class Upload(TypedDict):
 
 
 class UploadedFiles(TypedDict):
-    """Files that were taken in."""
+    """The uploaded files, in the order of the form."""
 
     files: list[File]
 
