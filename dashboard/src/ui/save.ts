@@ -1,7 +1,10 @@
 /** Gives the reader a file to keep. */
 
 export function save(content: Blob, name: string): void {
-  const url = URL.createObjectURL(content);
+  // Without a byte order mark, Excel reads a CSV file in the system's legacy encoding.
+  const isCsv = name.endsWith(".csv");
+  const file = isCsv ? new Blob(["\ufeff", content], { type: content.type }) : content;
+  const url = URL.createObjectURL(file);
   const link = document.createElement("a");
   link.href = url;
   link.download = name;

@@ -127,6 +127,10 @@ export const answers: Answers = {
     each([id], (file) => ({ ...file, version }));
     return find(id);
   },
+  retryFile: ({ id }) => {
+    each([id], (file) => ({ ...file, status: "received", problem: null }));
+    return find(id);
+  },
   trashFiles: ({ body }) => ({
     results: each(body.files, (file) => ({ ...file, trashedAt: ago(0) })),
   }),

@@ -2,10 +2,14 @@
 
 import { Link } from "@tanstack/react-router";
 import type { Explanation, File, Version } from "@wcdn/client";
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { useCall } from "@/api/calls";
 import { useMay } from "@/api/session";
 import { quoted } from "@/format/shell";
+import { LinkDialog, targetOf } from "@/pages/files/link-dialog";
+import { words as fileWords } from "@/pages/files/words";
+import { useIsPublic } from "@/pages/uploads/links";
+import { Button } from "@/ui/button";
 import { CopyButton, CopyLine, Id } from "@/ui/copy";
 import { Facts } from "@/ui/facts";
 import { Bytes, Time } from "@/ui/figure";
@@ -29,6 +33,8 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
   const { version } = files;
   // A quilt is none of the files in it.
   const own = version?.blobId === id ? version : undefined;
+  const isPublic = useIsPublic();
+  const restricted = files.files?.filter((file) => !isPublic(file)) ?? [];
   const length = own?.size ?? held.length;
   const type = own?.contentType ?? held.contentType;
   return (
@@ -67,7 +73,7 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
             [words.pinned, pinned ? <PinnedBy key="pinned" id={id} /> : words.no],
             [words.blocked, blocked ? <BlockedBy key="blocked" id={id} /> : words.no],
             [words.ends, version?.endsAt ? <Ends key="ends" of={version} /> : undefined],
-            [words.url, url && <Address url={url} />],
+            [words.url, url && <Urls key="urls" url={url} id={id} restricted={restricted} />],
           ]}
         />
         {url && <CopyLine>{`curl -sSo blob ${quoted(url)}`}</CopyLine>}
@@ -143,6 +149,27 @@ function Ends({ of: { endsAt, endEpoch } }: { of: Version }) {
         <Time at={endsAt} ago />
         {epoch}
       </Note>
+    </>
+  );
+}
+
+/** Shows the blob ID URL. If a vault that is not public holds the blob, a signed URL is offered first. */
+function Urls({ url, id, restricted }: { url: string; id: string; restricted: readonly File[] }) {
+  const [isSigning, setSigning] = useState(false);
+  const maySign = useMay("createLink");
+  const file = restricted.find((file) => file.blobId === id && !file.trashedAt);
+  return (
+    <>
+      {file && maySign && (
+        <Button className="mb-1" onClick={() => setSigning(true)}>
+          {fileWords.link}
+        </Button>
+      )}
+      <Address url={url} />
+      {restricted.length > 0 && <Note>{fileWords.byIdWarning}</Note>}
+      {file && isSigning && (
+        <LinkDialog targets={[targetOf(file)]} close={() => setSigning(false)} />
+      )}
     </>
   );
 }

@@ -2,13 +2,12 @@
 
 import { useNavigate } from "@tanstack/react-router";
 import type { File } from "@wcdn/client";
-import { ArchiveRestore, FolderOutput, Link as LinkIcon, Trash2, X } from "lucide-react";
+import { ArchiveRestore, FolderOutput, Trash2, X } from "lucide-react";
 import { useState } from "react";
 import { useMay } from "@/api/session";
-import { useView } from "@/api/view";
 import { bytes, text, whole } from "@/format/numbers";
 import { quoted } from "@/format/shell";
-import { copyLinks, linkIn } from "@/pages/uploads/links";
+import { CopyLinks } from "@/pages/uploads/copy-links";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { changeMany } from "./change";
@@ -23,11 +22,9 @@ interface Props {
 
 export function Bulk({ files, clear, isTrash }: Props) {
   const [asked, setAsked] = useState<"delete" | "move">();
-  const { region } = useView();
   const navigate = useNavigate();
   const mayWrite = useMay("deleteFiles");
   const sum = (of: (file: File) => number) => files.reduce((all, it) => all + of(it), 0);
-  const links = files.flatMap(({ urls }) => linkIn(urls, region) ?? []);
   const run = (name: "trashFiles" | "restoreFiles" | "deleteFiles") => {
     setAsked(undefined);
     clear();
@@ -37,11 +34,9 @@ export function Bulk({ files, clear, isTrash }: Props) {
   return (
     <>
       <span className="mr-2 text-muted-foreground">{size}</span>
-      {links.length > 0 && (
-        <Button kind="bare" onClick={() => copyLinks(links)}>
-          <LinkIcon /> {words.copyLinks}
-        </Button>
-      )}
+      <CopyLinks files={files} isBare>
+        {words.copyLinks}
+      </CopyLinks>
       {mayWrite && !isTrash && (
         <>
           <Button kind="bare" onClick={() => setAsked("move")}>

@@ -10,7 +10,7 @@ import { useView } from "@/api/view";
 import { bytes, text } from "@/format/numbers";
 import { day, relative } from "@/format/times";
 import { visible } from "@/format/visible";
-import { linkIn } from "@/pages/uploads/links";
+import { linkIn, useIsPublic } from "@/pages/uploads/links";
 import { reasonOf } from "@/pages/uploads/told";
 import { regionsOf } from "@/pages/uploads/upload";
 import { Badge } from "@/ui/badge";
@@ -22,8 +22,9 @@ import { Notice } from "@/ui/notice";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { FileDialog } from "./file-dialog";
-import { LinkDialog } from "./link-dialog";
+import { LinkDialog, targetOf } from "./link-dialog";
 import { parted } from "./parted";
+import { RetryButton } from "./retry";
 import { useShow } from "./search";
 import { endsSoon } from "./sentence";
 import { Served } from "./table";
@@ -53,6 +54,13 @@ function Open({ file }: { file: File }) {
     useMay("updateFile"),
   ];
   const close = () => setAsked(undefined);
+  const isPublic = useIsPublic()(file);
+  const byId = file.problem ? undefined : linkIn(file.urls, region);
+  const sign = !file.trashedAt && mayLink && (
+    <Button onClick={() => setAsked("link")}>
+      <LinkIcon /> {words.link}
+    </Button>
+  );
   const { all, there } = regionsOf(file);
   const ends = file.endsAt ? new Date(file.endsAt) : undefined;
   const told = ends && words.about(day(ends), relative(ends));
@@ -64,8 +72,15 @@ function Open({ file }: { file: File }) {
             {visible(reasonOf(file))}
           </Notice>
         )}
+        {!isPublic && sign && (
+          <div className="grid justify-items-start gap-1.5">
+            <p className="text-xs text-muted-foreground">{words.notPublic}</p>
+            {sign}
+          </div>
+        )}
         <Address name={words.byName} url={linkIn(file.urlsByName, region)} />
-        {!file.problem && <Address name={words.byId} url={linkIn(file.urls, region)} />}
+        <Address name={words.byId} url={byId} />
+        {!isPublic && byId && <Notice tone="warn">{words.byIdWarning}</Notice>}
         <Facts
           of={[
             [
@@ -99,11 +114,8 @@ function Open({ file }: { file: File }) {
               <FileSearch /> {words.open}
             </Link>
           )}
-          {!file.trashedAt && mayLink && (
-            <Button onClick={() => setAsked("link")}>
-              <LinkIcon /> {words.link}
-            </Button>
-          )}
+          {isPublic && sign}
+          <RetryButton file={file} />
           {!file.trashedAt && mayWrite && (
             <Button onClick={() => setAsked("change")}>
               <Pencil /> {words.change}
@@ -112,9 +124,7 @@ function Open({ file }: { file: File }) {
         </div>
       </PanelBody>
       <Versions file={file} />
-      {asked === "link" && (
-        <LinkDialog vault={{ id: file.vaultId, name: file.vault }} path={file.name} close={close} />
-      )}
+      {asked === "link" && <LinkDialog targets={[targetOf(file)]} close={close} />}
       {asked === "change" && <FileDialog file={file} close={close} />}
     </>
   );

@@ -1,11 +1,14 @@
 /** Makes a link that ends: to a file, to a folder, or to a whole vault. */
 
-import type { Vault } from "@wcdn/client";
+import { useMutation } from "@tanstack/react-query";
+import type { File } from "@wcdn/client";
 import { useState } from "react";
-import { useChange } from "@/api/calls";
+import { type Gives, type Problem, request } from "@/api/calls";
+import { useView } from "@/api/view";
 import { wcdn } from "@/format/shell";
 import { moment, zoned } from "@/format/times";
 import { visible } from "@/format/visible";
+import { copyLinks, linkIn } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
 import { CopyButton, CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
@@ -14,26 +17,41 @@ import { Foreign } from "@/ui/foreign";
 import { Refused } from "@/ui/refused";
 import { words } from "./words";
 
-interface Props {
-  vault: Pick<Vault, "id" | "name">;
+interface Target {
+  /** The vault's name. */
+  vault: string;
   /** A file; a folder with "/" at its end; nothing for all that is in the vault. */
   path: string;
-  close: () => void;
 }
 
-export function LinkDialog({ vault, path, close }: Props) {
+export const targetOf = ({ vault, name }: File): Target => ({ vault, path: name });
+
+/** Signs one URL for each target. */
+export function LinkDialog({ targets, close }: { targets: readonly Target[]; close: () => void }) {
   const [expiresIn, setExpiresIn] = useState("1h");
   const [network, setNetwork] = useState("");
-  const make = useChange("createLink");
-  const body = { vault: vault.name, path, expiresIn, network: network.trim() || null };
-  const link = make.data;
+  const { region } = useView();
+  const make = useMutation<Gives<"createLink">[], Problem>({
+    mutationFn: async () => {
+      const links = [];
+      for (const target of targets) {
+        const body = { ...target, expiresIn, network: network.trim() || null };
+        links.push(await request("createLink", { body }));
+      }
+      return links;
+    },
+  });
+  const link = make.data?.[0];
+  const urls = make.data?.map(({ urls, path }) => linkIn(urls, region) ?? path) ?? [];
+  const [first] = targets;
+  const single = first && targets.length === 1 ? `${first.vault}/${first.path}` : undefined;
   const actions = (
     <>
       <Button kind="bare" onClick={close}>
         {words.close}
       </Button>
       {!link && (
-        <Button kind="main" disabled={make.isPending} onClick={() => make.mutate({ body })}>
+        <Button kind="main" disabled={make.isPending} onClick={() => make.mutate()}>
           {words.linkAction}
         </Button>
       )}
@@ -43,13 +61,17 @@ export function LinkDialog({ vault, path, close }: Props) {
     <Dialog isOpen close={close} title={words.linkTitle} actions={actions} isBinding={link != null}>
       <div>
         <span className="text-muted-foreground">{words.linkTo}</span>
-        <p className="break-words">{visible(`${vault.name}/${path}`)}</p>
+        <p className="break-words">{single ? visible(single) : words.fileCount(targets.length)}</p>
       </div>
       {make.error && <Refused error={make.error} />}
       {link ? (
         <>
           <p>{words.linkUntil(link.until ? zoned(moment(new Date(link.until))) : "")}</p>
-          <Addresses urls={link.urls} />
+          {single ? (
+            <Addresses urls={link.urls} />
+          ) : (
+            <Button onClick={() => copyLinks(urls)}>{words.copyLinks}</Button>
+          )}
         </>
       ) : (
         <>
@@ -77,12 +99,14 @@ export function LinkDialog({ vault, path, close }: Props) {
               />
             )}
           </Field>
-          <CopyLine>
-            {wcdn("link", [`${vault.name}/${path}`], {
-              for: expiresIn,
-              network: network.trim() || undefined,
-            })}
-          </CopyLine>
+          {single && (
+            <CopyLine>
+              {wcdn("link", [single], {
+                for: expiresIn,
+                network: network.trim() || undefined,
+              })}
+            </CopyLine>
+          )}
         </>
       )}
     </Dialog>

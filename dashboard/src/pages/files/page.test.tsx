@@ -82,10 +82,50 @@ describe("the page of files", () => {
 
   it("makes a link that ends", async () => {
     await visit("/files?vault=releases");
-    await userEvent.click(await screen.findByRole("button", { name: "Link that ends…" }));
-    await userEvent.selectOptions(screen.getByLabelText("Good for"), "a day");
-    await userEvent.click(screen.getByRole("button", { name: "Make link" }));
-    await screen.findByText(/Good until/);
+    await userEvent.click(await screen.findByRole("button", { name: "Signed URL…" }));
+    await userEvent.selectOptions(screen.getByLabelText("Valid for"), "a day");
+    await userEvent.click(screen.getByRole("button", { name: "Create URL" }));
+    await screen.findByText(/Valid until/);
     expect(screen.getAllByText(/\/cdn\/l\//).length).toBe(4);
+  });
+
+  const talks = [1, 2].map((at) => stored(at, `${at}.webm`, 1, { vault: "talks" }));
+
+  it.each([`/files?vault=talks&id=${talks[0]?.id}`, `/explorer?id=${talks[0]?.id}`])(
+    "offers a signed URL before the labelled blob ID URL of a restricted file at %s",
+    async (path) => {
+      await visit(path, { listFiles: () => ({ items: talks }), getFile: () => talks[0] as never });
+      const warning = await screen.findByText(/public and permanent/);
+      const sign = within(warning.closest("section") as HTMLElement).getByText("Signed URL…");
+      expect(sign.compareDocumentPosition(warning)).toBe(Node.DOCUMENT_POSITION_FOLLOWING);
+      await userEvent.click(sign);
+      expect(within(await screen.findByRole("dialog")).getByText("talks/1.webm")).toBeTruthy();
+    },
+  );
+
+  it("copies signed URLs for a selection of restricted files", async () => {
+    const user = userEvent.setup();
+    await visit("/files?vault=talks", { listFiles: () => ({ items: talks }) });
+    for (const box of await screen.findAllByRole("checkbox", { name: "Select" })) {
+      await user.click(box);
+    }
+    await user.click(screen.getByRole("button", { name: "Copy links" }));
+    const items = await screen.findAllByRole("menuitem");
+    expect(items.at(-1)?.textContent).toBe("By blob ID: public and permanent");
+    await user.click(items[0] as Element);
+    const dialog = within(await screen.findByRole("dialog"));
+    await user.click(dialog.getByRole("button", { name: "Create URL" }));
+    await user.click(await dialog.findByRole("button", { name: "Copy links" }));
+    expect(await navigator.clipboard.readText()).toMatch(
+      /\/cdn\/l\/.*1.webm\n.*\/cdn\/l\/.*2.webm$/,
+    );
+  });
+
+  it("retries a failed file", async () => {
+    await visit(`/files?vault=releases&id=${stored(8, "", 0).id}`);
+    await userEvent.click(await screen.findByRole("button", { name: "Retry" }));
+    await screen.findByText(/is queued for storage again/);
+    await waitFor(() => expect(screen.queryByRole("button", { name: "Retry" })).toBeNull());
+    expect(screen.queryByText(/public and permanent/)).toBeNull();
   });
 });

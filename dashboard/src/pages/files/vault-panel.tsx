@@ -52,7 +52,9 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
         </PanelBody>
       </Panel>
       {useMay("listMembers") && <Share vault={vault} />}
-      {asked === "link" && <LinkDialog vault={vault} path={prefix} close={close} />}
+      {asked === "link" && (
+        <LinkDialog targets={[{ vault: vault.name, path: prefix }]} close={close} />
+      )}
       {asked === "change" && <VaultDialog vault={vault} close={close} />}
     </>
   );

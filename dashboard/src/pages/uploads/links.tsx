@@ -1,10 +1,8 @@
 /** Links to what was uploaded, to copy: by name, which follows the file, and by id, which never changes. */
 
 import type { File as Stored } from "@wcdn/client";
-import { Link as LinkIcon } from "lucide-react";
-import { useView } from "@/api/view";
-import { Button } from "@/ui/button";
-import { Menu, MenuItem } from "@/ui/menu";
+import { useList } from "@/api/calls";
+import { useMay } from "@/api/session";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
@@ -20,24 +18,8 @@ export function copyLinks(links: readonly string[]): void {
   );
 }
 
-export function CopyLinks({ file, isPublic }: { file: Stored; isPublic: boolean }) {
-  const { region } = useView();
-  const byName = linkIn(file.urlsByName, region);
-  const byId = linkIn(file.urls, region);
-  if (!byName && !byId) return null;
-  const trigger = (
-    <Button kind="bare">
-      <LinkIcon /> <span className="@max-[480px]:sr-only">{words.copyLink}</span>
-    </Button>
-  );
-  return (
-    <Menu trigger={trigger}>
-      {byName && (
-        <MenuItem run={() => copyLinks([byName])}>
-          {isPublic ? words.byName : words.byNameClosed}
-        </MenuItem>
-      )}
-      {byId && <MenuItem run={() => copyLinks([byId])}>{words.byId}</MenuItem>}
-    </Menu>
-  );
+/** Returns a test for whether a file's vault is public. A vault that is not known counts as not public. */
+export function useIsPublic(): (file: Stored) => boolean {
+  const { items } = useList("listVaults", { limit: 1_000 }, { enabled: useMay("listVaults") });
+  return ({ vaultId }) => items?.find(({ id }) => id === vaultId)?.access === "public";
 }

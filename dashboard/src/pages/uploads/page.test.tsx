@@ -67,6 +67,27 @@ describe("the page of uploads", () => {
     later.mockRestore();
   });
 
+  it("retries a failed file, and then offers a signed URL first if its vault is not public", async () => {
+    const talk = stored(1, "talk", 4, { vault: "talks" });
+    let now = { ...talk, status: "failed" };
+    await visit("/uploads?vault=talks", {
+      getUpload: ({ id }) => ({ id, received: 4, file: now }),
+      retryFile: () => {
+        now = talk;
+        return { ...talk, status: "received" };
+      },
+    });
+    await waitFor(() => expect(input("files")).toBeTruthy());
+    await userEvent.upload(input("files"), file("talk"));
+    sending.get("talk")?.began("/api/v1/uploads/upl_1");
+    sending.get("talk")?.done();
+    await userEvent.click(await screen.findByRole("button", { name: "Retry" }));
+    await userEvent.click(await screen.findByRole("button", { name: "Copy link" }));
+    const [first, , last] = await screen.findAllByRole("menuitem");
+    expect(first?.textContent).toContain("Signed URL");
+    expect(last?.textContent).toContain("public and permanent");
+  });
+
   it("says why a file was refused, and tries again", async () => {
     await visit("/uploads?vault=releases");
     await waitFor(() => expect(input("files")).toBeTruthy());

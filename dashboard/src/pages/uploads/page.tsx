@@ -1,11 +1,10 @@
 /** Uploads: whether the tab can be closed, what needs somebody, and where the links are. */
 
 import { useNavigate } from "@tanstack/react-router";
-import { Link as LinkIcon, Pause, Play, Upload as UploadIcon } from "lucide-react";
+import { Pause, Play, Upload as UploadIcon } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useList } from "@/api/calls";
 import { useMay, useSession } from "@/api/session";
-import { useView } from "@/api/view";
 import { bytes, text } from "@/format/numbers";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
@@ -14,8 +13,8 @@ import { PageHeader } from "@/ui/page-header";
 import { Panel, PanelBody } from "@/ui/panel";
 import { Segments } from "@/ui/segments";
 import { Blank } from "@/ui/state-view";
+import { CopyLinks } from "./copy-links";
 import { useFollowed } from "./follow";
-import { copyLinks, linkIn } from "./links";
 import { pause, remove, resume, useUploads } from "./queue";
 import { progress } from "./sentence";
 import { Uploads } from "./table";
@@ -31,10 +30,6 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
   const uploads = useUploads((state) => state.uploads);
   useFollowed();
   const first = vaults.items?.find(({ encrypted }) => !encrypted) ?? vaults.items?.[0];
-  const open = useMemo(
-    () => new Set(vaults.items?.filter((it) => it.access === "public").map(({ id }) => id)),
-    [vaults.items],
-  );
   const { tone, sentence, detail } = progress(uploads);
   const choose = (vault: string) =>
     void navigate({ to: "/uploads", search: (known) => ({ ...known, vault }), replace: true });
@@ -54,19 +49,17 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
           choose={choose}
         />
       )}
-      <List uploads={uploads} open={open} />
+      <List uploads={uploads} />
     </>
   );
 }
 
 function Actions({ uploads }: { uploads: readonly Upload[] }) {
-  const { region } = useView();
   const idsOf = (...states: Upload["state"][]) =>
     uploads.filter(({ state }) => states.includes(state)).map(({ id }) => id);
   const going = idsOf("sending", "waiting");
   const paused = idsOf("paused");
   const stored = uploads.flatMap(({ file }) => (file?.status === "certified" ? file : []));
-  const links = stored.flatMap(({ urls }) => linkIn(urls, region) ?? []);
   return (
     <>
       {going.length > 0 && (
@@ -79,18 +72,14 @@ function Actions({ uploads }: { uploads: readonly Upload[] }) {
           <Play /> {words.resumeAll}
         </Button>
       )}
-      {links.length > 0 && (
-        <Button onClick={() => copyLinks(links)}>
-          <LinkIcon /> {words.copyLinks}
-        </Button>
-      )}
+      <CopyLinks files={stored}>{words.copyLinks}</CopyLinks>
     </>
   );
 }
 
 const STAGES: readonly Stage[] = ["under way", "needs you", "served"];
 
-function List({ uploads, open }: { uploads: readonly Upload[]; open: ReadonlySet<string> }) {
+function List({ uploads }: { uploads: readonly Upload[] }) {
   const [stage, setStage] = useState<Stage | "all">("all");
   const shown = useMemo(
     () => (stage === "all" ? uploads : uploads.filter((it) => stageOf(it) === stage)),
@@ -125,7 +114,7 @@ function List({ uploads, open }: { uploads: readonly Upload[]; open: ReadonlySet
     >
       <Sent uploads={uploads} />
       {shown.length > 0 ? (
-        <Uploads uploads={shown} open={open} />
+        <Uploads uploads={shown} />
       ) : (
         <PanelBody className="text-muted-foreground">{words.noneSo}</PanelBody>
       )}

@@ -71,7 +71,7 @@ describe("an upload", () => {
     const failed = { ...file, status: "failed", nextTryAt: null };
     expect(tell(upload({ state: "sent", file: failed }))).toMatchObject({
       tone: "bad",
-      detail: `${problem}. It is no longer tried: once that has changed, upload it again.`,
+      detail: `${problem}. Automatic retries have stopped. Fix the cause, then retry the file.`,
     });
   });
 

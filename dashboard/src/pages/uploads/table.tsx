@@ -5,6 +5,7 @@ import { useMemo } from "react";
 import { bytes, text } from "@/format/numbers";
 import { visible } from "@/format/visible";
 import { parted } from "@/pages/files/parted";
+import { RetryButton } from "@/pages/files/retry";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { cn } from "@/ui/classes";
@@ -12,8 +13,8 @@ import { type Column, DataTable } from "@/ui/data-table";
 import { Foreign } from "@/ui/foreign";
 import { toast } from "@/ui/toast";
 import { ChooseButton } from "./choose";
-import { CopyLinks } from "./links";
-import { goOn, pause, remove, resume } from "./queue";
+import { CopyLinks } from "./copy-links";
+import { change, goOn, pause, remove, resume } from "./queue";
 import { tell } from "./told";
 import { hasEnded, stageOf, type Upload } from "./upload";
 import { words } from "./words";
@@ -24,13 +25,7 @@ const LABEL = "@max-[480px]:sr-only";
 const idOf = ({ id }: Upload) => id;
 const needsYou = (upload: Upload) => stageOf(upload) === "needs you";
 
-interface Props {
-  uploads: readonly Upload[];
-  /** Ids of vaults whose files everybody gets by their names. */
-  open: ReadonlySet<string>;
-}
-
-export function Uploads({ uploads, open }: Props) {
+export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
   const columns = useMemo(
     (): Column<Upload>[] => [
       {
@@ -68,10 +63,10 @@ export function Uploads({ uploads, open }: Props) {
         id: "actions",
         head: "",
         isFigure: true,
-        cell: (upload) => <Actions of={upload} isPublic={open.has(upload.vaultId)} />,
+        cell: (upload) => <Actions of={upload} />,
       },
     ],
-    [open],
+    [],
   );
   return (
     <DataTable
@@ -118,7 +113,7 @@ function State({ of }: { of: Upload }) {
   );
 }
 
-function Actions({ of, isPublic }: { of: Upload; isPublic: boolean }) {
+function Actions({ of }: { of: Upload }) {
   const { id, state, file, name } = of;
   const chosen = (file: File | undefined) => {
     if (file && !goOn(of, file)) toast.failed(words.another(visible(name)));
@@ -136,6 +131,7 @@ function Actions({ of, isPublic }: { of: Upload; isPublic: boolean }) {
           <Play /> <span className={LABEL}>{words.resume}</span>
         </Button>
       )}
+      {file && <RetryButton file={file} done={(file) => change(new Map([[id, { file }]]))} />}
       {(state === "lost" || isNotStored) && (
         <ChooseButton what="file" choose={([first]) => chosen(first?.file)}>
           <FileUp /> <span className={LABEL}>{words.chooseFile}</span>
@@ -146,7 +142,11 @@ function Actions({ of, isPublic }: { of: Upload; isPublic: boolean }) {
           <RotateCw /> <span className={LABEL}>{words.tryAgain}</span>
         </Button>
       )}
-      {file?.status === "certified" && <CopyLinks file={file} isPublic={isPublic} />}
+      {file?.status === "certified" && (
+        <CopyLinks files={[file]} isBare>
+          <span className={LABEL}>{words.copyLink}</span>
+        </CopyLinks>
+      )}
       {(needsYou(of) || state === "paused") && (
         <Button kind="bare" size="icon" aria-label={words.remove} onClick={() => remove([id])}>
           <X />

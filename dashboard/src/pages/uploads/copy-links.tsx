@@ -1,0 +1,53 @@
+/** The "Copy link" control. For a vault that is not public, it offers a signed URL first. */
+
+import type { File as Stored } from "@wcdn/client";
+import { Link as LinkIcon } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { useMay } from "@/api/session";
+import { useView } from "@/api/view";
+import { LinkDialog, targetOf } from "@/pages/files/link-dialog";
+import { Button } from "@/ui/button";
+import { Menu, MenuItem } from "@/ui/menu";
+import { copyLinks, linkIn, useIsPublic } from "./links";
+import { words } from "./words";
+
+interface Props {
+  files: readonly Stored[];
+  isBare?: boolean;
+  /** The button's label. */
+  children: ReactNode;
+}
+
+export function CopyLinks({ files, isBare = false, children }: Props) {
+  const [isSigning, setSigning] = useState(false);
+  const { region } = useView();
+  const isPublic = files.every(useIsPublic());
+  const named = files.filter(({ trashedAt }) => !trashedAt);
+  const maySign = useMay("createLink") && named.length > 0;
+  const byName = named.flatMap(({ urlsByName }) => linkIn(urlsByName, region) ?? []);
+  const byId = files.flatMap(({ urls }) => linkIn(urls, region) ?? []);
+  if (byName.length === 0 && byId.length === 0) return null;
+  const trigger = (
+    <Button {...(isBare && { kind: "bare" as const })}>
+      <LinkIcon /> {children}
+    </Button>
+  );
+  return (
+    <>
+      <Menu trigger={trigger}>
+        {!isPublic && maySign && <MenuItem run={() => setSigning(true)}>{words.signed}</MenuItem>}
+        {byName.length > 0 && (
+          <MenuItem run={() => copyLinks(byName)}>
+            {isPublic ? words.byName : words.byNameClosed}
+          </MenuItem>
+        )}
+        {byId.length > 0 && (
+          <MenuItem run={() => copyLinks(byId)}>
+            {isPublic ? words.byId : words.byIdClosed}
+          </MenuItem>
+        )}
+      </Menu>
+      {isSigning && <LinkDialog targets={named.map(targetOf)} close={() => setSigning(false)} />}
+    </>
+  );
+}
