@@ -2,7 +2,9 @@
 
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
+import type { File } from "./generated/schemas.js";
 import { type Message, messages } from "./messages.js";
+import { type UploadOptions, upload, type WaitOptions, waitForFile } from "./uploads.js";
 
 /** Whom to ask, and as whom. */
 export interface Settings {
@@ -82,6 +84,31 @@ export class Client {
     } catch (error) {
       throw cut(error, options);
     }
+  }
+
+  /**
+   * Uploads a file in one request. With `wait`, it resolves once the file's URLs work; see `waitForFile`.
+   *
+   * @param name the file's name in the vault, with its folders
+   */
+  upload(
+    vault: string,
+    content: Blob | Uint8Array | string,
+    name: string,
+    options: UploadOptions = {},
+  ): Promise<File> {
+    return upload(this, vault, content, name, options);
+  }
+
+  /**
+   * Waits until Walrus stores a file and edges serve it, and returns the updated file. Transient errors are retried. Needs the
+   * scope `files:read`.
+   *
+   * @throws {UploadFailed} if the file has failed or expired
+   * @throws {WaitTimeout} if it is not served in time
+   */
+  waitForFile(file: File, options: WaitOptions = {}): Promise<File> {
+    return waitForFile(this, file, options);
   }
 
   async #send(name: keyof Operations, takes: object, options?: Options): Promise<Response> {

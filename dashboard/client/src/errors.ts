@@ -1,6 +1,6 @@
 /** What can go wrong with a call. */
 
-import type { FieldProblem, ProblemDocument } from "./generated/schemas.js";
+import type { FieldProblem, File, ProblemDocument } from "./generated/schemas.js";
 
 /** The control plane answered that it cannot be done. */
 export class ApiError extends Error {
@@ -44,5 +44,34 @@ export class Unreachable extends Error {
 
   constructor(cause: unknown) {
     super("the control plane does not answer", { cause });
+  }
+}
+
+/** The file was uploaded, but Walrus does not store it. */
+export class UploadFailed extends Error {
+  override readonly name = "UploadFailed";
+
+  constructor(readonly file: File) {
+    super(
+      `${file.vault}/${file.name} has ${file.status}${file.problem ? `: ${file.problem}` : ""}`,
+    );
+  }
+}
+
+/** The file is not served yet. The control plane keeps trying, so do not upload it again. */
+export class WaitTimeout extends Error {
+  override readonly name = "WaitTimeout";
+
+  constructor(
+    readonly file: File,
+    cause?: unknown,
+  ) {
+    const state = `${file.status}${file.problem ? `: ${file.problem}` : ""}`;
+    super(
+      `${file.vault}/${file.name} is not served yet (${state}); call waitForFile to wait longer`,
+      {
+        cause,
+      },
+    );
   }
 }

@@ -1,8 +1,10 @@
 /** A typed client of the WCDN control plane, for browsers and programs. */
 
 export { Client, type Settings, type Taken } from "./client.js";
-export { ApiError, Unreachable } from "./errors.js";
+export { ApiError, Unreachable, UploadFailed, WaitTimeout } from "./errors.js";
 export { OPERATIONS, type Operations } from "./generated/operations.js";
 export type * from "./generated/schemas.js";
 export type { LiveNode, LiveTraffic, NodeLoad } from "./live.js";
 export type { Message } from "./messages.js";
+export { type SignOptions, signUrl } from "./signing.js";
+export type { UploadOptions, WaitOptions } from "./uploads.js";

@@ -3,6 +3,7 @@
 use std::{fs, path::Path};
 
 use tokio::process::Command;
+use wcdn_proto::Span;
 use wcdn_tests::{Fleet, bytes, tools::tool};
 
 use crate::desk::{Desk, printed, script};
@@ -46,6 +47,27 @@ async fn examples_of_our_client_in_python() {
     python.arg(script("readme.py")).arg(format!("{PACKAGE}/README.md"));
     let said = printed(python.arg(format!("http://{}", control_plane.http))).await;
     assert!(said.contains("2000000 2000000\n2000000\n"), "it is sent, and served: {said}");
+    assert!(said.contains("b'42 EUR'"), "the signed URL works: {said}");
+}
+
+/// Runs a `wait_and_sign` script against a fleet that gives up on a file soon.
+pub(crate) async fn wait_and_sign(script: &mut Command) {
+    let fleet = Fleet::with(|topology| {
+        topology.control_plane = true;
+        topology.control.storing.retry_after = Span::millis(50);
+        topology.control.storing.give_up_after = Span::secs(3);
+    })
+    .await;
+    fleet.operator().sees(3).await;
+    let control_plane = fleet.cluster.control_plane().unwrap();
+    let url = format!("http://{}", control_plane.http);
+    printed(script.args([&url, &control_plane.key, &fleet.publisher()])).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_python_client_waits_for_uploads_and_signs_urls() {
+    let home = tempfile::tempdir().unwrap();
+    wait_and_sign(with_client(home.path()).await.arg(script("wait_and_sign.py"))).await;
 }
 
 #[tokio::test]
@@ -58,7 +80,13 @@ async fn parts_of_our_client_in_python() {
 /// The program that uses it here is checked with it: its types are for such.
 #[tokio::test]
 async fn our_client_in_python_is_typed() {
-    let all = ["generate.py", "src", "tests", "../../tests/clients/client.py"];
+    let all = [
+        "generate.py",
+        "src",
+        "tests",
+        "../../tests/clients/client.py",
+        "../../tests/clients/wait_and_sign.py",
+    ];
     for check in [
         &["mypy", "--cache-dir", "/dev/null"][..],
         &["ruff", "check", "--no-cache", "--config", "pyproject.toml"],

@@ -5,7 +5,10 @@ use std::{fs, path::Path};
 use tokio::process::Command;
 use wcdn_tests::Fleet;
 
-use crate::desk::{printed, script};
+use crate::{
+    desk::{printed, script},
+    python::wait_and_sign,
+};
 
 const DASHBOARD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../dashboard");
 
@@ -35,7 +38,16 @@ async fn examples_of_our_client_in_typescript() {
     node.current_dir(&home).env("WCDN_API_KEY", &control_plane.key);
     node.arg(script("readme.mjs")).arg(format!("{DASHBOARD}/client/README.md"));
     let said = printed(node.arg(format!("http://{}", control_plane.http))).await;
-    for told in ["on every edge: true\n", "cat.txt ", "begin {"] {
+    for told in ["on every edge: true\n", "cat.txt a cat\n", "42 EUR\n", "begin {"] {
         assert!(said.contains(told), "{told:?}: {said}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_typescript_client_waits_for_uploads_and_signs_urls() {
+    let home = tempfile::tempdir().unwrap();
+    install_client(home.path()).await;
+    // Imports are resolved next to the script.
+    fs::copy(script("wait_and_sign.mjs"), home.path().join("main.mjs")).unwrap();
+    wait_and_sign(Command::new("node").arg(home.path().join("main.mjs"))).await;
 }

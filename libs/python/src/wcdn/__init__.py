@@ -2,11 +2,12 @@
 
 from .calls import etag
 from .client import Client
-from .errors import ApiError, Unreachable
+from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
 from .forms import Form, FormFile
 from .generated import schemas
 from .messages import Message
 from .pages import Pages
+from .signing import sign_url
 from .uploads import Progress
 
 __all__ = [
@@ -18,6 +19,9 @@ __all__ = [
     "Pages",
     "Progress",
     "Unreachable",
+    "UploadFailed",
+    "WaitTimeout",
     "etag",
     "schemas",
+    "sign_url",
 ]

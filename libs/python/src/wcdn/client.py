@@ -1,18 +1,27 @@
 """The client: every call of the API, and uploads of any size."""
 
+import math
 import os
+import time
 from collections.abc import Iterable
 from contextlib import nullcontext
 from io import SEEK_END, BytesIO
 from typing import BinaryIO
 
+from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
 from .forms import Form, FormFile
 from .generated.operations import Operations
 from .generated.schemas import File
-from .uploads import Listener, Progress, Upload
+from .uploads import Listener, Progress, Upload, is_passing
 
 FORM_BYTES = 1 << 20
 """What is sent by one request: to send it again costs less than to ask where to go on."""
+
+MAX_WAIT_S = 25.0
+"""The longest that the control plane holds one request."""
+
+PAUSE_S = 0.5
+"""Pause between requests, in case the control plane responds early."""
 
 
 class Client(Operations):
@@ -29,6 +38,7 @@ class Client(Operations):
         content_type: str | None = None,
         progress: Listener | None = None,
         resume: str | None = None,
+        wait: float | None = None,
     ) -> File:
         """Uploads a file, of which more than 1 MiB survives a broken line.
 
@@ -37,7 +47,10 @@ class Client(Operations):
         - `epochs`: for how many Walrus keeps it, if it is not what the vault has
         - `progress`: hears how far it is
         - `resume`: an upload that broke off: `Unreachable.upload`, or `Progress.upload`
+        - `wait`: wait up to this many seconds until the file's URLs work; see `wait_for_file`
         """
+        if wait is not None:
+            check_seconds(wait)
         if isinstance(source, str | os.PathLike):
             name = name or os.path.basename(source)
         if not name:
@@ -48,10 +61,14 @@ class Client(Operations):
             if length is not None and length <= FORM_BYTES and resume is None:
                 file = FormFile(name, stream.read(), content_type)
                 form = Form(vault=vault, tag=tags, epochs=epochs or (), file=file)
-                (stored,) = self.upload_files(form)["files"]
+                start = time.monotonic()
+                held = None if wait is None else duration(min(wait, MAX_WAIT_S))
+                (stored,) = self.upload_files(form, wait=held)["files"]
                 if progress:
                     progress(Progress(length, length, None))
-                return stored
+                if wait is None or is_stored(stored):
+                    return stored
+                return self.wait_for_file(stored, max(0, start + wait - time.monotonic()))
             upload = Upload(self, stream, length, progress)
             if resume:
                 upload.resume(resume)
@@ -59,7 +76,50 @@ class Client(Operations):
                 said = {"vault": vault, "filename": name, "tags": ",".join(tags)}
                 said |= {"epochs": str(epochs or ""), "filetype": content_type or ""}
                 upload.begin({name: it for name, it in said.items() if it})
-            return upload.finish()
+            stored = upload.finish()
+        return stored if wait is None else self.wait_for_file(stored, wait)
+
+    def wait_for_file(self, file: File, timeout: float = 300) -> File:
+        """Waits until Walrus stores a file and edges serve it. Returns the updated file.
+
+        Raises `UploadFailed` if the file has failed or expired, and `WaitTimeout` after `timeout`
+        seconds. Transient errors are retried until then. Needs the scope `files:read`.
+        """
+        check_seconds(timeout)
+        deadline = time.monotonic() + timeout
+        while True:
+            pause, cause = PAUSE_S, None
+            held = min(deadline - time.monotonic(), MAX_WAIT_S, self._timeout / 2)
+            try:
+                file = self.get_file(file["id"], wait=duration(held))
+                if is_stored(file):
+                    return file
+            except (ApiError, Unreachable) as error:
+                if not is_passing(error):
+                    raise
+                pause, cause = max(pause, getattr(error, "retry_after", None) or 0), error
+            left = deadline - time.monotonic()
+            if left <= 0:
+                raise WaitTimeout(file) from cause
+            time.sleep(min(pause, left))
+
+
+def is_stored(file: File) -> bool:
+    """Returns whether Walrus stores the file. Raises `UploadFailed` if it has failed or expired."""
+    if file["status"] in ("failed", "expired"):
+        raise UploadFailed(file)
+    return file["status"] == "certified"
+
+
+def check_seconds(seconds: float) -> None:
+    """Rejects `wait=True` too, which would mean one second."""
+    if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not seconds >= 0:
+        raise ValueError(f"the time to wait is {seconds!r}; use a number of seconds")
+
+
+def duration(seconds: float) -> str:
+    """Formats seconds for the `wait` parameter."""
+    return f"{max(1, math.ceil(seconds * 1000))}ms"
 
 
 def opened(source: str | os.PathLike[str] | bytes | BinaryIO) -> nullcontext[BinaryIO] | BinaryIO:

@@ -3,7 +3,7 @@
 import json
 from http.client import HTTPResponse
 
-from .generated.schemas import FieldProblem
+from .generated.schemas import FieldProblem, File
 
 
 class ApiError(Exception):
@@ -65,3 +65,32 @@ class Unreachable(ConnectionError):
 
     def __init__(self, cause: object) -> None:
         super().__init__(f"the control plane does not answer: {cause}")
+
+
+class UploadFailed(Exception):
+    """The file was uploaded, but Walrus does not store it."""
+
+    def __init__(self, file: File) -> None:
+        super().__init__(file)
+        self.file = file
+
+    def __str__(self) -> str:
+        return f"{self.file['vault']}/{self.file['name']} has {state_of(self.file)}"
+
+
+class WaitTimeout(TimeoutError):
+    """The file is not served yet. The control plane keeps trying, so do not upload it again."""
+
+    def __init__(self, file: File) -> None:
+        super().__init__(file)
+        self.file = file
+
+    def __str__(self) -> str:
+        name, state = f"{self.file['vault']}/{self.file['name']}", state_of(self.file)
+        return f"{name} is not served yet ({state}); call wait_for_file to wait longer"
+
+
+def state_of(file: File) -> str:
+    """Returns a file's status, with the reason if there is one."""
+    problem = file.get("problem")
+    return f"{file['status']}: {problem}" if problem else file["status"]

@@ -1,0 +1,93 @@
+/** Signed URLs, created without a request to the control plane. */
+
+import type { LinkSecret } from "./generated/schemas.js";
+
+export interface SignOptions {
+  /** Such as "https://cdn.example.com". Without it, the result is a path for any edge. */
+  edge?: string | undefined;
+  /** Seconds from now, or a time. The default is one hour. */
+  expires?: number | Date | undefined;
+  /** The only address or network that may use the URL, such as "203.0.113.0/24". */
+  network?: string | undefined;
+  /** Allow only HEAD requests. */
+  headOnly?: boolean | undefined;
+}
+
+const MAX_FOLDER_DEPTH = 255;
+const MAX_SECONDS = 3_653 * 86_400;
+const NOT_SEGMENTS = ["", ".", ".."];
+
+/**
+ * Returns a signed URL for a file or a folder. Call it on a server: the secret opens the whole vault.
+ *
+ * @param secret the result of `getLinkSecret` for this vault
+ * @param vault the vault's name or ID
+ * @param path not percent-encoded; a folder ends with "/", and "" is the whole vault
+ * @throws {RangeError} if an argument cannot be part of a valid URL
+ */
+export async function signUrl(
+  secret: LinkSecret,
+  vault: string,
+  path: string,
+  { edge = "", expires = 3_600, network, headOnly }: SignOptions = {},
+): Promise<string> {
+  if (!/^[0-9a-f]{64}$/i.test(secret.secret)) {
+    throw new RangeError("secret must have 64 hexadecimal digits; use getLinkSecret");
+  }
+  if (NOT_SEGMENTS.includes(vault)) {
+    throw new RangeError(`vault "${vault}" cannot be part of a URL; use the vault's ID`);
+  }
+  const isFolder = path === "" || path.endsWith("/");
+  const signed = path.replace(/\/$/, "").normalize("NFC");
+  const parts = signed ? signed.split("/") : [];
+  if (parts.some((part) => NOT_SEGMENTS.includes(part))) {
+    throw new RangeError(`path "${path}" has an empty, "." or ".." segment; omit any leading "/"`);
+  }
+  if (isFolder && parts.length > MAX_FOLDER_DEPTH) {
+    throw new RangeError(`path has ${parts.length} folders; the limit is ${MAX_FOLDER_DEPTH}`);
+  }
+  const now = Date.now() / 1_000;
+  const until = expires instanceof Date ? expires.getTime() / 1_000 : now + expires;
+  if (!(now < until && until < now + MAX_SECONDS)) {
+    throw new RangeError(`expires is ${expires}; use seconds or a Date within the next ten years`);
+  }
+
+  let fields = `${Math.floor(until)}~${secret.number}~${isFolder ? `d${parts.length}` : "f"}`;
+  if (headOnly) fields += "~h";
+  if (network !== undefined) fields += `~n${canonical(network)}`;
+  const signature = await hmac(secret.secret, `wcdn link 1\n${fields}\n${signed}`);
+  const location = [vault, ...parts].map(encode).join("/");
+  return `${edge.replace(/\/+$/, "")}/cdn/l/${fields}~${signature}/${location}${isFolder ? "/" : ""}`;
+}
+
+/** Returns HMAC-SHA-256 in base64url without padding. */
+async function hmac(hex: string, text: string): Promise<string> {
+  const bytes = Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+  const algorithm = { name: "HMAC", hash: "SHA-256" };
+  const key = await crypto.subtle.importKey("raw", bytes, algorithm, false, ["sign"]);
+  const digest = await crypto.subtle.sign("HMAC", key, new TextEncoder().encode(text));
+  const base64 = btoa(String.fromCharCode(...new Uint8Array(digest)));
+  return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+}
+
+/** Writes a network in the only spelling that edges accept. The URL parser compresses IPv6 addresses the same way. */
+function canonical(network: string): string {
+  const [, address = "", prefix] = /^([0-9a-f:.]+)(?:\/(\d{1,3}))?$/i.exec(network) ?? [];
+  const isV6 = address.includes(":");
+  const url = isV6 ? `http://[${address}]` : `http://${address}`;
+  const host = URL.canParse(url) ? new URL(url).hostname : "";
+  const bits = isV6 ? 128 : 32;
+  const length = prefix === undefined ? bits : Number(prefix);
+  const isAddress = isV6 ? host !== "" : host === address && /^[\d.]+$/.test(host);
+  if (!isAddress || length > bits) {
+    throw new RangeError(
+      `network "${network}" is not an IP address or a range like 203.0.113.0/24`,
+    );
+  }
+  return `${host.replace(/[[\]]/g, "")}_${length}`;
+}
+
+function encode(segment: string): string {
+  const percent = (character: string) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`;
+  return encodeURIComponent(segment).replace(/[!'()*]/g, percent);
+}

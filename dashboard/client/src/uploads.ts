@@ -1,0 +1,109 @@
+/** Uploading a file, and waiting until edges serve it. */
+
+import type { Client } from "./client.js";
+import { ApiError, Unreachable, UploadFailed, WaitTimeout } from "./errors.js";
+import type { File } from "./generated/schemas.js";
+
+export interface WaitOptions {
+  /** Seconds until `WaitTimeout` is thrown. The default is 300. */
+  timeout?: number | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+export interface UploadOptions {
+  tags?: readonly string[] | undefined;
+  /** Number of Walrus epochs to store the file for. The default is the vault's. */
+  epochs?: number | undefined;
+  /** The default is the type of the `Blob`, then the extension of the name. */
+  contentType?: string | undefined;
+  /** Wait up to this many seconds until the file's URLs work. By default the upload does not wait. */
+  wait?: number | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+/** The longest that the control plane holds one request. */
+const MAX_WAIT_MS = 25_000;
+
+/** Pause between requests, in case the control plane responds early. */
+const PAUSE_MS = 500;
+
+/** Implements `Client.upload`. */
+export async function upload(
+  client: Client,
+  vault: string,
+  content: Blob | Uint8Array | string,
+  name: string,
+  { tags = [], epochs, contentType, wait, signal }: UploadOptions,
+): Promise<File> {
+  const body = new FormData();
+  body.append("vault", vault);
+  for (const tag of tags) body.append("tag", tag);
+  if (epochs !== undefined) body.append("epochs", String(epochs));
+  const type = contentType ?? (content instanceof Blob ? content.type : "");
+  body.append("file", new Blob([content as Blob], { type }), name);
+  const deadline = wait === undefined ? undefined : deadlineIn(wait);
+  const takes = deadline === undefined ? { body } : { body, wait: serverWait(deadline) };
+  const file = (await client.call("uploadFiles", takes, { signal })).files[0] as File;
+  if (deadline === undefined || isStored(file)) return file;
+  const timeout = Math.max(0, deadline - performance.now()) / 1_000;
+  return waitForFile(client, file, { timeout, signal });
+}
+
+/** Implements `Client.waitForFile`. */
+export async function waitForFile(
+  client: Client,
+  first: File,
+  { timeout = 300, signal }: WaitOptions,
+): Promise<File> {
+  const deadline = deadlineIn(timeout);
+  let file = first;
+  while (true) {
+    let pause = PAUSE_MS;
+    let cause: unknown;
+    try {
+      file = await client.call("getFile", { id: file.id, wait: serverWait(deadline) }, { signal });
+      if (isStored(file)) return file;
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      if (error instanceof ApiError) pause = Math.max(pause, (error.retryAfter ?? 0) * 1_000);
+      cause = error;
+    }
+    const left = deadline - performance.now();
+    if (left <= 0) throw new WaitTimeout(file, cause);
+    await sleep(Math.min(pause, left), signal);
+  }
+}
+
+function isStored(file: File): boolean {
+  if (file.status === "failed" || file.status === "expired") throw new UploadFailed(file);
+  return file.status === "certified";
+}
+
+function isTransient(error: unknown): boolean {
+  if (error instanceof Unreachable) return true;
+  return error instanceof ApiError && [429, 502, 503, 504].includes(error.status);
+}
+
+function deadlineIn(seconds: number): number {
+  if (typeof seconds !== "number" || !(seconds >= 0)) {
+    throw new RangeError(`the time to wait is ${seconds}; use a number of seconds`);
+  }
+  return performance.now() + seconds * 1_000;
+}
+
+function serverWait(deadline: number): string {
+  return `${Math.ceil(Math.max(1, Math.min(MAX_WAIT_MS, deadline - performance.now())))}ms`;
+}
+
+/** Resolves early on abort; the next request then rejects. */
+function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    signal?.addEventListener("abort", end);
+  });
+}

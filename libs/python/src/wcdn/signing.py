@@ -1,0 +1,64 @@
+"""Signed URLs, created without a request to the control plane."""
+
+import hmac
+import re
+import time
+import unicodedata
+from base64 import urlsafe_b64encode
+from datetime import datetime
+from ipaddress import ip_network
+from urllib.parse import quote
+
+from .generated.schemas import LinkSecret
+
+MAX_FOLDER_DEPTH = 255
+
+
+def sign_url(
+    secret: LinkSecret,
+    vault: str,
+    path: str,
+    *,
+    edge: str = "",
+    expires: float | datetime = 3600,
+    network: str | None = None,
+    head_only: bool = False,
+) -> str:
+    """Returns a signed URL for a file or a folder.
+
+    - `secret`: the result of `Client.get_link_secret` for this vault
+    - `vault`: the vault's name or ID
+    - `path`: not percent-encoded; a folder ends with "/", and "" is the whole vault
+    - `edge`: such as "https://cdn.example.com"; without it, the result is a path for any edge
+    - `expires`: seconds from now, or a time
+    - `network`: the only address or network that may use the URL, such as "203.0.113.0/24"
+    - `head_only`: allow only HEAD requests
+
+    Raises `ValueError` if an argument cannot be part of a valid URL.
+    """
+    if not re.fullmatch("[0-9a-fA-F]{64}", secret["secret"]):
+        raise ValueError("secret must have 64 hexadecimal digits; use get_link_secret")
+    if vault in ("", ".", ".."):
+        raise ValueError(f"vault {vault!r} cannot be part of a URL; use the vault's ID")
+    is_folder = path == "" or path.endswith("/")
+    signed = unicodedata.normalize("NFC", path.removesuffix("/"))
+    parts = signed.split("/") if signed else []
+    if any(part in ("", ".", "..") for part in parts):
+        raise ValueError(f'path {path!r} has an empty, "." or ".." segment; omit any leading "/"')
+    if is_folder and len(parts) > MAX_FOLDER_DEPTH:
+        raise ValueError(f"path has {len(parts)} folders; the limit is {MAX_FOLDER_DEPTH}")
+    now = time.time()
+    until = expires.timestamp() if isinstance(expires, datetime) else now + expires
+    if not now < until < now + 3653 * 86400:
+        raise ValueError(f"expires is {expires}; use seconds or a time within the next ten years")
+
+    fields = f"{int(until)}~{secret['number']}~{f'd{len(parts)}' if is_folder else 'f'}"
+    if head_only:
+        fields += "~h"
+    if network is not None:
+        fields += "~n" + str(ip_network(network, strict=False)).replace("/", "_")
+    text = f"wcdn link 1\n{fields}\n{signed}".encode()
+    digest = hmac.digest(bytes.fromhex(secret["secret"]), text, "sha256")
+    signature = urlsafe_b64encode(digest).decode().rstrip("=")
+    location = "/".join(quote(part, safe="") for part in [vault, *parts])
+    return f"{edge.rstrip('/')}/cdn/l/{fields}~{signature}/{location}{'/' if is_folder else ''}"

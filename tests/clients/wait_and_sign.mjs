@@ -1,0 +1,53 @@
+// Tests upload-and-wait and local URL signing against a running fleet.
+//
+// node wait_and_sign.mjs URL KEY PUBLISHER
+import assert from "node:assert/strict";
+import { Client, signUrl, UploadFailed, WaitTimeout } from "@wcdn/client";
+
+const [url, key, publisher] = process.argv.slice(2);
+const wcdn = new Client({ url, key });
+const [vault, name] = ["Büro", "Grüße/it's 100% (日本)?#+.txt"];
+
+/** Returns the body, or the status of an error. */
+async function get(url, init) {
+  const response = await fetch(url, init);
+  return response.ok ? response.text() : response.status;
+}
+
+await wcdn.call("createVault", { body: { name: vault, access: "private" } });
+const secret = await wcdn.call("getLinkSecret", { id: vault });
+const file = await wcdn.upload(vault, Buffer.from("hello"), name, { tags: ["a"], wait: 100 });
+assert.deepEqual([file.name, file.tags, Object.keys(file.urls).length], [name, ["a"], 3]);
+let edge;
+const sign = (path, options) => signUrl(secret, vault, path, { edge, ...options });
+for (const byId of Object.values(file.urls)) {
+  edge = new URL(byId).origin;
+  assert.equal(await get(await sign(name)), "hello");
+  assert.equal(await get(byId), "hello");
+}
+
+assert.equal(await get(await sign(name.normalize("NFD"))), "hello");
+const [folder, last] = [await sign("Grüße/"), encodeURIComponent(name.split("/")[1])];
+assert.equal(await get(folder + last), "hello");
+assert.equal(await get(`${folder}../other.txt`), 403);
+assert.equal(await get(`${await sign("")}Grüße/${last}`), "hello");
+const head = await sign(name, { headOnly: true, network: "127.0.0.1" });
+assert.deepEqual([await get(head, { method: "HEAD" }), await get(head)], ["", 403]);
+assert.equal(await get(await sign(name, { network: "203.0.113.0/24" })), 403);
+
+const [expires, network] = [new Date(Date.now() + 86_400_000), "2001:0DB8:0::/32"];
+for (const path of [name, "Grüße/a/", ""]) {
+  const body = { vault, path, until: expires.toISOString(), network };
+  const link = await wcdn.call("createLink", { body });
+  assert.equal(await signUrl(secret, vault, path, { expires, network }), link.path);
+}
+for (const path of ["/a", "a/../b"]) await assert.rejects(sign(path), RangeError);
+for (const expires of [-1, Date.now()]) await assert.rejects(sign("a", { expires }), RangeError);
+for (const network of ["", "1.2.3", "abc", "1.2.3.4/33", ":::"]) {
+  await assert.rejects(sign("a", { network }), RangeError);
+}
+
+await get(`${publisher}/_faults`, { method: "PUT", body: '{"refuse": true}' });
+const timeout = await wcdn.upload(vault, "never", "never.txt", { wait: 0 }).catch((error) => error);
+assert(timeout instanceof WaitTimeout, timeout);
+await assert.rejects(wcdn.waitForFile(timeout.file, { timeout: 100 }), UploadFailed);

@@ -1,0 +1,66 @@
+"""Tests upload-and-wait and local URL signing against a running fleet.
+
+wait_and_sign.py URL KEY PUBLISHER
+"""
+
+import json
+import os
+import sys
+from datetime import UTC, datetime, timedelta
+from unittest import TestCase
+from urllib.error import HTTPError
+from urllib.parse import quote
+from urllib.request import Request, urlopen
+
+from wcdn import Client, UploadFailed, WaitTimeout, sign_url
+
+url, key, publisher = sys.argv[1:]
+wcdn, check = Client(url, key), TestCase()
+VAULT, NAME = "Büro", "Grüße/it's 100% (日本)?#+.txt"
+
+
+def fetch(url: str, method: str = "GET", body: object = None) -> bytes | int:
+    """Returns the body, or the status of an error."""
+    data = None if body is None else json.dumps(body).encode()
+    try:
+        with urlopen(Request(url, data, method=method), timeout=60) as response:
+            return bytes(response.read())
+    except HTTPError as error:
+        return error.code
+
+
+wcdn.create_vault({"name": VAULT, "access": "private"})
+secret = wcdn.get_link_secret(VAULT)
+# A form upload and a resumable one.
+for name, content in [("large.bin", os.urandom(1_100_000)), (NAME, b"hello")]:
+    file = wcdn.upload(VAULT, content, name, wait=100)
+    assert len(file["urls"]) == 3, file
+    for by_id in file["urls"].values():
+        edge = by_id.split("/cdn/")[0]
+        assert fetch(sign_url(secret, VAULT, name, edge=edge)) == content
+        assert fetch(by_id) == content
+
+assert fetch(sign_url(secret, VAULT, NAME.replace("ü", "u\u0308"), edge=edge)) == b"hello"
+folder = sign_url(secret, VAULT, "Grüße/", edge=edge)
+assert fetch(folder + quote(NAME.split("/")[1])) == b"hello"
+assert fetch(folder.replace(quote("Grüße/"), "large.bin")) == 403
+assert fetch(sign_url(secret, VAULT, "", edge=edge) + quote(NAME)) == b"hello"
+head = sign_url(secret, VAULT, NAME, edge=edge, head_only=True, network="127.0.0.1")
+assert (fetch(head, "HEAD"), fetch(head)) == (b"", 403)
+assert fetch(sign_url(secret, VAULT, NAME, edge=edge, network="203.0.113.0/24")) == 403
+
+until, network = datetime.now(UTC).replace(microsecond=0) + timedelta(days=1), "2001:0DB8:0::/32"
+for path in [NAME, "Grüße/a/", ""]:
+    link = wcdn.create_link(
+        {"vault": VAULT, "path": path, "until": until.isoformat(), "network": network}
+    )
+    assert sign_url(secret, VAULT, path, expires=until, network=network) == link["path"]
+for path, expires in [("/a", 60), ("a/../b", 60), ("a", -1), ("a", until.timestamp())]:
+    check.assertRaises(ValueError, sign_url, secret, VAULT, path, expires=expires)
+check.assertRaises(ValueError, wcdn.upload, VAULT, b"x", "x", wait=True)
+
+fetch(f"{publisher}/_faults", "PUT", {"refuse": True})
+with check.assertRaises(WaitTimeout) as timeout:
+    wcdn.upload(VAULT, b"never", "never.txt", wait=0)
+with check.assertRaisesRegex(UploadFailed, "never.txt has failed: ."):
+    wcdn.wait_for_file(timeout.exception.file, 100)
