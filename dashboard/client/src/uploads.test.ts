@@ -1,8 +1,11 @@
 import { expect, it } from "vitest";
 import { Client } from "./client.js";
 
+function file(status: string, served = ["eu", "us"]) {
+  return { id: "fil_1", vault: "v", name: "n", status, urls: { eu: "", us: "" }, served };
+}
+
 it("polls after the control plane's deadline, through transient errors only", async () => {
-  const file = (status: string) => ({ id: "fil_1", vault: "v", name: "n", status });
   const responses = [
     Response.json({ files: [file("received")] }),
     Response.json(file("storing")),
@@ -21,4 +24,10 @@ it("polls after the control plane's deadline, through transient errors only", as
     "/api/v1/files/fil_1?wait=25000ms",
   ]);
   await expect(client.waitForFile(stored)).rejects.toMatchObject({ status: 403 });
+});
+
+it("polls until every region serves the file", async () => {
+  const bodies = [{ files: [file("certified", [])] }, file("certified", ["eu"]), file("certified")];
+  const client = new Client({ fetch: async () => Response.json(bodies.shift()) });
+  expect((await client.upload("v", "x", "n", { wait: 600 })).served).toEqual(["eu", "us"]);
 });

@@ -44,7 +44,7 @@ export async function upload(
   const deadline = wait === undefined ? undefined : deadlineIn(wait);
   const takes = deadline === undefined ? { body } : { body, wait: serverWait(deadline) };
   const file = (await client.call("uploadFiles", takes, { signal })).files[0] as File;
-  if (deadline === undefined || isStored(file)) return file;
+  if (deadline === undefined || isServed(file)) return file;
   const timeout = Math.max(0, deadline - performance.now()) / 1_000;
   return waitForFile(client, file, { timeout, signal });
 }
@@ -62,7 +62,7 @@ export async function waitForFile(
     let cause: unknown;
     try {
       file = await client.call("getFile", { id: file.id, wait: serverWait(deadline) }, { signal });
-      if (isStored(file)) return file;
+      if (isServed(file)) return file;
     } catch (error) {
       if (!isTransient(error)) throw error;
       if (error instanceof ApiError) pause = Math.max(pause, (error.retryAfter ?? 0) * 1_000);
@@ -74,9 +74,10 @@ export async function waitForFile(
   }
 }
 
-function isStored(file: File): boolean {
+function isServed(file: File): boolean {
   if (file.status === "failed" || file.status === "expired") throw new UploadFailed(file);
-  return file.status === "certified";
+  if (file.status !== "certified") return false;
+  return Object.keys(file.urls).every((region) => file.served.includes(region));
 }
 
 function isTransient(error: unknown): boolean {

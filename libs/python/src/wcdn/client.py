@@ -66,7 +66,7 @@ class Client(Operations):
                 (stored,) = self.upload_files(form, wait=held)["files"]
                 if progress:
                     progress(Progress(length, length, None))
-                if wait is None or is_stored(stored):
+                if wait is None or is_served(stored):
                     return stored
                 return self.wait_for_file(stored, max(0, start + wait - time.monotonic()))
             upload = Upload(self, stream, length, progress)
@@ -92,7 +92,7 @@ class Client(Operations):
             held = min(deadline - time.monotonic(), MAX_WAIT_S, self._timeout / 2)
             try:
                 file = self.get_file(file["id"], wait=duration(held))
-                if is_stored(file):
+                if is_served(file):
                     return file
             except (ApiError, Unreachable) as error:
                 if not is_passing(error):
@@ -104,11 +104,11 @@ class Client(Operations):
             time.sleep(min(pause, left))
 
 
-def is_stored(file: File) -> bool:
-    """Returns whether Walrus stores the file. Raises `UploadFailed` if it has failed or expired."""
+def is_served(file: File) -> bool:
+    """Returns whether every region serves the file. Raises `UploadFailed` if none ever will."""
     if file["status"] in ("failed", "expired"):
         raise UploadFailed(file)
-    return file["status"] == "certified"
+    return file["status"] == "certified" and set(file["urls"]) <= set(file["served"])
 
 
 def check_seconds(seconds: float) -> None:
