@@ -80,6 +80,18 @@ describe("the page of files", () => {
     expect(screen.queryByRole("link", { name: /talks/ })).toBeNull();
   });
 
+  it("reports a vault deletion that is still running", async () => {
+    await visit("/files?vault=talks", {
+      deleteVault: () => ({ files: 38, changes: [], running: true }),
+    });
+    await userEvent.click(await screen.findByRole("button", { name: "More of this vault" }));
+    await userEvent.click(await screen.findByRole("menuitem", { name: "Delete vault…" }));
+    const dialog = within(await screen.findByRole("dialog"));
+    await userEvent.type(dialog.getByRole("textbox"), "delete vault");
+    await userEvent.click(dialog.getByRole("button", { name: "Delete vault" }));
+    await screen.findByText(/^Deleting .*talks.* in the background$/);
+  });
+
   it("makes a link that ends", async () => {
     await visit("/files?vault=releases");
     await userEvent.click(await screen.findByRole("button", { name: "Signed URL…" }));

@@ -93,10 +93,10 @@ function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) 
     remove.mutate(
       { id, files: true },
       {
-        onSuccess: ({ changes }) => {
+        onSuccess: ({ changes, running }) => {
           // The last one tells of all.
           const last = changes.at(-1);
-          const done = end.vaultDone(named(name));
+          const done = (running ? end.vaultRunning : end.vaultDone)(named(name));
           if (last) told(done, last);
           else toast.done(done);
           close();

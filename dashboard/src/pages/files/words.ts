@@ -156,6 +156,7 @@ export const words = translated({
       vaultAction: "Delete vault",
       vaultTyped: "delete vault",
       vaultDone: (name: string) => `${name} is deleted`,
+      vaultRunning: (name: string) => `Deleting ${name} in the background`,
       vaultFailed: "The vault was not deleted",
     },
     members: "Shared with",
