@@ -233,6 +233,8 @@ export type DamagedLine = {
 export type DeletedFiles = {
   purge?: Change | null;
   results: FileResult[];
+  /** True if the operation continues in the background. Its receipt stays pending until it has finished. */
+  running?: boolean;
 };
 
 /** What became of an event at a webhook. */

@@ -376,6 +376,8 @@ class DeletedFiles(TypedDict):
 
     purge: NotRequired[Change | None]
     results: list[FileResult]
+    running: NotRequired[bool]
+    """True if the operation continues in the background. Its receipt stays pending until it has finished."""
 
 
 class Delivery(TypedDict):
