@@ -20,7 +20,7 @@ edge:
   tolerations: [{key: cdn, operator: Exists}]
 controlPlane:
   replicas: 3
-  postgres: {url: "postgres://wcdn@db.example.com/wcdn?sslmode=verify-full&sslrootcert=/run/secrets/postgres/ca.crt", existingSecret: postgres}
+  postgres: {url: "postgres://wcdn@db.example.com/wcdn?sslmode=verify-full&sslrootcert=/run/secrets/postgres/ca.crt", existingSecret: postgres, keepEpochOnFailover: true}
   tls: {enabled: true, names: ["*.example.com"]}
   external: {type: LoadBalancer}
   config: {audit: {retention: 800d}, limits: {redis_url: "redis://counts.example:6380"}}

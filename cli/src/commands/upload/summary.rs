@@ -30,7 +30,10 @@ pub(super) fn print(done: &Done, excluded: usize) {
     let size = done.files.iter().filter_map(|file| file.current.as_ref()).map(|it| it.size).sum();
     let files = count(done.files.len() as u64, "file");
     let mut line = format!("uploaded {files} ({}) to {}", bytes(size), first.vault);
+    let versions = done.files.iter().filter_map(|file| file.current.as_ref());
+    let unstored = versions.filter(|it| it.state() == VersionState::Failed).count();
     for (number, what) in [
+        (unstored, "failed to reach Walrus"),
         (done.stored_before.len(), "already stored"),
         (done.failed.len() + done.withheld.len(), "not uploaded"),
         (excluded, "excluded"),
