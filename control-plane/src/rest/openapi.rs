@@ -240,10 +240,8 @@ fn describe(response: &mut Value) {
 /// What ids look like: of a blob, 43 digits of base64url in canonical form; of a file of a quilt, 50.
 const CONTENT: &str = "^[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048](B[A-Za-z0-9_-]{5}[AQgw])?$";
 
-/// Parameters that have one of a few words.
-const WORDS: [(&str, &[&str]); 6] = [
-    ("class", &["authentication", "operation", "system"]),
-    ("outcome", &["done", "refused", "failed"]),
+/// Parameters that have one of a few words. The audit filters are not among them: an unknown value matches no entry.
+const WORDS: [(&str, &[&str]); 4] = [
     ("format", &["jsonl", "csv"]),
     ("kind", &["aggregator", "publisher"]),
     ("progress", &["waiting", "delivered", "failed"]),

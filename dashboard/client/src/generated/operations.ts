@@ -184,11 +184,11 @@ export interface Operations {
     /** Before then. */
     until?: string;
     /** "authentication", "operation" or "system". */
-    class?: "authentication" | "operation" | "system";
+    class?: string;
     /** Such as "purge"; with a dot at the end, all that begin so: "key.". */
     action?: string;
     /** "done", "refused" or "failed". */
-    outcome?: "done" | "refused" | "failed";
+    outcome?: string;
     /** The id or the name of a key. */
     key?: string;
     /** Of a change, a key, a node. */
@@ -211,11 +211,11 @@ export interface Operations {
     /** Before then. */
     until?: string;
     /** "authentication", "operation" or "system". */
-    class?: "authentication" | "operation" | "system";
+    class?: string;
     /** Such as "purge"; with a dot at the end, all that begin so: "key.". */
     action?: string;
     /** "done", "refused" or "failed". */
-    outcome?: "done" | "refused" | "failed";
+    outcome?: string;
     /** The id or the name of a key. */
     key?: string;
     /** Of a change, a key, a node. */
