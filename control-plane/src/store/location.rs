@@ -1,5 +1,7 @@
 //! Where a store is, and how it is connected to.
 
+#[cfg(test)]
+mod formats;
 mod server;
 mod spool_storage;
 mod upgrade;
