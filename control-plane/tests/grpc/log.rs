@@ -84,8 +84,8 @@ async fn what_was_pruned_cannot_be_replayed_and_is_in_the_snapshot() {
     let begin = Position { seq: 0, ..change.first.unwrap() };
     // Old frames go when it starts, and each minute.
     let mut stage = stage.restart(|_| {}).await;
-    let floor = pruned(&mut stage).await;
-    assert_eq!(floor, change.last.unwrap().seq - 1_024 + 1);
+    let floor = change.last.unwrap().seq - 1_024 + 1;
+    assert_eq!(pruned(&mut stage, floor).await, floor);
     let request = stage.as_edge(ReplayRequest { after: Some(begin) });
     let refused = stage.edge.replay(request).await.unwrap_err();
     assert_eq!((refused.code(), reason(&refused)), (Code::OutOfRange, "LOG_TRUNCATED".into()));
@@ -101,13 +101,13 @@ async fn what_was_pruned_cannot_be_replayed_and_is_in_the_snapshot() {
     assert_eq!(told, (0..30_000).map(|n| removal_slot(&id(n))).collect());
 }
 
-/// The floor, once there is one; it is asked for as fast as it is answered.
-async fn pruned(stage: &mut Stage) -> u64 {
+/// Polls the floor until it reaches `least`. Pruning raises it in small steps.
+async fn pruned(stage: &mut Stage, least: u64) -> u64 {
     let look = async {
         loop {
             let request = stage.keyed(GetStatusRequest {});
             let floor = stage.admin.get_status(request).await.unwrap().into_inner().floor_seq;
-            if floor > 1 {
+            if floor >= least {
                 return floor;
             }
         }

@@ -1,5 +1,7 @@
 //! The CLI reads on when a page is cut short by its size limit.
 
+use std::time::Duration;
+
 use futures_util::{StreamExt as _, stream};
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -11,7 +13,7 @@ use crate::uploads::fleet;
 #[tokio::test]
 async fn the_cli_lists_as_many_deliveries_as_requested_across_short_pages() {
     let (fleet, owner) = fleet(|_| {}).await;
-    let receiver = Receiver::start(|_| (StatusCode::OK, "")).await;
+    let mut receiver = Receiver::start(|_| (StatusCode::OK, "")).await;
     let post = async |path, body: Value| {
         let reply = owner.ask(Method::POST, path, "application/json", body.to_string()).await;
         assert!(reply.status.is_success(), "{reply:?}");
@@ -19,6 +21,10 @@ async fn the_cli_lists_as_many_deliveries_as_requested_across_short_pages() {
     post("/webhooks", json!({"name": "cms", "url": receiver.url(), "events": ["custom.*"]})).await;
     let event = json!({"name": "large", "data": {"text": "\"".repeat(8_000)}});
     stream::iter(0..80).for_each_concurrent(8, |_| post("/custom-events", event.clone())).await;
+    // Deliveries are created in the background.
+    for _ in 0..80 {
+        receiver.next(Duration::from_secs(60)).await.expect("every event is delivered");
+    }
 
     let page = owner.ask(Method::GET, "/webhooks/cms/deliveries?limit=75", "text/plain", "").await;
     let page = page.json();

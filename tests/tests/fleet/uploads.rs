@@ -230,12 +230,15 @@ async fn whoever_wants_bytes_for_longer_has_them_for_longer_under_the_id_that_th
     })
     .await;
     uploader.has_vault(json!({"name": "drafts", "epochs": 1, "batch": true})).await;
-    uploader.has_vault(json!({"name": "photos", "epochs": 9})).await;
     let content = bytes(1, 5_000);
     let first = uploader.upload_to("drafts", "a", &content).await;
     let first = uploader.sees(&first, "certified", 3).await;
     assert!(first["endEpoch"] == 35 && first["endsAt"].is_string(), "{first}");
-    let second = uploader.upload("a", &content).await;
+    // In the same vault: another one would get its own quilt.
+    let longer =
+        uploader.ask(Method::PATCH, "/vaults/drafts", "application/json", r#"{"epochs": 9}"#);
+    assert_eq!(longer.await.status, StatusCode::OK);
+    let second = uploader.upload_to("drafts", "b", &content).await;
     eventually("its quilt is stored for longer", async || {
         uploader.file(&second).await["endEpoch"] == 43
     })
