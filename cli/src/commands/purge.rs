@@ -106,7 +106,7 @@ impl Purge {
     }
 }
 
-/// Tells how many blobs a purge of files or URLs would remove: the control plane knows them.
+/// Prints how many blobs a purge of files or URLs would remove, as counted by the control plane.
 async fn count_files(
     client: &mut Client,
     output: &Output,

@@ -217,7 +217,7 @@ impl Turn {
         lacking
     }
 
-    /// Waits for nodes that live to have heard of all that is in the log by now, though not for long. Returns that position.
+    /// Waits, with a timeout, until the live edges have applied the current head of the log. Returns that position.
     async fn until_heard(&self) -> Position {
         let (head, end) = (self.shared.records.log.head(), Instant::now() + HEARD);
         let lacks = || {

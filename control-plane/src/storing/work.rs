@@ -178,7 +178,7 @@ impl Turn {
         self.regions.submit(told.id);
     }
 
-    /// Writes down that Walrus has something, so that edges hear of it. It is done once, however often that is tried.
+    /// Appends a certification to the log, which notifies the edges. Retries are idempotent.
     pub(super) async fn record_certificate(
         &self,
         told: CertifiedBlob,

@@ -40,7 +40,7 @@ impl Rules {
         for pattern in patterns {
             let pattern = composed(pattern);
             add(&mut flags, &pattern, "--exclude")?;
-            // A shell completes `dist/maps` for what is `/maps` within the source `dist`.
+            // Tab completion includes the source folder: with the source `dist`, `dist/maps` means `/maps`.
             let completed = pattern.strip_prefix("./").unwrap_or(&pattern).strip_prefix(&typed);
             if let Some(rest) = completed.filter(|rest| !rest.is_empty() && typed != "/") {
                 add(&mut flags, &format!("/{rest}"), "--exclude")?;
