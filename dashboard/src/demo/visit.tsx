@@ -37,3 +37,8 @@ export async function visit(path: string, answers: Answers = {}) {
   await screen.findByRole("heading", { level: 1 });
   return { ...page, router };
 }
+
+/** The text of the status line below the page's heading. */
+export function statusLine(): string {
+  return document.getElementById("page-status")?.textContent ?? "";
+}

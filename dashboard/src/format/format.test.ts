@@ -9,8 +9,10 @@ describe("figures", () => {
     const told = [
       [bytes(0), "0 B"],
       [bytes(999), "999 B"],
-      [bytes(999_960), "1 MB"],
-      [bytes(48_200_000), "48.2 MB"],
+      [bytes(1_023), "1,023 B"],
+      [bytes(1_024), "1 KiB"],
+      [bytes(1_048_500), "1 MiB"],
+      [bytes(688_000_000), "656 MiB"],
       [bitrate(12.5e9), "12.5 Gbit/s"],
       [rate(18_400), "18.4 k/s"],
       [rate(0.25), "0.25 /s"],

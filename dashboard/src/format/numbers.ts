@@ -35,9 +35,9 @@ function scaled(value: number, step: number, units: readonly string[]): Figure {
   return { value: at === 0 ? digits(Math.round(rest)) : digits(rest), unit: units[at] ?? "" };
 }
 
-/** 48,200,000 as "48.2 MB". */
+/** A size in binary units, as in the CLI: 48,200,000 is "46 MiB". */
 export function bytes(value: number): Figure {
-  return scaled(value, 1_000, ["B", "kB", "MB", "GB", "TB", "PB", "EB"]);
+  return scaled(value, 1_024, ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"]);
 }
 
 /** Bits of a line: 1,500,000,000 as "1.5 Gbit/s". */
@@ -76,7 +76,7 @@ export function micros(value: number): Figure {
   return { value: digits(value / 1_000, value < 10_000 ? 2 : 3), unit: "ms" };
 }
 
-/** As one text: "48.2 MB", "18.4 k/s". */
+/** As one text: "48.2 MiB", "18.4 k/s". */
 export function text({ value, unit }: Figure): string {
   return unit === "" ? value : `${value} ${unit}`;
 }

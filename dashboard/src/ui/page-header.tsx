@@ -1,10 +1,10 @@
-/** The sentence that a page begins with: it answers the page's question. */
+/** The page's name as its heading, with a status line and the main actions. */
 
-import { CircleX, Info, TriangleAlert } from "lucide-react";
+import { CircleX, TriangleAlert } from "lucide-react";
 import { type ReactNode, useEffect } from "react";
 import type { Tone } from "./badge";
 
-/** What the sentence of a page is made of. */
+/** The status of a page. */
 export interface Said {
   tone: Tone;
   sentence: string;
@@ -12,14 +12,14 @@ export interface Said {
 }
 
 interface Props {
-  /** Of the page, for the browser's tab. */
+  /** The page's name in the navigation. Used as the heading and the tab title. */
   name: string;
   tone?: Tone;
-  /** What is so, how many, since when: made of data, in a tested function of the page. */
+  /** The status line, such as "3 active, 1 failing since 14:02 UTC". No final period. */
   sentence: ReactNode;
-  /** What follows from it. */
+  /** An explanation below the status line, in full sentences. */
   detail?: ReactNode;
-  /** The one thing to do, and what else may help. */
+  /** The page's main buttons. */
   actions?: ReactNode;
 }
 
@@ -27,24 +27,20 @@ export function PageHeader({ name, tone = "ok", sentence, detail, actions }: Pro
   useEffect(() => {
     document.title = `${name} · WCDN`;
   }, [name]);
-  const shape = "mt-[3px] size-[22px] max-sm:mt-0.5 max-sm:size-[18px]";
+  const icon = "mt-0.5 size-4 shrink-0";
   return (
-    <header className="grid grid-cols-[24px_minmax(0,1fr)] items-start gap-x-2 gap-y-0.5 sm:grid-cols-[24px_minmax(0,1fr)_auto]">
-      {tone === "ok" && <Info aria-hidden className={`${shape} text-muted-foreground`} />}
-      {tone === "warn" && <TriangleAlert aria-hidden className={`${shape} text-warn`} />}
-      {tone === "bad" && <CircleX aria-hidden className={`${shape} text-destructive`} />}
-      <h1 className="text-xl tracking-[-0.01em] max-sm:text-lg" aria-live="polite">
-        {sentence}
-      </h1>
-      {detail && (
-        <p className="col-start-2 max-w-[92ch] text-md text-muted-foreground max-sm:text-sm">
-          {detail}
+    <header className="grid items-start gap-x-4 gap-y-0.5 sm:grid-cols-[minmax(0,1fr)_auto]">
+      <div className="grid min-w-0 gap-0.5">
+        <h1 className="text-xl tracking-[-0.01em] max-sm:text-lg">{name}</h1>
+        <p id="page-status" className="flex gap-1.5 text-md" aria-live="polite">
+          {tone === "warn" && <TriangleAlert aria-hidden className={`${icon} text-warn`} />}
+          {tone === "bad" && <CircleX aria-hidden className={`${icon} text-destructive`} />}
+          <span className="min-w-0 wrap-anywhere">{sentence}</span>
         </p>
-      )}
+        {detail && <p className="max-w-[100ch] text-muted-foreground">{detail}</p>}
+      </div>
       {actions && (
-        <div className="col-start-2 mt-1.5 flex flex-wrap items-center gap-2 self-center sm:col-start-3 sm:row-span-2 sm:row-start-1 sm:mt-0">
-          {actions}
-        </div>
+        <div className="flex flex-wrap items-center gap-2 max-sm:mt-1.5">{actions}</div>
       )}
     </header>
   );
