@@ -43,7 +43,7 @@ impl<T: FromStr<Err: fmt::Display>> Visitor<'_> for Amount<T> {
     type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a number and its unit, in quotes")
+        f.write_str("a quoted string with a number and a unit")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {

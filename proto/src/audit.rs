@@ -124,13 +124,13 @@ pub struct AuditChain {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BrokenChain {
     /// The text of an entry is another one than its hash says.
-    #[error("entry {seq} was changed: its hash does not fit what it says")]
+    #[error("audit entry {seq} was modified: its hash does not match its content")]
     Changed {
         /// Which.
         seq: u64,
     },
     /// Entries are missing, or in another order.
-    #[error("entry {seq} follows entry {after}: entries were removed or moved")]
+    #[error("audit entry {seq} follows entry {after}: entries were removed or reordered")]
     Gap {
         /// The one before.
         after: u64,
@@ -138,13 +138,13 @@ pub enum BrokenChain {
         seq: u64,
     },
     /// Numbers follow each other, but hashes do not.
-    #[error("entry {seq} does not follow the entry before it: one of them was replaced")]
+    #[error("audit entry {seq} does not chain to the previous entry: one of them was replaced")]
     Replaced {
         /// Which.
         seq: u64,
     },
     /// It does not begin where it should.
-    #[error("the log begins with entry {seq}, not with entry {expected}: entries were removed")]
+    #[error("the audit log starts at entry {seq} instead of {expected}: entries were removed")]
     Begins {
         /// The first entry there is.
         seq: u64,
@@ -152,22 +152,20 @@ pub enum BrokenChain {
         expected: u64,
     },
     /// It does not begin behind what was forgotten.
-    #[error(
-        "entry {seq} does not follow the entry that was forgotten before it: one of them was replaced"
-    )]
+    #[error("audit entry {seq} does not chain to the last pruned entry: one of them was replaced")]
     Floor {
         /// The first entry there is.
         seq: u64,
     },
     /// It is another history than one that was seen.
-    #[error("entry {seq} is another one than it was elsewhere: the log was rewritten")]
+    #[error("audit entry {seq} differs from a previously recorded copy: the log was rewritten")]
     Rewritten {
         /// Which.
         seq: u64,
     },
     /// It ends before what was seen.
     #[error(
-        "the log ends with entry {last}, but entry {known} was seen: it is old, or entries were removed"
+        "the audit log ends at entry {last}, but entry {known} was seen before: it is stale or was truncated"
     )]
     Old {
         /// The last entry there is; 0 for none.
@@ -176,7 +174,7 @@ pub enum BrokenChain {
         known: u64,
     },
     /// It ends before or beside its head.
-    #[error("the head is entry {head}, but the log ends with entry {last}: entries were removed")]
+    #[error("the signed head is entry {head}, but the log ends at {last}: entries were removed")]
     Ends {
         /// The last entry there is; 0 for none.
         last: u64,
@@ -184,7 +182,7 @@ pub enum BrokenChain {
         head: u64,
     },
     /// The head is of another history.
-    #[error("the head's hash is another one than that of entry {seq}: one of them was replaced")]
+    #[error("the signed head does not match audit entry {seq}: one of them was replaced")]
     Head {
         /// The last entry.
         seq: u64,
@@ -360,7 +358,7 @@ impl fmt::Debug for AuditHash {
 
 /// A text that is no [`AuditHash`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a hash has 64 hexadecimal digits")]
+#[error("an audit hash must be 64 hexadecimal digits")]
 pub struct InvalidAuditHash;
 
 impl std::str::FromStr for AuditHash {

@@ -17,16 +17,16 @@ pub struct BlobId([u8; 32]);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidBlobId {
     /// The text has the wrong number of characters.
-    #[error("a blob id has {} characters, not {length}", BlobId::TEXT_LEN)]
+    #[error("a blob ID must be {} characters long, not {length}", BlobId::TEXT_LEN)]
     Length {
         /// Characters given.
         length: usize,
     },
     /// The text is not canonical base64url.
-    #[error("a blob id is unpadded base64url (A-Z a-z 0-9 - _) in canonical form")]
+    #[error("a blob ID must be canonical, unpadded base64url (A-Z a-z 0-9 - _)")]
     Text,
     /// The byte string is not 32 bytes long.
-    #[error("a blob id is 32 bytes, not {length}")]
+    #[error("a blob ID must be 32 bytes long, not {length}")]
     Bytes {
         /// Bytes given.
         length: usize,

@@ -111,10 +111,10 @@ pub struct ListedUrl {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DenylistTooLarge {
     /// Ids.
-    #[error("the list names more than {MAX_BLOCKS} ids, which are the most that can be withheld")]
+    #[error("the list has more than {MAX_BLOCKS} IDs, which is the most that can be blocked")]
     Ids,
     /// Bytes.
-    #[error("the list has more than {} MiB; split it", MAX_BYTES >> 20)]
+    #[error("the list is larger than {} MiB; split it into smaller lists", MAX_BYTES >> 20)]
     Bytes,
 }
 

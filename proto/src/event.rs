@@ -75,13 +75,13 @@ pub struct Events {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidEvents {
     /// They are no message of that kind.
-    #[error("not a frame body")]
+    #[error("cannot decode the frame body")]
     Encoding(#[from] prost::DecodeError),
     /// There is no event.
-    #[error("a frame must hold an event")]
+    #[error("a frame must contain at least one event")]
     Empty,
     /// The events would have no numbers.
-    #[error("seq {first_seq} with {count} events is out of range")]
+    #[error("sequence number {first_seq} with {count} events is out of range")]
     Seq {
         /// Of the first event.
         first_seq: u64,
@@ -98,13 +98,13 @@ pub enum InvalidEvents {
     #[error(transparent)]
     Key(#[from] InvalidKey),
     /// A digest has another length.
-    #[error("a digest has 32 bytes")]
+    #[error("a digest must be 32 bytes long")]
     Digest,
     /// The key of a name has another length.
-    #[error("the key of a name has 16 bytes")]
+    #[error("a file name key must be 16 bytes long")]
     NameKey,
     /// A change names nothing, or everything and something.
-    #[error("a change must name at least one id, or everything")]
+    #[error("a change must select either at least one ID or all content")]
     Selector,
 }
 

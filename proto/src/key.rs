@@ -11,7 +11,10 @@ pub struct KeyId(Box<str>);
 
 /// A text that is no [`KeyId`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the id of a key has {} digits of 0-9 and a-z without i, l, o, u", KeyId::DIGITS)]
+#[error(
+    "an API key ID must be {} characters from 0-9 and a-z, excluding i, l, o and u",
+    KeyId::DIGITS
+)]
 pub struct InvalidKeyId;
 
 /// Why a message is no [`KeyState`].
@@ -21,7 +24,7 @@ pub enum InvalidKey {
     #[error(transparent)]
     Id(#[from] InvalidKeyId),
     /// The hash of a text has another length.
-    #[error("the hash of a key's text has 32 bytes, not {length}")]
+    #[error("the hash of an API key secret must be 32 bytes long, not {length}")]
     Hash {
         /// Bytes of it.
         length: usize,

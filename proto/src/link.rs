@@ -58,22 +58,24 @@ pub struct LinkSecret([u8; 32]);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum LinkRefused {
     /// Something of it is missing, or was never there.
-    #[error("the link is not whole: copy all of it")]
+    #[error("the signed URL is malformed or incomplete; check that you copied the whole URL")]
     Malformed,
     /// It, or the path behind it, is another than was signed.
-    #[error("the link was changed, or is of another file")]
+    #[error(
+        "the signature does not match; the signed URL was modified or was issued for a different file"
+    )]
     Changed,
     /// The key that it is signed under has ended.
-    #[error("the link has been withdrawn: ask for a new one")]
+    #[error("the signed URL has been revoked; request a new one")]
     Withdrawn,
     /// Its time is over.
-    #[error("the link has ended: ask for a new one")]
+    #[error("the signed URL has expired; request a new one")]
     Ended,
     /// Whoever asks is in another network.
-    #[error("the link is not good from this network")]
+    #[error("the signed URL is not valid from your IP address")]
     Network,
     /// It gives no bytes.
-    #[error("the link tells of the file, and does not give it")]
+    #[error("the signed URL allows only HEAD requests, so it cannot download the file")]
     HeadOnly,
 }
 

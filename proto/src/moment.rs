@@ -5,7 +5,8 @@ use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
 /// A text that names no moment.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{text:?} is no time: write one such as 2026-12-31 or 2026-12-31T14:00:00Z; without a zone it is UTC"
+    "{text:?} is not a valid time; use a format such as 2026-12-31 or 2026-12-31T14:00:00Z (UTC if no time \
+     zone is given)"
 )]
 pub struct InvalidMoment {
     text: String,

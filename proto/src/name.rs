@@ -7,7 +7,8 @@ use crate::text::serde_as_text;
 /// A text that cannot name a region, node or origin.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{text:?} is no name: use 1 to {MAX_LEN} of a-z 0-9 . - _, beginning with a letter or digit"
+    "{text:?} is not a valid name; use 1 to {MAX_LEN} characters from a-z 0-9 . - _, starting with a letter \
+     or digit"
 )]
 pub struct InvalidName {
     text: String,

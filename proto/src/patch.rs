@@ -22,28 +22,28 @@ pub struct QuiltPatchId {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidPatchId {
     /// The text has the wrong number of characters.
-    #[error("a quilt patch id has {} characters, not {length}", QuiltPatchId::TEXT_LEN)]
+    #[error("a quilt patch ID must be {} characters long, not {length}", QuiltPatchId::TEXT_LEN)]
     Length {
         /// Bytes of text given.
         length: usize,
     },
     /// The byte string has the wrong length.
-    #[error("a quilt patch id is {} bytes, not {length}", QuiltPatchId::BYTES)]
+    #[error("a quilt patch ID must be {} bytes long, not {length}", QuiltPatchId::BYTES)]
     Bytes {
         /// Bytes given.
         length: usize,
     },
     /// The text is not canonical base64url.
-    #[error("a quilt patch id is unpadded base64url (A-Z a-z 0-9 - _) in canonical form")]
+    #[error("a quilt patch ID must be canonical, unpadded base64url (A-Z a-z 0-9 - _)")]
     Text,
     /// The quilt version is one this program does not know.
-    #[error("quilt version {version} is unknown; version 1 is the only one")]
+    #[error("unsupported quilt version {version}; only version 1 is supported")]
     Version {
         /// The version byte found.
         version: u8,
     },
     /// The columns are no range: a patch begins after the index and holds at least one column.
-    #[error("columns {start}..{end} are no range of a quilt's columns")]
+    #[error("{start}..{end} is not a valid range of quilt columns")]
     Columns {
         /// First column.
         start: u16,

@@ -57,8 +57,8 @@ impl FromStr for ByteSize {
         size.ok_or_else(|| InvalidByteSize {
             text: text.chars().take(80).collect(),
             problem: match amount::lacks_unit(text) {
-                true => "has no unit: write a number and a unit",
-                false => "is no size: write a number and a unit",
+                true => "has no unit; use a number and a unit",
+                false => "is not a valid size; use a number and a unit",
             },
         })
     }
@@ -114,7 +114,7 @@ mod tests {
             assert!(text.parse::<ByteSize>().is_err(), "{text}");
         }
         let told = "64".parse::<ByteSize>().unwrap_err().to_string();
-        assert!(told.starts_with("\"64\" has no unit: ") && told.contains("64 MiB"), "{told}");
+        assert!(told.starts_with("\"64\" has no unit; ") && told.contains("64 MiB"), "{told}");
     }
 
     #[test]

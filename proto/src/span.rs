@@ -42,8 +42,8 @@ impl FromStr for Span {
         sum(text).map(Self::millis).ok_or_else(|| InvalidSpan {
             text: text.chars().take(80).collect(),
             problem: match amount::lacks_unit(text) {
-                true => "has no unit: write a number and a unit",
-                false => "is no time span: write a number and a unit",
+                true => "has no unit; use a number and a unit",
+                false => "is not a valid duration; use a number and a unit",
             },
         })
     }
@@ -135,6 +135,6 @@ mod tests {
             assert!(text.parse::<Span>().is_err(), "{text}");
         }
         let told = "300".parse::<Span>().unwrap_err().to_string();
-        assert!(told.starts_with("\"300\" has no unit: ") && told.contains("30s"), "{told}");
+        assert!(told.starts_with("\"300\" has no unit; ") && told.contains("30s"), "{told}");
     }
 }

@@ -6,7 +6,7 @@ use std::{borrow::Cow, fmt::Write as _, mem};
 
 /// Bytes that are no text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("line {line} is neither UTF-8 nor UTF-16: save it as UTF-8")]
+#[error("line {line} is not valid UTF-8 or UTF-16; save the file as UTF-8")]
 pub struct NotText {
     /// From 1.
     pub line: usize,

@@ -116,7 +116,8 @@ impl Admin {
     fn answer(&self, method: &Method, path: &str) -> Response<Full<Bytes>> {
         if method != Method::GET && method != Method::HEAD {
             let status = StatusCode::METHOD_NOT_ALLOWED;
-            let mut response = error(status, "method_not_allowed", "only GET and HEAD");
+            let mut response =
+                error(status, "method_not_allowed", "only GET and HEAD requests are allowed");
             let allow = HeaderValue::from_static("GET, HEAD");
             response.headers_mut().insert(header::ALLOW, allow);
             return response;
@@ -165,18 +166,16 @@ impl Admin {
         let mut metrics = String::new();
         match encode(&mut metrics, &self.registry) {
             Ok(()) => respond(StatusCode::OK, OPEN_METRICS, metrics),
-            Err(fmt::Error) => error(
-                StatusCode::INTERNAL_SERVER_ERROR,
-                "internal",
-                "the metrics cannot be written",
-            ),
+            Err(fmt::Error) => {
+                error(StatusCode::INTERNAL_SERVER_ERROR, "internal", "cannot encode the metrics")
+            }
         }
     }
 
     fn missing(&self) -> Response<Full<Bytes>> {
         let pages = self.pages.iter().map(|page| page.path);
         let paths: Vec<_> = ["/livez", "/readyz", "/metrics"].into_iter().chain(pages).collect();
-        let message = format!("there are {}", paths.join(", "));
+        let message = format!("unknown path; the admin port serves {}", paths.join(", "));
         error(StatusCode::NOT_FOUND, "not_found", &message)
     }
 }
@@ -218,7 +217,7 @@ pub async fn serve(listener: TcpListener, admin: Admin, shutdown: CancellationTo
     let tasks = TaskTracker::new();
     let admit = |stream, _| {
         let Ok(permit) = Arc::clone(&room).try_acquire_owned() else {
-            tracing::debug!("admin port is full; connection refused");
+            tracing::debug!("admin port connection limit reached; connection rejected");
             return;
         };
         let (admin, stop) = (Arc::clone(&admin), shutdown.clone());
@@ -231,7 +230,7 @@ pub async fn serve(listener: TcpListener, admin: Admin, shutdown: CancellationTo
         match accepted {
             Ok((stream, peer)) => admit(stream, peer),
             Err(error) => {
-                tracing::warn!(%error, "cannot accept on the admin port");
+                tracing::warn!(%error, "cannot accept a connection on the admin port");
                 sleep(Duration::from_millis(50)).await;
             }
         }
@@ -279,8 +278,8 @@ async fn converse(stream: TcpStream, admin: Arc<Admin>, shutdown: CancellationTo
     };
     match ended {
         Ok(Ok(())) => {}
-        Ok(Err(error)) => tracing::debug!(%error, "admin connection ended early"),
-        Err(_) => tracing::debug!("admin connection cut"),
+        Ok(Err(error)) => tracing::debug!(%error, "admin connection closed early"),
+        Err(_) => tracing::debug!("admin connection timed out"),
     }
 }
 

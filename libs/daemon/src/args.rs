@@ -7,19 +7,19 @@ use clap::{Args, ValueEnum};
 /// Arguments to flatten into a program's own.
 #[derive(Debug, Clone, Args)]
 pub struct Common {
-    /// Read the configuration from this TOML file; without it, defaults apply.
+    /// Path of the TOML configuration file. Without it, the built-in defaults are used.
     #[arg(long, value_name = "FILE", env = "WCDN_CONFIG")]
     pub config: Option<PathBuf>,
-    /// Check the configuration, say what is wrong with it, and exit.
+    /// Validate the configuration, print any errors, and exit.
     #[arg(long)]
     pub check_config: bool,
-    /// What to log: a level, or levels by module, such as info,wcdn_node=debug.
+    /// Log level, optionally per module, such as info,wcdn_node=debug.
     #[arg(long, value_name = "FILTER", env = "WCDN_LOG", default_value = "info")]
     pub log: String,
-    /// How to log: text, json, or auto (text on a terminal).
+    /// Log output format.
     #[arg(long, value_name = "FORMAT", default_value = "auto")]
     pub log_format: LogFormat,
-    /// Threads that serve; by default one for each core.
+    /// Number of worker threads. Default: one per CPU core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     pub threads: Option<u16>,
     /// Traces.
@@ -31,11 +31,11 @@ pub struct Common {
 /// How log lines look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
-    /// Text on a terminal, JSON elsewhere.
+    /// Text on a terminal, JSON otherwise.
     Auto,
 }
 

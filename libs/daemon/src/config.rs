@@ -18,7 +18,7 @@ pub use problems::Problems;
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file is not there or not readable.
-    #[error("cannot read the configuration {}", path.display())]
+    #[error("cannot read the configuration file {}", path.display())]
     Read {
         /// The file.
         path: PathBuf,
@@ -41,7 +41,7 @@ pub enum ConfigError {
         problem: String,
     },
     /// There is no file, and something is needed that has no default.
-    #[error("there is no --config, and the defaults do not do: {problem}")]
+    #[error("a required setting has no default and --config was not given: {problem}")]
     Missing {
         /// The key.
         problem: String,
@@ -151,7 +151,7 @@ fn misspelt<T: DeserializeOwned>(file: &Table, variables: &[(String, String)]) -
                 }
             };
             is_key.then(|| {
-                format!("{name} configures nothing: two underscores stand between levels, {right}")
+                format!("{name} is not a valid configuration variable; separate levels with two underscores: {right}")
             })
         })
     })
@@ -230,7 +230,7 @@ fn fitted<'a, T: DeserializeOwned>(
     let mut table = file.clone();
     for variable in variables {
         overlay(&mut table, &variable.key, &variable.value)
-            .ok_or_else(|| format!("{} names no key", variable.name))?;
+            .ok_or_else(|| format!("{} does not match a configuration key", variable.name))?;
     }
     let whole = Value::Table(table).try_into();
     whole.map_err(|error: toml::de::Error| {

@@ -11,7 +11,7 @@ pub enum Failure {
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// The configuration has values that make no sense: exit code 2.
-    #[error("the configuration cannot be used:\n{0}")]
+    #[error("invalid configuration:\n{0}")]
     Problems(#[from] Problems),
     /// Anything else: exit code 1.
     #[error(transparent)]

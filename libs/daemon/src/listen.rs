@@ -48,7 +48,7 @@ pub async fn when_free<T>(bind: impl Fn() -> Result<T, BindError>) -> Result<T, 
             Err(error) if error.is_taken() && Instant::now() < end => {
                 if !std::mem::replace(&mut is_told, true) {
                     let error: &dyn std::error::Error = &error;
-                    tracing::warn!(error, "trying again for {LET_GO:?}");
+                    tracing::warn!(error, "cannot bind the port; retrying for up to {LET_GO:?}");
                 }
                 sleep(PAUSE).await;
             }

@@ -10,7 +10,7 @@ use tokio::{runtime::RuntimeMetrics, time::Instant};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Hang {
     /// Threads of the runtime do not come out of a task; what waits for that task waits for ever.
-    #[error("{count} of the {all} threads that do the work hang")]
+    #[error("{count} of {all} worker threads are stuck")]
     Threads {
         /// Those that hang.
         count: usize,
@@ -18,7 +18,7 @@ pub enum Hang {
         all: usize,
     },
     /// A part that the process cannot do without has ended.
-    #[error("{0} has ended")]
+    #[error("{0} stopped unexpectedly")]
     Part(&'static str),
 }
 

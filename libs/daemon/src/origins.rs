@@ -32,19 +32,19 @@ pub enum AllowedOrigin {
 pub enum NoOrigin {
     /// `null`.
     #[error(
-        "null is no origin: files and sandboxed frames of everybody send it; list origins like \
-         https://app.example, or allow \"*\""
+        "null is not allowed as an origin, because any local file or sandboxed frame sends it; list origins \
+         such as https://app.example, or allow \"*\""
     )]
     Null,
     /// There is more to it.
-    #[error("{entry} is more than an origin; leave out what follows the host and its port")]
+    #[error("{entry} is not a valid origin; remove everything after the host and port")]
     Path {
         /// What was written.
         entry: String,
     },
     /// It is none.
     #[error(
-        "{entry} is no origin; write it like https://app.example, https://app.example:8443 or \
+        "{entry} is not a valid origin; use a form such as https://app.example, https://app.example:8443 or \
          https://*.example.org, or allow \"*\""
     )]
     Malformed {

@@ -17,7 +17,9 @@ use tokio::{net::TcpStream, time::timeout};
 #[derive(Debug, thiserror::Error)]
 pub enum ProbeError {
     /// Nobody listens there.
-    #[error("nobody answers at {admin}; does it run, with the same configuration?")]
+    #[error(
+        "cannot connect to the admin port at {admin}; check that the process is running with the same configuration"
+    )]
     Unreachable {
         /// The admin port.
         admin: SocketAddr,
@@ -26,7 +28,7 @@ pub enum ProbeError {
         cause: io::Error,
     },
     /// What listens there speaks no HTTP, or broke off.
-    #[error("{admin} does not answer as an admin port does")]
+    #[error("invalid response from {admin}; check that this is the admin port")]
     Garbled {
         /// The admin port.
         admin: SocketAddr,
@@ -35,13 +37,13 @@ pub enum ProbeError {
         cause: hyper::Error,
     },
     /// It took too long.
-    #[error("{admin} did not answer within {PATIENCE:?}")]
+    #[error("{admin} did not respond within {PATIENCE:?}")]
     Silent {
         /// The admin port.
         admin: SocketAddr,
     },
     /// It starts, or drains.
-    #[error("{admin} answers /readyz with {status}")]
+    #[error("not ready: {admin} returned {status} for /readyz")]
     NotReady {
         /// The admin port.
         admin: SocketAddr,

@@ -39,15 +39,17 @@ impl Proxy {
     /// What makes no sense.
     pub fn check(&self, problems: &mut Problems) {
         if self.protocol && self.trusted.is_empty() {
-            problems.push("proxy.protocol", "is true; name those who send it in proxy.trusted");
+            problems.push("proxy.protocol", "is true, but proxy.trusted is empty; list the networks of your load balancers there");
         }
         for net in &self.trusted {
             if net.prefix_len() == 0 {
-                let problem = format!("has {net}, which is everybody; name networks");
+                let problem = format!(
+                    "contains {net}, which trusts every address; list only the networks of your proxies"
+                );
                 problems.push("proxy.trusted", problem);
             }
             if let Some(plain) = plain(net) {
-                problems.push("proxy.trusted", format!("has {net}; write it as {plain}"));
+                problems.push("proxy.trusted", format!("contains {net}; write it as {plain}"));
             }
         }
     }

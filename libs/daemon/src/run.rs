@@ -36,7 +36,7 @@ where
     let runtime = match runtime(common.threads) {
         Ok(runtime) => runtime,
         Err(error) => {
-            eprintln!("{name}: cannot start threads: {error}");
+            eprintln!("{name}: cannot start worker threads: {error}");
             return ExitCode::from(1);
         }
     };
@@ -44,7 +44,7 @@ where
     let traces = match Traces::start(name, &common.otlp, &runtime) {
         Ok(traces) => traces,
         Err(error) => {
-            eprintln!("{name}: cannot send traces: {error}");
+            eprintln!("{name}: cannot start the trace exporter: {error}");
             return ExitCode::from(2);
         }
     };
@@ -53,7 +53,7 @@ where
     #[cfg(not(feature = "otlp"))]
     let logging = logs::start(&common.log, common.log_format, None::<Identity>);
     if let Err(error) = logging {
-        eprintln!("{name}: --log {:?} makes no sense: {error}", common.log);
+        eprintln!("{name}: invalid --log filter {:?}: {error}", common.log);
         return ExitCode::from(2);
     }
     panics::hook(name);
@@ -68,7 +68,7 @@ where
     runtime.shutdown_background();
     if outcome.is_ok() && common.check_config && io::stdout().is_terminal() {
         let sources = config::sources(common.config.as_deref(), config::variables());
-        println!("{name}: the configuration can be used ({sources})");
+        println!("{name}: the configuration is valid ({sources})");
     }
     outcome.err().map_or(ExitCode::SUCCESS, |failure| tell(name, &common, &failure))
 }
@@ -111,6 +111,6 @@ fn raise_file_limit() {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
     if let Err(error) = setrlimit(Resource::Nofile, limit) {
-        tracing::warn!(%error, "cannot raise the limit on open files");
+        tracing::warn!(%error, "cannot raise the open file limit");
     }
 }

@@ -32,7 +32,7 @@ pub struct Secret(String);
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
     /// The file is not there or not readable.
-    #[error("cannot read {}; it must be a file that this user may read", path.display())]
+    #[error("cannot read {}; check that the file exists and that this user can read it", path.display())]
     Read {
         /// The file.
         path: PathBuf,
@@ -42,7 +42,7 @@ pub enum SecretError {
     },
     /// The file is open to every user of the machine.
     #[error(
-        "{} is open to every user (mode {mode:04o}); close it with chmod o= {}",
+        "{} is accessible to all users (mode {mode:04o}); restrict it with chmod o= {}",
         path.display(),
         path.display()
     )]
@@ -78,8 +78,8 @@ impl Key {
         Self::parse(&text).ok_or_else(|| {
             unusable(
                 path,
-                "holds no key; it must be one line of 64 hexadecimal digits, as of openssl rand \
-                 -hex 32",
+                "does not contain a valid key; it must be one line of 64 hexadecimal digits, such as the \
+                 output of openssl rand -hex 32",
             )
         })
     }
@@ -93,7 +93,7 @@ impl Key {
         if other == *present {
             return Err(unusable(
                 path,
-                "holds the key that is in use; it must be the one before, or the one to come",
+                "contains the current key; it must contain the previous or the next key",
             ));
         }
         Ok(other)
@@ -143,7 +143,7 @@ impl Secret {
     /// [`SecretError`] names the file and the remedy, never what the file holds.
     pub fn read(path: &Path) -> Result<Self, SecretError> {
         let text = read(path)?;
-        Self::parse(&text).ok_or_else(|| unusable(path, "must hold one line of text"))
+        Self::parse(&text).ok_or_else(|| unusable(path, "must contain one line of text"))
     }
 
     /// Reads a text of several lines, at most 4 KiB, such as a private key in PEM.
@@ -186,10 +186,10 @@ fn read(path: &Path) -> Result<String, SecretError> {
     let mut bytes = Vec::new();
     file.take(MAX_FILE as u64 + 1).read_to_end(&mut bytes).map_err(failed)?;
     if bytes.len() > MAX_FILE {
-        return Err(unusable(path, "is larger than 4 KiB; it must hold one line of text"));
+        return Err(unusable(path, "is larger than 4 KiB; it must contain one line of text"));
     }
     let text = written::text(&bytes);
-    text.map(Cow::into_owned).map_err(|_| unusable(path, "must hold one line of text in UTF-8"))
+    text.map(Cow::into_owned).map_err(|_| unusable(path, "must contain one line of UTF-8 text"))
 }
 
 fn unusable(path: &Path, problem: &'static str) -> SecretError {

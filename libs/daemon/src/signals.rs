@@ -77,10 +77,10 @@ fn end_on_signal(shutdown: CancellationToken) -> io::Result<()> {
                 _ = interrupt.recv() => 128 + 2,
             };
             if shutdown.is_cancelled() {
-                tracing::warn!("second signal; exiting at once");
+                tracing::warn!("second signal received; exiting immediately");
                 std::process::exit(code);
             }
-            tracing::info!("draining; a second signal exits at once");
+            tracing::info!("draining connections; send a second signal to exit immediately");
             shutdown.cancel();
         }
     });

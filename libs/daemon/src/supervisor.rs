@@ -65,7 +65,9 @@ impl Supervisor {
                 }
                 telling.spawn(socket.tell_course(health.clone(), shutdown.clone()));
             }
-            Err(error) => tracing::warn!(?socket, %error, "NOTIFY_SOCKET cannot be used"),
+            Err(error) => {
+                tracing::warn!(?socket, %error, "cannot use NOTIFY_SOCKET; systemd will not receive status notifications")
+            }
         }
         Self { telling }
     }
@@ -95,8 +97,8 @@ impl Socket {
             match hang {
                 None => self.tell("WATCHDOG=1").await,
                 Some(hang) if known != Some(hang) => {
-                    tracing::error!(%hang, "this process hangs, and must be started anew");
-                    self.tell(&format!("STATUS=Hangs: {hang}")).await;
+                    tracing::error!(%hang, "the process is unresponsive and must be restarted");
+                    self.tell(&format!("STATUS=Unresponsive: {hang}")).await;
                 }
                 Some(_) => {}
             }
@@ -106,7 +108,7 @@ impl Socket {
 
     async fn tell(&self, words: &str) {
         if let Err(error) = self.send(words).await {
-            tracing::warn!(words, %error, "the supervisor cannot be told");
+            tracing::warn!(words, %error, "cannot send a status notification to systemd");
         }
     }
 
@@ -215,7 +217,7 @@ mod tests {
             assert_eq!(heard(&socket).await, "WATCHDOG=1");
         }
         health.needs("the port", ready(())).await;
-        assert_eq!(news(&socket).await, "STATUS=Hangs: the port has ended");
+        assert_eq!(news(&socket).await, "STATUS=Unresponsive: the port stopped unexpectedly");
         sleep(10 * MINUTE).await;
         let silence = socket.try_recv(&mut [0; 256]).unwrap_err();
         assert_eq!(silence.kind(), io::ErrorKind::WouldBlock);

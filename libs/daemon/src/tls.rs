@@ -66,7 +66,7 @@ pub enum Reloaded {
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file is not there or not readable.
-    #[error("cannot read {}; it must be a PEM file that this user may read", path.display())]
+    #[error("cannot read {}; check that the PEM file exists and that this user can read it", path.display())]
     Read {
         /// The file.
         path: PathBuf,
@@ -84,8 +84,8 @@ pub enum TlsError {
     },
     /// Both files are sound, but they are not of one pair.
     #[error(
-        "the key in {} is not that of the first certificate in {}; the server's own certificate \
-         comes first, then the intermediates",
+        "the private key in {} does not match the first certificate in {}; put the server certificate first, \
+         then the intermediates",
         key.display(),
         certificate.display()
     )]
@@ -96,7 +96,7 @@ pub enum TlsError {
         key: PathBuf,
     },
     /// The system gives no random bytes for the keys of session tickets.
-    #[error("cannot make keys for session tickets")]
+    #[error("cannot generate TLS session ticket keys")]
     Tickets(#[source] rustls::Error),
 }
 
@@ -112,7 +112,7 @@ impl Certificates {
         if mode & 0o007 != 0 {
             tracing::warn!(
                 path = %key.display(), mode = format!("{mode:04o}"),
-                "the private key is open to every user; close it with chmod o="
+                "the private key file is accessible to all users; restrict it with chmod o="
             );
         }
         Ok(awaited)
@@ -216,7 +216,7 @@ impl Certificates {
             }
             Err(error) => {
                 let error: &dyn Error = error;
-                tracing::warn!(%certificate, error, "certificate not reloaded; the old one stays");
+                tracing::warn!(%certificate, error, "cannot reload the certificate; keeping the previous one");
             }
         }
     }
@@ -269,7 +269,7 @@ pub fn authorities(path: &Path) -> std::io::Result<Vec<u8>> {
         && pem.windows(27).any(|line| line == b"-----BEGIN CERTIFICATE-----");
     match looks_right {
         true => Ok(pem),
-        false => Err(std::io::Error::other(format!("{} holds no certificate", path.display()))),
+        false => Err(std::io::Error::other(format!("{} contains no certificate", path.display()))),
     }
 }
 

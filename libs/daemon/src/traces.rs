@@ -28,7 +28,7 @@ pub struct Otlp {
     /// Send traces to this OTLP collector over gRPC, such as http://localhost:4317.
     #[arg(long, value_name = "URL", env = "OTEL_EXPORTER_OTLP_ENDPOINT", value_parser = endpoint)]
     pub otlp_endpoint: Option<Uri>,
-    /// The share of requests to trace, 0 to 1.
+    /// Fraction of requests to trace, from 0 to 1.
     #[arg(long, value_name = "RATIO", default_value = "0.01", value_parser = ratio)]
     pub otlp_sample: f64,
 }
@@ -107,7 +107,7 @@ impl Traces {
     pub(crate) fn flush(self) {
         let Some(provider) = self.provider else { return };
         if let Err(error) = provider.shutdown_with_timeout(FLUSH_TIMEOUT) {
-            tracing::debug!(%error, "the last traces were not sent");
+            tracing::debug!(%error, "cannot flush the remaining traces");
         }
     }
 }
@@ -128,12 +128,12 @@ fn endpoint(text: &str) -> Result<Uri, &'static str> {
     let is_plain = |url: &Uri| url.authority().is_some_and(|host| !host.as_str().contains('@'));
     let is_http = |url: &Uri| matches!(url.scheme_str(), Some("http" | "https"));
     let url = text.parse().ok().filter(|url| is_plain(url) && is_http(url));
-    url.ok_or("it must be the URL of a collector, such as http://localhost:4317")
+    url.ok_or("expected the URL of an OTLP collector, such as http://localhost:4317")
 }
 
 fn ratio(text: &str) -> Result<f64, &'static str> {
     let ratio = text.parse().ok().filter(|ratio| (0.0..=1.0).contains(ratio));
-    ratio.ok_or("it must be a number from 0 to 1")
+    ratio.ok_or("expected a number from 0 to 1")
 }
 
 #[cfg(test)]

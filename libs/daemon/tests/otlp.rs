@@ -116,7 +116,7 @@ async fn a_collector_that_is_away_is_told_of_once_and_nothing_fails() {
     let (output, _) = end_of(&[&["--then", "trace"][..], &traces].concat()).await;
     assert_eq!(output.status.code(), Some(0));
     let log = String::from_utf8(output.stderr).unwrap();
-    assert_eq!(log.matches("collector takes no traces").count(), 1, "{log}");
+    assert_eq!(log.matches("cannot export traces to the collector").count(), 1, "{log}");
     assert_eq!(log.matches("WARN").count() + log.matches("ERROR").count(), 1, "{log}");
 }
 

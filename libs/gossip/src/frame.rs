@@ -54,16 +54,16 @@ pub struct Frame {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidFrame {
     /// They are no frame at all.
-    #[error("not a frame")]
+    #[error("cannot decode the frame")]
     Encoding(#[from] prost::DecodeError),
     /// They are more than a frame may have.
-    #[error("a frame has at most {MAX_FRAME} bytes, not {length}")]
+    #[error("a frame must be at most {MAX_FRAME} bytes long, not {length}")]
     Length {
         /// Bytes given.
         length: usize,
     },
     /// No key that is believed made the signature.
-    #[error("the signature is of no known control plane")]
+    #[error("the frame is not signed by a trusted control plane")]
     Signature,
     /// The events make no sense.
     #[error(transparent)]
@@ -72,7 +72,7 @@ pub enum InvalidFrame {
 
 /// Text that is no public key.
 #[derive(Debug, thiserror::Error)]
-#[error("a public key is 64 hexadecimal digits")]
+#[error("a public key must be 64 hexadecimal digits")]
 pub struct InvalidKey;
 
 impl SigningKey {

@@ -141,7 +141,7 @@ impl Membership {
                     }
                     remembered = Remembered::from(self.members.borrow().clone());
                 }
-                Some(Err(error)) => error!(%error, "membership cannot start"),
+                Some(Err(error)) => error!(%error, "cannot start gossip membership"),
             }
             self.metrics.membership_restarts.inc();
             tokio::select! {
@@ -173,7 +173,7 @@ impl Membership {
         let facts = facts::of(&self.settings, self.role, &self.positions);
         let handle = spawn_chitchat(config, facts, &self.transport).await;
         let handle = handle.map_err(|error| io::Error::other(format!("{error:#}")))?;
-        info!(%node, generation, "membership started");
+        info!(%node, generation, "gossip membership started");
         Ok(handle)
     }
 
@@ -195,7 +195,7 @@ impl Membership {
                 () = shutdown.cancelled() => return End::Stopped,
                 end = &mut died => {
                     let error = end.err().map(|error| format!("{error:#}"));
-                    warn!(error, "membership died, starting it anew");
+                    warn!(error, "gossip membership stopped unexpectedly; restarting it");
                     return End::Died;
                 }
                 _ = round.tick() => {}
@@ -228,7 +228,7 @@ impl Membership {
         if let Some(id) = namesake
             && before == 0
         {
-            warn!(node = %own.node_id, address = %id.gossip_advertise_addr, "another node bears this name");
+            warn!(node = %own.node_id, address = %id.gossip_advertise_addr, "another node is using this node ID");
         }
     }
 

@@ -118,16 +118,16 @@ pub struct Lease {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidMessage {
     /// They are no message at all.
-    #[error("not a message")]
+    #[error("cannot decode the gossip message")]
     Encoding(#[from] prost::DecodeError),
     /// They are more than a message may have.
-    #[error("a message has at most {MAX_MESSAGE} bytes, not {length}")]
+    #[error("a gossip message must be at most {MAX_MESSAGE} bytes long, not {length}")]
     Length {
         /// Bytes given.
         length: usize,
     },
     /// A field that must be there is not, or the kind is not known.
-    #[error("{what} is missing, or of a newer version")]
+    #[error("{what} is missing, or the message is from a newer version")]
     Missing {
         /// Its name.
         what: &'static str,
@@ -136,16 +136,16 @@ pub enum InvalidMessage {
     #[error(transparent)]
     Name(#[from] InvalidName),
     /// Ranges are empty, out of order, overlapping, or too many.
-    #[error("these are no ranges of seqs")]
+    #[error("invalid sequence number ranges")]
     Ranges,
     /// A note is empty or longer than notes are.
-    #[error("a note has 1 to {MAX_NOTE} bytes, not {length}")]
+    #[error("a note must be 1 to {MAX_NOTE} bytes long, not {length}")]
     Note {
         /// Bytes given.
         length: usize,
     },
     /// A frame in it is empty or longer than frames are.
-    #[error("a frame has 1 to {MAX_FRAME} bytes, not {length}")]
+    #[error("a frame must be 1 to {MAX_FRAME} bytes long, not {length}")]
     Frame {
         /// Bytes given.
         length: usize,
@@ -214,7 +214,7 @@ impl Message {
         if bytes.len() > MAX_MESSAGE {
             return Err(InvalidMessage::Length { length: bytes.len() });
         }
-        let kind = gossip::Message::decode(bytes)?.kind.ok_or(missing("the kind"))?;
+        let kind = gossip::Message::decode(bytes)?.kind.ok_or(missing("the message type"))?;
         Ok(match kind {
             Kind::Push(push) => Self::Push(frames(push.frames)?),
             Kind::Ack(ack) => Self::Ack(Standing::from_wire(ack)?),
@@ -222,11 +222,13 @@ impl Message {
                 applied: Applied::from_wire(digest.applied)?,
                 is_answer: digest.answer,
             },
-            Kind::Want(want) if want.missing.is_empty() => return Err(missing("what is wanted")),
+            Kind::Want(want) if want.missing.is_empty() => {
+                return Err(missing("the list of requested events"));
+            }
             Kind::Want(want) => Self::Want { epoch: want.epoch, missing: ranges(0, want.missing)? },
             Kind::Poll(poll) => Self::Poll {
                 nonce: poll.nonce,
-                standing: Standing::from_wire(poll.standing.ok_or(missing("the standing"))?)?,
+                standing: Standing::from_wire(poll.standing.ok_or(missing("the node status"))?)?,
             },
             Kind::Lease(lease) => Self::Lease(Lease {
                 nonce: lease.nonce,
@@ -273,7 +275,7 @@ impl Applied {
     }
 
     fn from_wire(wire: Option<gossip::Applied>) -> Result<Self, InvalidMessage> {
-        let wire = wire.ok_or(missing("what is applied"))?;
+        let wire = wire.ok_or(missing("the applied position"))?;
         let upto = from_wire(wire.upto)?;
         Ok(Self { upto, above: ranges(upto.seq, wire.above)? })
     }
@@ -327,7 +329,7 @@ fn missing(what: &'static str) -> InvalidMessage {
 }
 
 fn from_wire(wire: Option<event::Position>) -> Result<Position, InvalidMessage> {
-    wire.map(Position::from).ok_or(missing("a position"))
+    wire.map(Position::from).ok_or(missing("a log position"))
 }
 
 fn to_wire(ranges: &[SeqRange]) -> Vec<gossip::Range> {

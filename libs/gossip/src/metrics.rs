@@ -157,37 +157,73 @@ impl GossipMetrics {
     pub(crate) fn register(registry: &mut Registry) -> Arc<Self> {
         let metrics = Self::default();
         let registry = registry.sub_registry_with_prefix("gossip");
-        registry.register("datagrams", "Sealed datagrams", metrics.datagrams.clone());
-        registry.register("bytes", "Bytes of sealed datagrams", metrics.bytes.clone());
-        registry.register("plane_up", "Whether the event plane runs", metrics.plane_up.clone());
-        registry.register("rejected", "Datagrams dropped", metrics.rejected.clone());
-        registry.register("unsent", "Datagrams that the kernel refused", metrics.unsent.clone());
+        registry.register(
+            "datagrams",
+            "Encrypted gossip datagrams sent and received",
+            metrics.datagrams.clone(),
+        );
+        registry.register(
+            "bytes",
+            "Bytes of encrypted gossip datagrams sent and received",
+            metrics.bytes.clone(),
+        );
+        registry.register(
+            "plane_up",
+            "Whether gossip event delivery is running (1) or has stopped (0)",
+            metrics.plane_up.clone(),
+        );
+        registry.register(
+            "rejected",
+            "Incoming gossip datagrams that were dropped, by reason",
+            metrics.rejected.clone(),
+        );
+        registry.register(
+            "unsent",
+            "Gossip datagrams that the kernel failed to send",
+            metrics.unsent.clone(),
+        );
         let (live, known) = (&metrics.members_live, &metrics.members_known);
-        registry.register("members_live", "Members heard from lately", live.clone());
-        registry.register("members_known", "Members not yet forgotten", known.clone());
+        registry.register("members_live", "Gossip members that are considered alive", live.clone());
+        registry.register(
+            "members_known",
+            "Known gossip members, including unreachable ones that have not been removed yet",
+            known.clone(),
+        );
         registry.register(
             "namesake",
-            "Whether a node that began later bears the same name",
+            "Whether a node that started later is using the same node ID",
             metrics.namesake.clone(),
         );
         registry.register(
             "membership_restarts",
-            "Times that membership was started anew",
+            "Restarts of the gossip membership protocol",
             metrics.membership_restarts.clone(),
         );
         registry.register(
             "applied_seq",
-            "Number up to which every event is applied",
+            "Sequence number up to which all events have been applied",
             metrics.applied_seq.clone(),
         );
         registry.register(
             "known_seq",
-            "Highest number that a signature vouched for",
+            "Highest sequence number seen in a signed message",
             metrics.known_seq.clone(),
         );
-        registry.register("frames", "Frames received or published", metrics.frames.clone());
-        registry.register("sent", "Messages sent because of frames", metrics.sent.clone());
-        registry.register("catch_ups", "Readings of the log", metrics.catch_ups.clone());
+        registry.register(
+            "frames",
+            "Event frames (signed batches of events) received or published",
+            metrics.frames.clone(),
+        );
+        registry.register(
+            "sent",
+            "Gossip messages sent to distribute event frames",
+            metrics.sent.clone(),
+        );
+        registry.register(
+            "catch_ups",
+            "Catch-up reads of the event log",
+            metrics.catch_ups.clone(),
+        );
         Arc::new(metrics)
     }
 }

@@ -68,7 +68,7 @@ pub struct CatchupError(pub Box<dyn Error + Send + Sync>);
 
 impl fmt::Display for CatchupError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the log cannot be read")
+        f.write_str("cannot read the event log")
     }
 }
 
@@ -84,7 +84,7 @@ pub struct HeadError(pub Box<dyn Error + Send + Sync>);
 
 impl fmt::Display for HeadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the head of the log cannot be read")
+        f.write_str("cannot read the latest event log position")
     }
 }
 

@@ -36,7 +36,7 @@ impl SealedSocket {
         if let Err(error) =
             rustix::net::sockopt::set_socket_recv_buffer_size(&socket, RECEIVE_BUFFER)
         {
-            debug!(%error, "receive buffer stays as it is");
+            debug!(%error, "cannot enlarge the gossip socket's receive buffer");
         }
         let is_v6 = socket.local_addr().is_ok_and(|local| local.is_ipv6());
         Self { socket, is_v6, sealer, metrics }
@@ -54,7 +54,7 @@ impl SealedSocket {
         match self.socket.send_to(&datagram, on_socket(to, self.is_v6)).await {
             Ok(sent) => self.metrics.count(plane, Direction::Out, sent),
             Err(error) => {
-                debug!(%to, %error, "datagram not sent");
+                debug!(%to, %error, "cannot send a gossip datagram");
                 self.metrics.unsent.inc();
             }
         }

@@ -38,16 +38,16 @@ struct Section {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidCar {
     /// It begins with something else.
-    #[error("the stream does not begin with the header of CAR version 1")]
+    #[error("the stream does not start with a CAR version 1 header")]
     Header,
     /// A block is larger than blocks are, or there is none where one should be.
-    #[error("the CAR announces a block that is empty or larger than {} bytes", MAX_BLOCK)]
+    #[error("the CAR file declares a block that is empty or larger than {} bytes", MAX_BLOCK)]
     Length,
     /// A block has no name, or one by which it cannot be verified.
-    #[error("a block of the CAR has no CID that can be verified")]
+    #[error("a block in the CAR file has no verifiable CID")]
     Cid(#[from] InvalidCid),
     /// A block is another than it is called.
-    #[error("the CAR's block {0} has other bytes than its CID says")]
+    #[error("block {0} in the CAR file does not match its CID")]
     OtherBlock(Cid),
 }
 

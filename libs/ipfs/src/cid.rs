@@ -54,20 +54,24 @@ enum Multihash {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidCid {
     /// It is not written as a CID is.
-    #[error("this is no CID: they begin with Qm, or with a letter for their base, as in bafy…")]
+    #[error("invalid CID; a CID starts with Qm or with a multibase prefix, as in bafy…")]
     Text,
     /// It ends too early or too late.
-    #[error("the CID is cut off, or something stands behind it: copy all of it and no more")]
+    #[error(
+        "the CID is truncated or has extra characters; check that you copied exactly the whole CID"
+    )]
     Length,
     /// Its version is not known.
-    #[error("version {0} of CIDs is unknown; there are 0 and 1")]
+    #[error("unsupported CID version {0}; only versions 0 and 1 are supported")]
     Version(u64),
     /// Nothing can be verified by its hash here.
-    #[error("the CID's hash function {0:#x} is not among sha2-256, blake3 and blake2b-256")]
+    #[error(
+        "the CID uses the unsupported hash function {0:#x}; sha2-256, blake3 and blake2b-256 are supported"
+    )]
     Function(u64),
     /// Its hash was cut short, or bytes that stand in it are too many.
     #[error(
-        "the CID has a hash of {bytes} bytes, not of 32, or more than {} of content",
+        "the CID's digest is {bytes} bytes long; it must be 32 bytes, or at most {} bytes for inline content",
         MAX_INLINE
     )]
     Digest {

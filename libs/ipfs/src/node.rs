@@ -44,7 +44,7 @@ pub(crate) const MAX_LINKS: usize = 20_000;
 pub enum InvalidNode {
     /// It has more bytes than a block may have.
     #[error(
-        "the block has {bytes} bytes, more than the {} of the largest; import it in chunks",
+        "the block is {bytes} bytes, which exceeds the limit of {}; add the file to IPFS in chunks",
         MAX_BLOCK
     )]
     TooLarge {
@@ -52,25 +52,30 @@ pub enum InvalidNode {
         bytes: usize,
     },
     /// Its codec is another one.
-    #[error("the block holds no file or folder: its codec is {0:#x}, not raw or dag-pb")]
+    #[error("the block is not a file or folder: its codec is {0:#x}, not raw or dag-pb")]
     Codec(u64),
     /// It is not dag-pb, or what is in it is not UnixFS.
-    #[error("the block is malformed: it says that it is dag-pb with UnixFS, and is not")]
+    #[error("the block is not valid dag-pb with UnixFS data")]
     Malformed,
     /// It has more links than are followed.
     #[error("the block has more than {} links", MAX_LINKS)]
     Links,
     /// One of its links leads nowhere.
-    #[error("a link in the block cannot be followed")]
+    #[error("the block contains a link with an invalid CID")]
     Link(#[from] InvalidCid),
     /// It is something that UnixFS has a number for, and that is not served.
-    #[error("the block is of UnixFS type {0}: neither file nor folder nor link")]
+    #[error(
+        "the block has the unsupported UnixFS type {0}; only files, folders and symbolic links are supported"
+    )]
     Kind(u64),
     /// A file is longer or shorter than its parts.
-    #[error("the sizes of the file's parts do not add up to its own")]
+    #[error("the sizes of the file's chunks do not add up to the file size")]
     Sizes,
     /// A folder is divided in a way that nobody does.
-    #[error("the folder is divided by {fanout} and hash {hash:#x}, not by 8 to 1024 and murmur3")]
+    #[error(
+        "the sharded folder uses fanout {fanout} and hash {hash:#x}; only fanouts from 8 to 1024 with murmur3 are \
+        supported"
+    )]
     Fanout {
         /// Into how many parts.
         fanout: u64,

@@ -79,8 +79,8 @@ struct Number(Option<u64>);
 /// Bytes of a piece that Tusky's own programs encrypt: 5,000,000, a nonce and a tag.
 const SEALED_CHUNK: u64 = 5_000_028;
 
-const NO_JSON: TuskyError = TuskyError::Answer { why: "it is not the JSON expected" };
-const NO_ID: TuskyError = TuskyError::Answer { why: "an id in it is malformed" };
+const NO_JSON: TuskyError = TuskyError::Answer { why: "unexpected JSON format" };
+const NO_ID: TuskyError = TuskyError::Answer { why: "it contains a malformed ID" };
 
 /// Reads one thing.
 pub(crate) fn one<T: Told>(answer: &[u8], dialect: Dialect) -> Result<T, TuskyError> {

@@ -69,6 +69,7 @@ pub(crate) fn nothing() -> Payload {
 /// All that an answer says.
 pub(crate) async fn whole(response: Response<Body>) -> Result<Bytes, TuskyError> {
     let body = Limited::new(response.into_body(), MAX_ANSWER).collect().await;
-    let body = body.map_err(|_| TuskyError::Answer { why: "it breaks off or has no end" })?;
+    let body =
+        body.map_err(|_| TuskyError::Answer { why: "the body is truncated or too large" })?;
     Ok(body.to_bytes())
 }

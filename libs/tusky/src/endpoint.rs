@@ -29,7 +29,7 @@ pub enum Dialect {
 
 /// A text that names no [`Dialect`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is no dialect of Tusky: use tusky-v1 or tusky-v2")]
+#[error("{text:?} is not a supported Tusky API version; use tusky-v1 or tusky-v2")]
 pub struct InvalidDialect {
     text: String,
 }
@@ -45,7 +45,7 @@ pub struct Key {
 
 /// A text that is no [`Key`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a key of Tusky is one line of visible characters")]
+#[error("a Tusky API key must be one line of printable characters")]
 pub struct InvalidKey;
 
 const API_KEY: HeaderName = HeaderName::from_static("api-key");

@@ -13,59 +13,59 @@ use wcdn_walrus::{Outage, Unanswered};
 #[derive(Debug, thiserror::Error)]
 pub enum TuskyError {
     /// No connection, or it broke before a head came.
-    #[error("Tusky cannot be reached")]
+    #[error("cannot connect to Tusky")]
     Connect {
         /// What happened.
         #[source]
         cause: Unanswered,
     },
     /// 400, 405 or 422: it does not understand the request, or does not want it.
-    #[error("Tusky refuses the request: {message}")]
+    #[error("Tusky rejected the request: {message}")]
     BadRequest {
         /// Its words.
         message: String,
     },
     /// 401: the key is unknown, revoked, or has expired.
-    #[error("Tusky refuses the key: {message}")]
+    #[error("Tusky rejected the API key: {message}")]
     Key {
         /// Its words.
         message: String,
     },
     /// 402: the account has no room left, or no money.
-    #[error("the account at Tusky is at its quota: {message}")]
+    #[error("the Tusky account has reached its quota: {message}")]
     Quota {
         /// Its words.
         message: String,
     },
     /// 403: the key does not permit this.
-    #[error("the key does not permit this at Tusky: {message}")]
+    #[error("the Tusky API key does not have permission for this request: {message}")]
     Forbidden {
         /// Its words.
         message: String,
     },
     /// 404 or 410.
-    #[error("Tusky has no such thing")]
+    #[error("Tusky could not find the requested resource")]
     NotFound,
     /// 409 or 423: it is as it should not be for this, or somebody else is at it.
-    #[error("Tusky cannot do this now: {message}")]
+    #[error("Tusky reported a conflict: {message}")]
     Conflict {
         /// Its words.
         message: String,
     },
     /// 413, or known beforehand: larger than Tusky takes.
-    #[error("Tusky takes no file as large as this")]
+    #[error("the file exceeds Tusky's size limit")]
     TooLarge,
     /// Known beforehand: Tusky has no files of no bytes.
-    #[error("Tusky takes no empty file")]
+    #[error("Tusky does not accept empty files")]
     Empty,
     /// 429: asked too often, or more than the plan of the account has.
-    #[error("Tusky is asked too often")]
+    #[error("Tusky's rate limit was exceeded")]
     TooManyRequests {
         /// When to come back, if it says so.
         retry_after: Option<Duration>,
     },
     /// 500 to 599: it, or what stands before it, fails.
-    #[error("Tusky fails with {status}: {message}")]
+    #[error("Tusky failed with {status}: {message}")]
     Failing {
         /// The status.
         status: StatusCode,
@@ -73,22 +73,22 @@ pub enum TuskyError {
         message: String,
     },
     /// Any other status.
-    #[error("Tusky answers {status}")]
+    #[error("Tusky returned {status}")]
     Unexpected {
         /// The status.
         status: StatusCode,
     },
     /// Whoever asked has waited for so long.
-    #[error("Tusky said nothing for {} s", waited.as_secs())]
+    #[error("Tusky did not respond within {} s", waited.as_secs())]
     Silent {
         /// How long.
         waited: Duration,
     },
     /// It has forgotten an upload, with all that came of it: a new one begins at the first byte.
-    #[error("Tusky has lost the upload")]
+    #[error("Tusky lost the upload session")]
     SessionLost,
     /// It answers, and that cannot be understood.
-    #[error("Tusky's answer makes no sense: {why}")]
+    #[error("invalid response from Tusky: {why}")]
     Answer {
         /// What is wrong with it.
         why: &'static str,

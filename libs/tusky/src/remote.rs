@@ -11,7 +11,7 @@ pub struct RemoteId(String);
 /// A text that is no [`RemoteId`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{text:?} is no id of Tusky: it has letters, digits, dashes, dots and underscores, up to 128"
+    "{text:?} is not a valid Tusky ID; use up to 128 letters, digits, dashes, dots and underscores"
 )]
 pub struct InvalidRemoteId {
     text: String,

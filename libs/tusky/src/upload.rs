@@ -71,8 +71,9 @@ impl Upload {
         request.headers_mut().insert(UPLOAD_METADATA, metadata(file));
         let response = api.send(request).await?;
         let location = response.headers().get(header::LOCATION);
-        let id =
-            location.and_then(id_of).ok_or(TuskyError::Answer { why: "it names no upload" })?;
+        let id = location
+            .and_then(id_of)
+            .ok_or(TuskyError::Answer { why: "the Location header has no upload ID" })?;
         let mut upload = Self::at_its_start(api, id, file.length);
         upload.keep_cookies(response.headers());
         Ok(upload)
@@ -116,7 +117,9 @@ impl Upload {
                 self.setbacks = 0;
                 return Ok(());
             }
-            Ok(()) => TuskyError::Answer { why: "it takes bytes, and has no more than before" },
+            Ok(()) => {
+                TuskyError::Answer { why: "the upload offset did not advance after data was sent" }
+            }
             Err(error) if error.leaves_uploads() => error,
             Err(error) => return Err(error),
         };
@@ -184,7 +187,7 @@ impl Upload {
         let is_within = |offset: &u64| *offset <= self.length;
         let offset = said.filter(is_within);
         self.offset =
-            offset.ok_or(TuskyError::Answer { why: "it does not say how much it has" })?;
+            offset.ok_or(TuskyError::Answer { why: "the upload offset is missing or invalid" })?;
         Ok(())
     }
 

@@ -14,7 +14,7 @@ pub struct BaseUrl {
 
 /// A text that is no [`BaseUrl`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is no base URL: {why}")]
+#[error("{text:?} is not a valid base URL: {why}")]
 pub struct InvalidBaseUrl {
     text: String,
     why: &'static str,
@@ -62,31 +62,31 @@ impl FromStr for BaseUrl {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let invalid = |why| InvalidBaseUrl { text: text.chars().take(200).collect(), why };
         if text.len() > MAX_LEN {
-            return Err(invalid("it has more than 2,048 bytes"));
+            return Err(invalid("it is longer than 2,048 bytes"));
         }
         let uri: Uri = text
             .trim_end_matches('/')
             .parse()
-            .map_err(|_| invalid("write it like https://aggregator.example.com"))?;
+            .map_err(|_| invalid("use a form such as https://aggregator.example.com"))?;
         if ![Some(&Scheme::HTTP), Some(&Scheme::HTTPS)].contains(&uri.scheme()) {
-            return Err(invalid("it begins with neither http:// nor https://"));
+            return Err(invalid("it must start with http:// or https://"));
         }
         if uri.host().is_none_or(|host| host.trim_end_matches('.').is_empty()) {
-            return Err(invalid("it names no host"));
+            return Err(invalid("it has no host"));
         }
         if uri.query().is_some() {
-            return Err(invalid("it has a query"));
+            return Err(invalid("it must not have a query string"));
         }
         // The library leaves it out.
         if text.contains('#') {
-            return Err(invalid("it has a fragment"));
+            return Err(invalid("it must not have a fragment"));
         }
         if uri.authority().is_some_and(|authority| authority.as_str().contains('@')) {
-            return Err(invalid("it holds credentials"));
+            return Err(invalid("it must not contain credentials"));
         }
         let authority = uri.authority().map_or(0, |authority| authority.as_str().len());
         if uri.port_u16().is_none() && authority > uri.host().map_or(0, str::len) {
-            return Err(invalid("its port is no number up to 65,535"));
+            return Err(invalid("the port must be a number up to 65,535"));
         }
         Ok(Self { uri })
     }

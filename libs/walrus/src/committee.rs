@@ -38,11 +38,12 @@ pub struct Member {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidCommittee {
     /// It is no JSON of that form.
-    #[error("is not what `walrus info committee --json` prints")]
+    #[error("is not valid output of `walrus info committee --json`")]
     Json(#[source] serde_json::Error),
     /// It names no storage node that can be asked.
     #[error(
-        "names no storage node that can be asked ({left_out} have no address like storage.example.com:9185, or no proper key)"
+        "lists no usable storage node ({left_out} lack a valid key or an address such as \
+         storage.example.com:9185)"
     )]
     Empty {
         /// Those that are not right.

@@ -68,22 +68,22 @@ pub struct OnChain {
 #[derive(Debug, thiserror::Error)]
 pub enum FullNodeError {
     /// It does not answer, or refuses.
-    #[error("the full node answers {:?}: {}", .0.code(), .0.message())]
+    #[error("the Sui full node returned {:?}: {}", .0.code(), .0.message())]
     Refused(Status),
     /// An object is not there: of another network, or by its word.
-    #[error("the full node has no object {id}")]
+    #[error("the Sui full node did not find object {id}")]
     Missing {
         /// Which.
         id: ObjectId,
     },
     /// An object is laid out otherwise: the contract has changed, or it is another object.
-    #[error("the object {id} is not laid out as that of a Walrus network")]
+    #[error("object {id} does not have the layout expected for a Walrus network")]
     Layout {
         /// Which.
         id: ObjectId,
     },
     /// There is nobody in it who can be asked.
-    #[error("the committee on the chain")]
+    #[error("the on-chain committee is unusable")]
     Committee(#[from] InvalidCommittee),
 }
 

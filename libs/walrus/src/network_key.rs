@@ -11,7 +11,7 @@ pub struct NetworkKey([u8; Self::LEN]);
 
 /// What is no [`NetworkKey`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a network key is 33 bytes in base64, of which the first is 2 or 3")]
+#[error("a network key must be 33 bytes in base64, and the first byte must be 2 or 3")]
 pub struct InvalidNetworkKey;
 
 /// The public key of a certificate (RFC 5480 §2) up to X and Y: on P-256, not compressed.

@@ -42,14 +42,15 @@ struct Lists {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidOperators {
     /// There are too many of them.
-    #[error("has {length} bytes; the most is {MAX_OPERATORS_DOCUMENT}")]
+    #[error("is {length} bytes long; the maximum is {MAX_OPERATORS_DOCUMENT}")]
     TooLong {
         /// Bytes.
         length: usize,
     },
     /// They have another form.
     #[error(
-        "is no list of operators: it must be JSON such as {{\"mainnet\": {{\"aggregators\": {{\"https://…\": {{\"operator\": \"…\"}}}}}}}}"
+        "is not a valid operator list; expected JSON such as {{\"mainnet\": {{\"aggregators\": \
+         {{\"https://…\": {{\"operator\": \"…\"}}}}}}}}"
     )]
     Form(#[source] serde_json::Error),
 }

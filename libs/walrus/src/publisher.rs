@@ -171,7 +171,7 @@ impl Publisher {
         }
         let body = Limited::new(body, MAX_ANSWER).collect().await;
         Ok(body
-            .map_err(|_| PublisherError::Answer { why: "it breaks off or has no end" })?
+            .map_err(|_| PublisherError::Answer { why: "the body is truncated or too large" })?
             .to_bytes())
     }
 }
@@ -234,11 +234,11 @@ fn form(boundary: &str, parts: &[QuiltPart]) -> Result<Bytes, PublisherError> {
 /// the quote behind it.
 fn field_name(identifier: &str) -> Result<String, PublisherError> {
     let rule = if identifier == METADATA {
-        "the publisher takes it for the tags"
+        "the publisher reserves this name for tags"
     } else if identifier.ends_with('\\') {
-        "a form cannot carry a backslash at the end of a name"
+        "a multipart field name cannot end with a backslash"
     } else if identifier.contains(char::is_control) {
-        "it has control characters"
+        "it contains control characters"
     } else {
         return Ok(identifier.replace('"', "\\\""));
     };

@@ -63,13 +63,13 @@ pub struct Patch {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QuiltError {
     /// The blob does not have the length that a quilt's matrix has.
-    #[error("a blob of {length} bytes has not the shape of a quilt")]
+    #[error("{length} bytes is not a valid size for a quilt")]
     Shape {
         /// Bytes of the blob.
         length: u64,
     },
     /// A version other than 1.
-    #[error("quilt version {0} is unknown")]
+    #[error("unsupported quilt version {0}")]
     Version(u8),
     /// What should be there is not.
     #[error("the quilt's {what} is malformed")]
@@ -78,7 +78,7 @@ pub enum QuiltError {
         what: &'static str,
     },
     /// The columns are none of this quilt's.
-    #[error("columns {start}..{end} are not in a quilt of {columns}")]
+    #[error("columns {start}..{end} are out of range for a quilt with {columns} columns")]
     Columns {
         /// First column.
         start: u16,

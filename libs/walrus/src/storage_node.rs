@@ -38,19 +38,19 @@ pub enum StorageNodeError {
         cause: Unanswered,
     },
     /// 404: it is not here. Others may have it, if the blob is fresh.
-    #[error("does not know the blob")]
+    #[error("did not find the blob")]
     NotHere,
     /// 451: its operator withholds the blob. Others may not.
-    #[error("withholds the blob")]
+    #[error("blocks the blob")]
     Withheld,
     /// It answers something else.
-    #[error("answers {status}")]
+    #[error("returned {status}")]
     Refused {
         /// The status.
         status: StatusCode,
     },
     /// The body broke off, or is not as long as the hashes of a blob, or its columns, are.
-    #[error("sends something else than was asked for: that has {expected} bytes")]
+    #[error("sent a response of the wrong size; expected {expected} bytes")]
     Length {
         /// How long it should be.
         expected: usize,
@@ -59,16 +59,16 @@ pub enum StorageNodeError {
     #[error(transparent)]
     Invalid(#[from] InvalidMetadata),
     /// A row is not the blob's.
-    #[error("sends something else than row {row} of the blob")]
+    #[error("sent invalid data for row {row} of the blob")]
     OtherRow {
         /// The row.
         row: u16,
     },
     /// It sends no symbols that are the blob's.
-    #[error("sends no symbols of the blob")]
+    #[error("sent no valid symbols for the blob")]
     NoSymbols,
     /// 400: the shard of the row or column is another node's.
-    #[error("does not keep this part of the blob")]
+    #[error("does not store this part of the blob")]
     Elsewhere,
 }
 

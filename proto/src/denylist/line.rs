@@ -48,28 +48,30 @@ pub enum InvalidLine {
     Id(#[from] InvalidContentId),
     /// It is a path or a URL, and none of content.
     #[error(
-        "no content is named so; write an id, /walrus/ID, or a path or URL of an edge or aggregator"
+        "unrecognized path or URL; use an ID, /walrus/ID, or an edge or aggregator path or URL"
     )]
     Unknown,
     /// It is no content.
-    #[error("no edge serves what this names")]
+    #[error("this entry refers to content that edges do not serve")]
     Elsewhere,
     /// Its CID is damaged, or nothing can be checked by it.
     #[error(transparent)]
     Cid(#[from] InvalidCid),
     /// Something in a folder of IPFS.
     #[error(
-        "only an edge knows where a path in IPFS leads; name the CID of the file itself, the last one in the header X-Ipfs-Roots of its response"
+        "an IPFS path cannot be resolved here; use the file's own CID, which is the last one in its \
+         X-Ipfs-Roots response header"
     )]
     IpfsPath,
     /// Content of IPFS, where a blob is wanted.
     #[error(
-        "this is content of IPFS, which can be purged, blocked and unblocked, and nothing else; upload the file, and name the blob id that it gets"
+        "IPFS content can only be purged, blocked and unblocked; for other operations, upload the file and \
+         use its blob ID"
     )]
     Ipfs,
     /// A file of a quilt, by its name.
     #[error(
-        "a file of a quilt is named by its quilt patch id; /v1/quilts/ID/patches tells which that is"
+        "a file in a quilt must be given by its quilt patch ID; look it up at /v1/quilts/ID/patches"
     )]
     FileName,
     /// A file by its name in a vault.
@@ -78,39 +80,43 @@ pub enum InvalidLine {
     )]
     VaultName,
     /// An object.
-    #[error("what an object holds is named by the id of the blob")]
+    #[error("a Sui object ID is not accepted here; use the ID of the blob that the object holds")]
     Object,
     /// What is said of an item has an id in it.
-    #[error("behind the first id is text with another id in it; write one id a line, or ids alone")]
+    #[error(
+        "the text after the first ID contains another ID; write one ID per line, or only IDs on the line"
+    )]
     IdInReason,
     /// The id stands behind something else.
     #[error(
-        "this does not begin with its id; write that first, or name the columns in a line above, such as reason,id"
+        "the line does not start with an ID; put the ID first, or add a header row such as reason,id"
     )]
     Column,
     /// A quote is open where the line ends.
-    #[error("a quote is not closed; a reason is one line")]
+    #[error("unclosed quote; a reason must fit on one line")]
     Quote,
     /// More is said of an item than is kept.
-    #[error("the reason has {count} characters; the most is {MAX_REASON}")]
+    #[error("the reason is {count} characters long; the maximum is {MAX_REASON}")]
     LongReason {
         /// Characters.
         count: usize,
     },
     /// What is said of an item cannot be shown.
-    #[error("the reason has control characters")]
+    #[error("the reason contains control characters")]
     Control,
     /// A header ends where there can be none.
-    #[error("a header ends here, and there are items above it, or more than 1 MiB")]
+    #[error(
+        "misplaced header separator (---); a header must come before all entries and be at most 1 MiB"
+    )]
     Mark,
     /// The header says that the format is another one.
-    #[error("this version of the format is unknown; version 1 is the only one")]
+    #[error("unsupported list format version; only version 1 is supported")]
     Version,
     /// It is longer than a line may be.
-    #[error("the line has more than {} MiB", super::MAX_LINE >> 20)]
+    #[error("the line is longer than {} MiB", super::MAX_LINE >> 20)]
     TooLong,
     /// It is no text.
-    #[error("the line is neither UTF-8 nor UTF-16: save the list as UTF-8")]
+    #[error("the line is not valid UTF-8 or UTF-16; save the list as UTF-8")]
     NotUtf8,
 }
 

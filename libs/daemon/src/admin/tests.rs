@@ -83,7 +83,7 @@ async fn a_process_that_lacks_a_part_it_needs_is_neither_alive_nor_ready() {
     for path in ["/livez", "/readyz"] {
         let told = ask(admin(&health), &format!("GET {path}")).await;
         assert!(told.starts_with("HTTP/1.1 503"), "{told}");
-        assert!(told.ends_with("\r\n\r\nhangs\nthe port has ended\n"), "{told}");
+        assert!(told.ends_with("\r\n\r\nhangs\nthe port stopped unexpectedly\n"), "{told}");
     }
 }
 
@@ -129,7 +129,10 @@ async fn an_added_page_is_shown_as_it_is_now_and_named_where_paths_are() {
     let body: serde_json::Value =
         serde_json::from_str(missing.split_once("\r\n\r\n").unwrap().1).unwrap();
     assert_eq!(body["error"]["code"], "not_found");
-    assert_eq!(body["error"]["message"], "there are /livez, /readyz, /metrics, /debug/origins");
+    assert_eq!(
+        body["error"]["message"],
+        "unknown path; the admin port serves /livez, /readyz, /metrics, /debug/origins"
+    );
 }
 
 #[tokio::test]

@@ -14,7 +14,8 @@ pub(super) fn is_missing_field(message: &str) -> bool {
 /// What a parser says, with an example where it has none.
 pub(super) fn explained(told: &str) -> String {
     const ADDRESS: &str = "invalid socket address syntax";
-    let example = "write an IP address and a port, such as 127.0.0.1:4510, or 0.0.0.0:4510 for every address of the machine";
+    let example =
+        "use an IP address and a port, such as 127.0.0.1:4510, or 0.0.0.0:4510 for all interfaces";
     if told.contains(ADDRESS) {
         told.replace(ADDRESS, &format!("{ADDRESS}: {example}"))
     } else {

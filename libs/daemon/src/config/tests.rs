@@ -60,7 +60,10 @@ fn a_file_is_read_however_it_was_saved() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), b"[cache]\nmemory = \"gr\xf6sser\"\n").unwrap();
     let told = load::<Config>(Some(file.path()), []).unwrap_err().to_string();
-    assert!(told.ends_with("line 2 is neither UTF-8 nor UTF-16: save it as UTF-8"), "{told}");
+    assert!(
+        told.ends_with("line 2 is not valid UTF-8 or UTF-16; save the file as UTF-8"),
+        "{told}"
+    );
 }
 
 #[test]
@@ -104,14 +107,14 @@ fn a_variable_below_a_value_is_refused_in_any_order() {
 fn variables_that_only_fail_together_are_all_named() {
     let variables = pairs(&[("WCDN_A__B", "1"), ("WCDN_A__B__C", "2")]);
     let error = load::<Table>(None, variables).unwrap_err().to_string();
-    assert_eq!(error, "WCDN_A__B, WCDN_A__B__C: WCDN_A__B__C names no key");
+    assert_eq!(error, "WCDN_A__B, WCDN_A__B__C: WCDN_A__B__C does not match a configuration key");
 }
 
 #[test]
 fn an_empty_level_is_no_key() {
     for name in ["WCDN___MEMORY", "WCDN_CACHE__", "WCDN___"] {
         let error = refused("", &[(name, "1")]);
-        assert!(error.contains("names no key"), "{name}: {error}");
+        assert!(error.contains("does not match a configuration key"), "{name}: {error}");
     }
 }
 

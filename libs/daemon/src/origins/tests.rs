@@ -49,12 +49,16 @@ fn what_is_no_origin_is_named_with_the_remedy() {
         "https://a b",
     ] {
         let told = entry.parse::<AllowedOrigin>().unwrap_err().to_string();
-        assert!(told.starts_with(&format!("{entry} is no origin; write it like https://")));
+        assert!(
+            told.starts_with(&format!(
+                "{entry} is not a valid origin; use a form such as https://"
+            ))
+        );
     }
     for entry in ["https://app.example/", "https://app.example/x", "https://app.example?x"] {
         let told = entry.parse::<AllowedOrigin>().unwrap_err().to_string();
         let right =
-            format!("{entry} is more than an origin; leave out what follows the host and its port");
+            format!("{entry} is not a valid origin; remove everything after the host and port");
         assert_eq!(told, right);
     }
     assert_eq!("null".parse::<AllowedOrigin>(), Err(NoOrigin::Null));

@@ -29,7 +29,7 @@ pub enum Header {
 
 /// Bytes that are no header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the connection begins with no valid PROXY header")]
+#[error("the connection does not start with a valid PROXY protocol header")]
 pub struct NoHeader;
 
 const V1: &[u8] = b"PROXY ";

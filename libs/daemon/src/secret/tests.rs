@@ -40,7 +40,7 @@ fn another_key_must_differ_from_the_one_in_use() {
     // The same bytes in another alphabet are the same key.
     let same = file(BASE64_STANDARD.encode([0x0f; 32]), 0o600);
     let told = Key::read_other(same.path(), &present).unwrap_err().to_string();
-    assert!(told.contains("holds the key that is in use"), "{told}");
+    assert!(told.contains("contains the current key"), "{told}");
     let malformed = file("0f", 0o600);
     assert!(matches!(
         Key::read_other(malformed.path(), &present),
@@ -77,7 +77,7 @@ fn what_is_wrong_is_told_with_the_file_and_the_remedy_and_without_the_secret() {
     }
     for text in ["", " \n", "two\nlines", "nul\0"] {
         let error = Secret::read(file(text, 0o600).path()).unwrap_err();
-        assert!(error.to_string().ends_with("must hold one line of text"), "{text:?}: {error}");
+        assert!(error.to_string().ends_with("must contain one line of text"), "{text:?}: {error}");
     }
     let error = Key::read(Path::new("/no/such.key")).unwrap_err();
     assert!(error.to_string().contains("/no/such.key"), "{error}");

@@ -17,8 +17,8 @@ use super::{
 #[derive(Clone)]
 pub struct ClientAuthorities(Arc<dyn ClientCertVerifier>);
 
-const OF_NO_USE: &str = "holds a certificate that is no authority's; it must be PEM of those that \
-    sign the certificates of clients";
+const OF_NO_USE: &str = "contains an invalid CA certificate; it must contain the PEM certificates of the CAs that sign client \
+    certificates";
 
 impl ClientAuthorities {
     /// Reads their certificates: PEM.

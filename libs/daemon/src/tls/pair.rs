@@ -112,19 +112,18 @@ impl Pair {
     }
 }
 
-const NOT_X509: &str = "begins with a certificate that is not X.509; look at it with \
-    openssl x509 -noout -text -in FILE";
+const NOT_X509: &str = "starts with a certificate that is not valid X.509; inspect it with openssl x509 -noout -text -in FILE";
 
 /// The certificates in a file, in their order; at least one.
 pub(super) fn chain(file: &Contents<'_>) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&file.bytes).collect();
     match chain {
         Ok(chain) if chain.is_empty() => Err(file.unusable(
-            "holds no certificate; it must be PEM: that of a server, then the intermediates; or those \
-             of authorities",
+            "contains no certificate; it must be a PEM file with either a server certificate followed by its \
+             intermediates, or CA certificates",
         )),
         Ok(chain) => Ok(chain),
-        Err(_) => Err(file.unusable("is damaged; write it anew as PEM")),
+        Err(_) => Err(file.unusable("is not valid PEM; export the file again in PEM format")),
     }
 }
 
@@ -132,13 +131,13 @@ fn signer(file: &Contents<'_>, provider: &CryptoProvider) -> Result<Arc<dyn Sign
     // What the parser says of damage may quote the file, so it is not passed on.
     let key = PrivateKeyDer::from_pem_slice(&file.bytes).map_err(|error| match error {
         pem::Error::NoItemsFound => file.unusable(
-            "holds no private key; it must be PEM and not encrypted (openssl pkey -in FILE \
-             takes a passphrase off)",
+            "contains no private key; the key must be unencrypted PEM (openssl pkey -in FILE removes a \
+             passphrase)",
         ),
-        _ => file.unusable("is damaged; write it anew as PEM"),
+        _ => file.unusable("is not valid PEM; export the file again in PEM format"),
     })?;
     provider.key_provider.load_private_key(key).map_err(|_| {
-        file.unusable("holds a key that TLS has no use for; take ECDSA P-256 or RSA of 2048 bits")
+        file.unusable("contains an unsupported private key; use ECDSA P-256 or 2048-bit RSA")
     })
 }
 

@@ -197,15 +197,15 @@ fn what_cannot_be_used_is_told_with_its_file_and_the_old_certificate_stays() {
         (
             &*FIRST.certificate,
             &*SECOND.key,
-            "tls.key is not that of the first certificate",
+            "tls.key does not match the first certificate",
             "tls.crt",
         ),
-        ("no PEM", &FIRST.key, "tls.crt holds no certificate", "PEM"),
-        (cut(&FIRST.certificate), &FIRST.key, "tls.crt is damaged", "anew"),
-        (garbage, &FIRST.key, "not X.509", "openssl x509"),
-        (&FIRST.certificate, "no PEM", "tls.key holds no private key", "openssl pkey"),
-        (&FIRST.certificate, cut(&FIRST.key), "tls.key is damaged", "anew"),
-        (&FIRST.certificate, useless_key, "tls.key holds a key that TLS has no use for", "P-256"),
+        ("no PEM", &FIRST.key, "tls.crt contains no certificate", "PEM"),
+        (cut(&FIRST.certificate), &FIRST.key, "tls.crt is not valid PEM", "export the file again"),
+        (garbage, &FIRST.key, "not valid X.509", "openssl x509"),
+        (&FIRST.certificate, "no PEM", "tls.key contains no private key", "openssl pkey"),
+        (&FIRST.certificate, cut(&FIRST.key), "tls.key is not valid PEM", "export the file again"),
+        (&FIRST.certificate, useless_key, "tls.key contains an unsupported private key", "P-256"),
     ] {
         deployed.write(certificate, key);
         let told = problem(&certificates.reload().unwrap_err());

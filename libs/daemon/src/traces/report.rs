@@ -41,9 +41,11 @@ impl<E: SpanExporter> SpanExporter for Reporting<E> {
         let late = |_| Err(OTelSdkError::Timeout(EXPORT_TIMEOUT));
         let outcome = bounded.await.unwrap_or_else(late);
         match (self.standing.turn(outcome.is_ok()), &outcome) {
-            (true, Ok(())) => tracing::info!(collector = %self.endpoint, "collector is back"),
+            (true, Ok(())) => {
+                tracing::info!(collector = %self.endpoint, "trace export to the collector recovered")
+            }
             (true, Err(error)) => {
-                tracing::warn!(collector = %self.endpoint, %error, "collector takes no traces");
+                tracing::warn!(collector = %self.endpoint, %error, "cannot export traces to the collector");
             }
             (false, _) => {}
         }

@@ -238,7 +238,7 @@ impl<S: Sink, C: Catchup> Driver<S, C> {
                         Ok(Some(())) => self.take(Input::Kept).await,
                         Ok(None) => {}
                         Err(error) => {
-                            error!(%error, "keeping what is blocked failed");
+                            error!(%error, "cannot persist the block list");
                             return;
                         }
                     }
@@ -315,11 +315,14 @@ impl<S: Sink, C: Catchup> Driver<S, C> {
             match shutdown.run_until_cancelled(read).await? {
                 Ok(Ok(caught_up)) => Some(caught_up),
                 Ok(Err(error)) => {
-                    warn!(error = &error as &dyn std::error::Error, "cannot catch up");
+                    warn!(
+                        error = &error as &dyn std::error::Error,
+                        "cannot catch up with the event log"
+                    );
                     None
                 }
                 Err(_) => {
-                    warn!("catching up took too long");
+                    warn!("event log catch-up timed out");
                     None
                 }
             }
@@ -328,7 +331,7 @@ impl<S: Sink, C: Catchup> Driver<S, C> {
 
     fn result(&self, read: Result<Option<CaughtUp>, JoinError>) -> Option<CaughtUp> {
         let caught_up = read.unwrap_or_else(|error| {
-            error!(%error, "catching up failed");
+            error!(%error, "event log catch-up task failed");
             None
         });
         self.wiring.metrics.caught_up(match caught_up {

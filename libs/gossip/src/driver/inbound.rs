@@ -59,7 +59,7 @@ impl Inbound {
                 biased;
                 () = shutdown.cancelled() => return,
                 ready = socket.readable() => if let Err(error) = ready {
-                    warn!(%error, "gossip socket is broken");
+                    warn!(%error, "gossip socket failed");
                     return;
                 },
             }
@@ -74,7 +74,7 @@ impl Inbound {
                 Ok((length, from)) => self.receive(&mut buffer[..length], from),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
                 Err(error) => {
-                    debug!(%error, "nothing received");
+                    debug!(%error, "cannot receive a gossip datagram");
                     return sleep(ERROR_PAUSE).await;
                 }
             }

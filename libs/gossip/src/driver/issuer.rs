@@ -179,7 +179,10 @@ impl IssuerPlane {
     pub fn publish(&self, frames: Vec<Frame>) {
         let count = frames.len();
         if self.commits.try_send(Input::Publish(frames)).is_err() {
-            warn!(frames = count, "frames not pushed, edges must ask for them");
+            warn!(
+                frames = count,
+                "gossip publish queue is unavailable; edges must request these events"
+            );
         }
     }
 
@@ -310,11 +313,14 @@ impl<H: Head> Driver<H> {
             match shutdown.run_until_cancelled(read).await? {
                 Ok(Ok(head)) => Some(head),
                 Ok(Err(error)) => {
-                    warn!(error = &error as &dyn std::error::Error, "cannot confirm the head");
+                    warn!(
+                        error = &error as &dyn std::error::Error,
+                        "cannot confirm the latest event log position"
+                    );
                     None
                 }
                 Err(_) => {
-                    warn!("reading the head took too long");
+                    warn!("timed out reading the latest event log position");
                     None
                 }
             }
@@ -324,7 +330,7 @@ impl<H: Head> Driver<H> {
     fn end_reading(&mut self, read: Result<Option<Position>, JoinError>) {
         self.reading = None;
         self.head_read = read.unwrap_or_else(|error| {
-            error!(%error, "reading the head failed");
+            error!(%error, "the task that reads the latest event log position failed");
             None
         });
         if self.head_read.is_none() {

@@ -64,7 +64,7 @@ impl Drop for Up {
     fn drop(&mut self) {
         self.metrics.plane_up.set(0);
         if !self.shutdown.is_cancelled() {
-            error!("event plane ended, this process must be started anew");
+            error!("gossip event delivery stopped; restart this process");
         }
     }
 }
@@ -113,7 +113,7 @@ impl Wiring {
         let from = received.from;
         Message::decode(received.payload)
             .inspect_err(|error| {
-                debug!(%from, %error, "malformed message");
+                debug!(%from, %error, "malformed gossip message");
                 self.metrics.reject(Rejection::Malformed);
             })
             .ok()

@@ -13,12 +13,12 @@ pub struct Encoding {
 
 /// A number of shards that makes no code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("is {0}; a code needs at least {LEAST_SHARDS} shards")]
+#[error("is {0}; the minimum is {LEAST_SHARDS} shards")]
 pub struct InvalidShards(u16);
 
 /// A blob longer than the code can hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a blob of {length} bytes is longer than the {most} that {n_shards} shards encode")]
+#[error("the blob is {length} bytes, which exceeds the maximum of {most} for {n_shards} shards")]
 pub struct BlobTooLarge {
     /// Bytes of the blob.
     pub length: u64,

@@ -11,7 +11,7 @@ pub type Row = (u16, Bytes);
 
 /// Fewer rows than the blob has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("{found} rows are too few to recover a blob of {needed}")]
+#[error("cannot recover the blob: {found} rows are available and {needed} are needed")]
 pub struct TooFewRows {
     /// Those that are there.
     pub found: usize,

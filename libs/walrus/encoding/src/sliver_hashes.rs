@@ -65,7 +65,7 @@ pub struct SliverHashes {
 
 /// A row that is not the blob's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("row {row} is not the blob's")]
+#[error("row {row} does not match the blob ID")]
 pub struct RowMismatch {
     /// The row.
     pub row: u16,

@@ -27,7 +27,7 @@ pub struct Symbol {
 
 /// Fewer symbols than the source has columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("{found} symbols are too few for a row of {needed}")]
+#[error("cannot recover the row: {found} symbols are available and {needed} are needed")]
 pub struct TooFewSymbols {
     /// Those that are there.
     pub found: usize,

@@ -29,61 +29,61 @@ pub enum AggregatorError {
     #[error(transparent)]
     Unresolved(#[from] Unresolved),
     /// 400: it does not understand the request.
-    #[error("refuses the request: {message}")]
+    #[error("rejected the request: {message}")]
     BadRequest {
         /// Its words.
         message: String,
     },
     /// 403 `BLOB_TOO_LARGE`: larger than this one serves; another may.
-    #[error("serves no blob as large as this")]
+    #[error("rejected the blob as too large")]
     TooLarge,
     /// 404 `BLOB_NOT_FOUND`: not certified, expired, deleted, or not yet seen.
-    #[error("has no such blob")]
+    #[error("did not find the blob")]
     BlobNotFound,
     /// 404 `QUILT_PATCH_NOT_FOUND`: the quilt has no such file.
-    #[error("has no such file in the quilt")]
+    #[error("did not find the file in the quilt")]
     PatchNotFound,
     /// 404 `OBJECT_ID_RESOLUTION_FAILED`: no such Sui object.
-    #[error("has no such object")]
+    #[error("did not find the Sui object")]
     ObjectNotFound,
     /// 404 without a reason: the path is unknown, so this is no aggregator, or an old one.
-    #[error("does not know the path; is it an aggregator?")]
+    #[error("does not recognize the API path; check that the URL is that of an aggregator")]
     UnknownPath,
     /// 416, or 400 `INVALID_BYTE_RANGE` from `/byte-range`: the range is outside the blob.
-    #[error("says that the range lies outside the blob")]
+    #[error("reported that the range is outside the blob")]
     RangeNotSatisfiable,
     /// 429: shedding load.
-    #[error("is receiving too many requests")]
+    #[error("is rate limiting requests")]
     TooManyRequests {
         /// When to come back, if it says so.
         retry_after: Option<Duration>,
     },
     /// 451: withheld for legal reasons.
-    #[error("withholds the blob for legal reasons")]
+    #[error("blocks the blob for legal reasons")]
     Blocked,
     /// 500: an error of its own; also blobs that were encoded inconsistently.
-    #[error("fails ({reason})")]
+    #[error("returned an internal error ({reason})")]
     Internal {
         /// Its word for it.
         reason: String,
     },
     /// 503 without a reason: it, or a proxy before it, has no room.
-    #[error("has no room now")]
+    #[error("is overloaded or unavailable")]
     Unavailable {
         /// When to come back, if it says so.
         retry_after: Option<Duration>,
     },
     /// 503 `BLOB_UNAVAILABLE`: storage nodes do not give enough of this blob.
-    #[error("gets too little of the blob from storage nodes")]
+    #[error("cannot retrieve enough of the blob from storage nodes")]
     BlobUnavailable,
     /// 502, 504, 520 to 530: a proxy in front of it fails.
-    #[error("a proxy before it answers {status}")]
+    #[error("is behind a proxy that returned {status}")]
     Gateway {
         /// The status.
         status: StatusCode,
     },
     /// A status that aggregators do not use.
-    #[error("answers {status}")]
+    #[error("returned {status}")]
     Unexpected {
         /// The status.
         status: StatusCode,
@@ -97,28 +97,28 @@ pub enum AggregatorError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidAnswer {
     /// It does not say how long the body is.
-    #[error("does not say how long the blob is")]
+    #[error("did not report the size of the blob")]
     LengthUnknown,
     /// The whole was sent where a range was asked for.
-    #[error("ignores the range")]
+    #[error("ignored the Range header")]
     IgnoredRange,
     /// `Content-Range` is missing, malformed, or of another range.
-    #[error("answers with another range than asked for ({0:?})")]
+    #[error("returned a different range than requested ({0:?})")]
     ContentRange(String),
     /// `Content-Length` and `Content-Range` contradict each other.
-    #[error("says two different lengths")]
+    #[error("returned conflicting Content-Length and Content-Range headers")]
     Contradiction,
     /// It is a page for people.
-    #[error("answers with a page")]
+    #[error("returned a web page instead of the blob")]
     Page,
     /// The body has fewer or more bytes than announced.
-    #[error("sends another number of bytes than it announces")]
+    #[error("sent a body that does not match its declared length")]
     Short,
     /// The `ETag` of an object is no blob id.
-    #[error("does not say which blob the object holds")]
+    #[error("did not return the object's blob ID in the ETag header")]
     Etag,
     /// What should be the list of a quilt's files is none.
-    #[error("does not list the files of the quilt: {0}")]
+    #[error("returned an invalid list of quilt files: {0}")]
     List(QuiltError),
 }
 
@@ -126,7 +126,7 @@ pub enum InvalidAnswer {
 #[derive(Debug, thiserror::Error)]
 pub enum BodyError {
     /// The connection broke.
-    #[error("the connection broke after {received} of {length} bytes")]
+    #[error("the connection dropped after {received} of {length} bytes")]
     Broken {
         /// Bytes that came.
         received: u64,
@@ -145,7 +145,7 @@ pub enum BodyError {
         length: u64,
     },
     /// More came than was announced.
-    #[error("the body is longer than the {length} bytes announced")]
+    #[error("the body is longer than the declared {length} bytes")]
     Long {
         /// Bytes that were announced.
         length: u64,

@@ -10,7 +10,7 @@ pub struct Headers(Vec<(MetadataKey<Ascii>, MetadataValue<Ascii>)>);
 
 /// Lines that are no headers; it does not say what stands there.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("line {line} is no header like `x-token: …`")]
+#[error("line {line} is not a valid header; use a form such as `x-token: …`")]
 pub struct InvalidHeaders {
     line: usize,
 }
@@ -76,7 +76,11 @@ mod tests {
             "grpc-timeout: 1S",
         ] {
             let error = Headers::parse(&format!("a: b\n{wrong}")).unwrap_err();
-            assert_eq!(error.to_string(), "line 2 is no header like `x-token: …`", "{wrong}");
+            assert_eq!(
+                error.to_string(),
+                "line 2 is not a valid header; use a form such as `x-token: …`",
+                "{wrong}"
+            );
         }
     }
 }

@@ -46,7 +46,7 @@ pub(crate) enum NotConnected {
 
 /// A host that does not stand in the public internet, where only such may be asked.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{host} is not in the public internet")]
+#[error("{host} is not a public internet host")]
 pub(crate) struct PrivateHost {
     host: String,
 }

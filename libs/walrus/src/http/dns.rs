@@ -44,7 +44,7 @@ impl Default for DnsOptions {
 
 /// A host whose addresses could not be found.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the addresses of {host} cannot be found: {why}")]
+#[error("cannot resolve {host}: {why}")]
 pub struct Unresolved {
     host: String,
     why: Arc<str>,
@@ -149,7 +149,7 @@ impl Shared {
 
     async fn look_up(&self, host: &Host, name: &str) -> Result<Arc<[IpAddr]>, Arc<str>> {
         let Ok(_permit) = host.turn.acquire().await else {
-            return Err("the resolver is closed".into());
+            return Err("the DNS resolver has shut down".into());
         };
         // Whoever had the turn before may have found it.
         if let Known::Fresh(answer) = host.known() {

@@ -12,10 +12,10 @@ use super::{
 #[derive(Debug, thiserror::Error)]
 pub enum Unanswered {
     /// There is no connection that it could be sent over.
-    #[error("there is no connection")]
+    #[error("cannot connect")]
     Unconnected(#[source] BoxError),
     /// The connection ended, or carried something else than HTTP, before a head came.
-    #[error("the connection broke before an answer came")]
+    #[error("the connection closed before a response arrived")]
     Broken(#[source] hyper::Error),
 }
 

@@ -11,7 +11,9 @@ use crate::{HttpClient, http::outage::Unanswered};
 #[derive(Debug, thiserror::Error)]
 pub enum OperatorsError {
     /// It has no URL that can be asked.
-    #[error("{url:?} is no URL of a list: write it like https://example.com/operators.json")]
+    #[error(
+        "{url:?} is not a valid operator list URL; use a form such as https://example.com/operators.json"
+    )]
     Url {
         /// What was given instead.
         url: String,
@@ -24,13 +26,13 @@ pub enum OperatorsError {
         cause: Unanswered,
     },
     /// There is something else. Redirections are not followed.
-    #[error("is answered with {status}")]
+    #[error("returned {status}")]
     Status {
         /// The status.
         status: StatusCode,
     },
     /// The body broke off, or has no end.
-    #[error("breaks off, or has more than {MAX_OPERATORS_DOCUMENT} bytes")]
+    #[error("is truncated or larger than {MAX_OPERATORS_DOCUMENT} bytes")]
     Body,
     /// It is no list.
     #[error(transparent)]

@@ -125,8 +125,8 @@ struct PatchAnswer {
     quilt_patch_id: String,
 }
 
-const NO_ID: PublisherError = PublisherError::Answer { why: "an id in it is malformed" };
-const NO_JSON: PublisherError = PublisherError::Answer { why: "it is not the JSON expected" };
+const NO_ID: PublisherError = PublisherError::Answer { why: "it contains a malformed ID" };
+const NO_JSON: PublisherError = PublisherError::Answer { why: "unexpected JSON format" };
 
 fn interpret(answer: Answer) -> Result<Stored, PublisherError> {
     let id = |text: String| text.parse().map_err(|_| NO_ID);

@@ -17,7 +17,7 @@ pub enum PublisherError {
         cause: Unanswered,
     },
     /// Not sent: the form in which files go would give this one another name.
-    #[error("{identifier:?} cannot name a file of a quilt: {rule}")]
+    #[error("{identifier:?} is not a valid file name in a quilt: {rule}")]
     Identifier {
         /// The name, or its beginning.
         identifier: String,
@@ -25,7 +25,7 @@ pub enum PublisherError {
         rule: &'static str,
     },
     /// 400: malformed request, persistence or query.
-    #[error("the publisher refuses the request ({reason}): {message}")]
+    #[error("the publisher rejected the request ({reason}): {message}")]
     BadRequest {
         /// Its word for it; empty where it answers in plain text.
         reason: String,
@@ -33,34 +33,34 @@ pub enum PublisherError {
         message: String,
     },
     /// 400 or 401: the token does not permit this.
-    #[error("the publisher refuses the token ({reason})")]
+    #[error("the publisher rejected the token ({reason})")]
     Token {
         /// Its word for it.
         reason: String,
     },
     /// 413: larger than the publisher takes.
-    #[error("the publisher takes no body as large as this")]
+    #[error("the upload exceeds the publisher's size limit")]
     TooLarge,
     /// 429: shedding load; or a token used twice.
-    #[error("the publisher is receiving too many requests")]
+    #[error("the publisher is rate limiting requests")]
     TooManyRequests,
     /// 451: withheld for legal reasons.
-    #[error("the publisher refuses the blob for legal reasons")]
+    #[error("the publisher rejected the blob for legal reasons")]
     Blocked,
     /// 504: storage nodes confirmed too slowly; try again.
-    #[error("too few storage nodes confirmed in time")]
+    #[error("timed out waiting for enough storage nodes to confirm the blob")]
     InsufficientConfirmations,
     /// 504: the token has expired.
     #[error("the publisher's token has expired")]
     TokenExpired,
     /// 500: an error of its own; also an empty wallet.
-    #[error("the publisher fails ({reason})")]
+    #[error("the publisher returned an internal error ({reason})")]
     Internal {
         /// Its word for it.
         reason: String,
     },
     /// Any other status.
-    #[error("the publisher answers {status}")]
+    #[error("the publisher returned {status}")]
     Unexpected {
         /// The status.
         status: StatusCode,
@@ -80,7 +80,7 @@ pub enum PublisherError {
         message: String,
     },
     /// 200, and what it says cannot be understood.
-    #[error("the publisher's answer makes no sense: {why}")]
+    #[error("invalid response from the publisher: {why}")]
     Answer {
         /// What is wrong with it.
         why: &'static str,

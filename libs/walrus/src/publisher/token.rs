@@ -22,7 +22,7 @@ pub struct TokenSecret {
 
 /// A text that is no [`TokenSecret`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("what follows 0x must be hexadecimal digits, two for each byte")]
+#[error("a secret that starts with 0x must continue with an even number of hexadecimal digits")]
 pub struct InvalidTokenSecret;
 
 /// What a token permits.

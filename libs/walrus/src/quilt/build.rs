@@ -45,7 +45,7 @@ pub enum BuildError {
         most: usize,
     },
     /// A name that is not allowed.
-    #[error("{identifier:?} cannot name a file of a quilt: {rule}")]
+    #[error("{identifier:?} is not a valid file name in a quilt: {rule}")]
     Identifier {
         /// The name.
         identifier: String,
@@ -53,7 +53,7 @@ pub enum BuildError {
         rule: &'static str,
     },
     /// Two files of one name.
-    #[error("{identifier:?} names two files")]
+    #[error("duplicate file name {identifier:?}")]
     Duplicate {
         /// The name.
         identifier: String,
@@ -98,9 +98,9 @@ fn check(files: &[NewPatch]) -> Result<(), BuildError> {
         } else if identifier.len() > usize::from(u16::MAX) - 3 {
             "it is too long"
         } else if identifier.ends_with(char::is_whitespace) {
-            "it ends with white space"
+            "it ends with whitespace"
         } else if identifier.contains(char::is_control) {
-            "it has control characters"
+            "it contains control characters"
         } else {
             continue;
         };

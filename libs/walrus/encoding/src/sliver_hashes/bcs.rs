@@ -20,7 +20,7 @@ pub enum InvalidMetadata {
         at: usize,
     },
     /// They hold hashes for another number of shards.
-    #[error("the metadata has {found} pairs of hashes; the network has {expected} shards")]
+    #[error("the metadata has {found} hash pairs, but the network has {expected} shards")]
     Shards {
         /// How many they hold.
         found: u64,
@@ -28,7 +28,7 @@ pub enum InvalidMetadata {
         expected: u16,
     },
     /// They are well formed and give another id.
-    #[error("the metadata is of blob {actual}")]
+    #[error("the metadata belongs to a different blob, {actual}")]
     OtherBlob {
         /// The id that follows from them.
         actual: BlobId,

@@ -44,7 +44,7 @@ impl Lookup {
         let resolver = self.resolver()?;
         let limit = self.options.timeout;
         let found = timeout(limit, both(&resolver, host)).await;
-        let found = found.unwrap_or_else(|_| Err(format!("no answer for {limit:?}")));
+        let found = found.unwrap_or_else(|_| Err(format!("DNS lookup timed out after {limit:?}")));
         if found.is_err() {
             // The system may ask other servers by now.
             *self.resolver.lock().unwrap_or_else(PoisonError::into_inner) = None;
@@ -99,7 +99,7 @@ async fn both(resolver: &TokioResolver, host: &str) -> Answer {
     let (six, four) =
         (family(resolver, host, RecordType::AAAA), family(resolver, host, RecordType::A));
     pin!(six, four);
-    let silent = |_| Err("no answer".to_owned());
+    let silent = |_| Err("no DNS response".to_owned());
     let suffices = |found: &Answer| found.as_ref().is_ok_and(|(found, _)| !found.is_empty());
     select! {
         found = six.as_mut() => {
@@ -128,7 +128,7 @@ fn join(six: Answer, four: Answer) -> Answer {
         (Ok(one), Err(_)) | (Err(_), Ok(one)) if !one.0.is_empty() => one,
         (_, Err(why)) | (Err(why), _) => return Err(why),
     };
-    if addresses.is_empty() { Err("there are none".to_owned()) } else { Ok((addresses, ttl)) }
+    if addresses.is_empty() { Err("no DNS records found".to_owned()) } else { Ok((addresses, ttl)) }
 }
 
 async fn family(resolver: &TokioResolver, host: &str, kind: RecordType) -> Answer {

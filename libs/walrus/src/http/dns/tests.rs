@@ -27,7 +27,7 @@ async fn a_silent_dns_costs_its_deadline_once_for_all_who_wait() {
     let ask = || resolver.addresses("a.example");
     let (one, two, three) = tokio::join!(ask(), ask(), ask());
     let told = one.unwrap_err();
-    assert_eq!(told.to_string(), "the addresses of a.example cannot be found: no answer for 200ms");
+    assert_eq!(told.to_string(), "cannot resolve a.example: DNS lookup timed out after 200ms");
     for shared in [two.unwrap_err(), three.unwrap_err()] {
         assert!(Arc::ptr_eq(&shared.why, &told.why), "the very same answer");
     }
