@@ -162,7 +162,7 @@ impl AccessLog {
         let Some(shared) = &self.shared else { return };
         let Some(writer) = shared.writer.lock().take() else { return };
         if shared.queue.send(Message::Close).is_err() || writer.join().is_err() {
-            tracing::error!("the writer of the access log panicked");
+            tracing::error!("the access log writer panicked");
         }
     }
 }

@@ -76,9 +76,11 @@ impl Watch {
     pub(crate) fn remark(&self) -> Option<String> {
         let failure = self.status.failure();
         match (self.certificates.validity(), failure) {
-            (None, None) => Some("no certificate for TLS yet; it is being ordered".to_owned()),
-            (None, Some(failure)) => Some(format!("no certificate for TLS yet: {failure}")),
-            (Some(_), Some(failure)) => Some(format!("the certificate is not renewed: {failure}")),
+            (None, None) => Some("no TLS certificate yet; an ACME order is in progress".to_owned()),
+            (None, Some(failure)) => Some(format!("no TLS certificate yet: {failure}")),
+            (Some(_), Some(failure)) => {
+                Some(format!("cannot renew the TLS certificate: {failure}"))
+            }
             (Some(_), None) => None,
         }
     }

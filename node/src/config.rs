@@ -122,7 +122,7 @@ impl Config {
             let (slice, memory) = (self.fetch.slice, self.cache.memory);
             problems.push(
                 "fetch.slice",
-                format!("is {slice}; the most is a sixteenth of cache.memory ({memory})"),
+                format!("is {slice}; the maximum is one sixteenth of cache.memory ({memory})"),
             );
         }
         self.ipfs.check(&mut problems);
@@ -140,19 +140,19 @@ impl Config {
 
 fn at_least(problems: &mut Problems, key: &str, value: ByteSize, least: ByteSize) {
     if value < least {
-        problems.push(key, format!("is {value}; the least is {least}"));
+        problems.push(key, format!("is {value}; the minimum is {least}"));
     }
 }
 
 fn not_zero<'a>(problems: &mut Problems, counts: impl IntoIterator<Item = (&'a str, usize)>) {
     for (key, _) in counts.into_iter().filter(|(_, count)| *count == 0) {
-        problems.push(key, "is 0; the least is 1");
+        problems.push(key, "is 0; the minimum is 1");
     }
 }
 
 fn takes_time<'a>(problems: &mut Problems, spans: impl IntoIterator<Item = (&'a str, Span)>) {
     for (key, _) in spans.into_iter().filter(|(_, span)| span.duration().is_zero()) {
-        problems.push(key, "is 0; waiting for no time at all would refuse everything");
+        problems.push(key, "is 0; the duration must be greater than zero");
     }
 }
 

@@ -15,17 +15,33 @@ use wcdn_node::{Config, Listeners, Node, Reloaded, Secrets, start};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The WCDN edge: serves Walrus blobs to viewers, from memory or from the best aggregator, and
-/// checks every byte against the blob id.
+const EXAMPLES: &str = "\
+Examples:
+  # Serve Walrus mainnet at http://127.0.0.1:4510 with the default settings
+  wcdn-node
+
+  # Validate a configuration file, then start the edge with it
+  wcdn-node --config edge.toml --check-config
+  wcdn-node --config edge.toml
+
+  # Override one setting with an environment variable
+  WCDN_CACHE__MEMORY=4GiB wcdn-node --config edge.toml
+
+  # Check whether the running edge is ready
+  wcdn-node --config edge.toml --probe";
+
+/// Run a WCDN edge: a caching server that fetches Walrus blobs from aggregators, verifies them
+/// against their blob IDs, and serves them to viewers.
 ///
-/// Without --config it runs on defaults and serves the public mainnet. Every key can be set by a
-/// variable too: cache.memory by WCDN_CACHE__MEMORY.
+/// Without --config, the edge uses the default settings and serves all of Walrus mainnet. Any
+/// configuration key can also be set with an environment variable: for example,
+/// WCDN_CACHE__MEMORY sets cache.memory.
 #[derive(Debug, Parser)]
-#[command(name = "wcdn-node")]
+#[command(name = "wcdn-node", after_help = EXAMPLES)]
 struct Args {
     #[command(flatten)]
     common: Common,
-    /// Ask the edge that runs with this configuration whether it is ready; exit with 0 if it is.
+    /// Check whether the edge running with this configuration is ready. Exits with status 0 if it is.
     #[arg(long, conflicts_with = "check_config")]
     probe: bool,
     /// With --check-config, do not read key, password and certificate files. Use it to validate a
@@ -83,12 +99,12 @@ async fn reload_when_asked(node: &Node, args: &Args, mut reload: Reload) {
             Ok(Reloaded { needs_restart }) => {
                 tracing::warn!(
                     ?needs_restart,
-                    "configuration reloaded; some of it needs a restart"
+                    "configuration reloaded; some changes take effect only after a restart"
                 );
             }
             Err(failure) => {
                 let error: &dyn std::error::Error = &failure;
-                tracing::warn!(error, "configuration not reloaded; the old one stays");
+                tracing::warn!(error, "cannot reload the configuration; keeping the previous one");
             }
         }
     }

@@ -73,7 +73,7 @@ pub struct Node {
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The configuration makes no sense.
-    #[error("the configuration cannot be used")]
+    #[error("invalid configuration")]
     Config(#[source] Problems),
     /// The system refuses something.
     #[error("cannot start {what}")]
@@ -123,18 +123,19 @@ pub fn start(
     let access_log =
         AccessLog::start(Settings::new(&config.access_log), metrics.edge.log_dropped.clone())
             .map_err(system("the access log"))?;
-    let kept = follow::kept(&config, &metrics).map_err(system("keeping state (node.state_dir)"))?;
+    let kept =
+        follow::kept(&config, &metrics).map_err(system("the state store (node.state_dir)"))?;
     let log = follow::log(&config, kept.as_ref().map(|(_, kept)| kept), &metrics);
     let view = peering::view(&config, &listeners).map_err(system("the peer port"))?;
     let mut peering = Peering::new(&config, &secrets, &view, &log, &metrics, &work, &cut)
-        .map_err(system("tls between nodes (cluster.key_file)"))?;
+        .map_err(system("TLS between nodes (cluster.key_file)"))?;
     let context = (&metrics, &access_log, &log, &peering, view);
     let edge = assemble(&config, &secrets, context, work.clone(), cut.clone())
-        .map_err(system("the verifying threads"))?;
+        .map_err(system("the verification threads"))?;
     let edge = Arc::new(edge);
     let following =
         follow::start(&config, &secrets, (&edge, &metrics), kept, addresses.0, (&services, &close))
-            .map_err(system("the session with the control plane"))?;
+            .map_err(system("the control plane session"))?;
     if let (Some(following), Some(socket)) = (&following, listeners.gossip) {
         let gossip =
             gossip::start(&config, &secrets, following, socket, &mut registry, &close, &services);
@@ -169,7 +170,7 @@ pub fn start(
     let accept = |listener, transport| {
         let (edge, tasks) = (Arc::clone(&edge), connections.clone());
         let letting_in = edge::accept(listener, transport, edge, tasks, refuse.clone());
-        accepting.spawn(health.needs("a port for viewers", letting_in));
+        accepting.spawn(health.needs("a viewer listener", letting_in));
     };
     accept(listeners.edge, Transport::Plain);
     if let (Some(listener), Some(certificates)) = (listeners.tls, &certificates) {
@@ -383,7 +384,7 @@ impl Node {
                 connections = connections.cut,
                 http2_requests = requests.len(),
                 after = ?deadline,
-                "drain deadline passed; connections cut"
+                "drain timed out; closing remaining connections"
             );
         }
         self.cut.cancel();

@@ -107,19 +107,19 @@ pub struct Permit {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Unready {
     /// As many requests as may be are under way.
-    #[error("not asked: {0} requests are under way, which is its limit")]
+    #[error("skipped: at its limit of {0} concurrent requests")]
     Full(usize),
     /// Its budget of requests per second is spent.
-    #[error("not asked: its requests per second are spent")]
+    #[error("skipped: at its limit of requests per second")]
     Spent,
     /// It said itself how long it is not to be asked.
-    #[error("not asked: it said to come back in {0:.0?}")]
+    #[error("skipped: it requested a retry after {0:.0?}")]
     Told(Duration),
     /// It failed or had no room a moment ago.
-    #[error("not asked: it failed or was busy a moment ago")]
+    #[error("skipped: it recently failed or was busy")]
     Away,
     /// One request tries whether it is well again, and others are to wait for that.
-    #[error("not asked: one request is trying whether it is well again")]
+    #[error("skipped: waiting for a probe request to confirm that it has recovered")]
     Probed,
 }
 
@@ -281,7 +281,7 @@ impl Origin {
         self.shared.mismatches.note(self.name(), id);
         self.count(Outcome::Lied);
         self.note(Verdict::Lie);
-        tracing::warn!(origin = %self.name(), blob = %id, "origin sent bytes that are not the blob");
+        tracing::warn!(origin = %self.name(), blob = %id, "origin sent data that does not match the blob ID");
     }
 
     /// It broke off, and with what others added its bytes were not the blob. Nobody knows whose
@@ -335,7 +335,7 @@ impl Origin {
         };
         match (was, is) {
             (false, true) => tracing::warn!(origin = %self.name(), ?verdict, "origin ejected"),
-            (true, false) => tracing::info!(origin = %self.name(), "origin passes again"),
+            (true, false) => tracing::info!(origin = %self.name(), "origin is healthy again"),
             _ => {}
         }
     }

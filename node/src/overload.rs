@@ -75,6 +75,6 @@ impl Overload {
 
     /// Registers the counts.
     pub fn register(&self, to: &mut Registry) {
-        to.register("shed", "Work refused for lack of room", self.shed.clone());
+        to.register("shed", "Connections, requests and cache fills rejected by load shedding or rate limits, by reason", self.shed.clone());
     }
 }

@@ -101,7 +101,7 @@ impl Server {
         let (ask, node) = match Ask::of_request(&head) {
             Ok(asked) => asked,
             Err(odd) => {
-                tracing::debug!(%odd, "a peer asks for something strange");
+                tracing::debug!(%odd, "malformed request from a peer");
                 return self.refuse(&Refusal::Malformed);
             }
         };

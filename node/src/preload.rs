@@ -67,8 +67,10 @@ impl Preloads {
         for id in ids {
             match BlobId::try_from(&*id) {
                 Ok(blob) if self.waiting.len() < MAX_WAITING => self.waiting.push_back((job, blob)),
-                Ok(_) => self.refuse(job, id, Reason::QueueFull, "too many wait to be fetched"),
-                Err(_) => self.refuse(job, id, Reason::InvalidId, "it is no blob"),
+                Ok(_) => {
+                    self.refuse(job, id, Reason::QueueFull, "the edge's preload queue is full")
+                }
+                Err(_) => self.refuse(job, id, Reason::InvalidId, "invalid blob ID"),
             }
         }
     }
@@ -117,10 +119,13 @@ async fn fetch(prefetcher: Prefetcher, job: u64, id: BlobId) -> Preloaded {
             Ok(Fetched::Large { total }) => {
                 let (total, most) = (ByteSize::new(total), ByteSize::new(prefetcher.whole()));
                 // Older control planes recognize this case by the end of the message.
+                // Older control planes ignore the reason and match the last five words of this message.
                 break (
                     0,
                     Reason::TooLarge,
-                    format!("it has {total}; up to {most} are held as a whole"),
+                    format!(
+                        "the blob is too large to preload ({total}); only blobs up to {most} are held as a whole"
+                    ),
                 );
             }
             Err(error) if tries < TRIES && may_pass(&error) => {
@@ -151,7 +156,7 @@ fn may_pass(error: &FillError) -> bool {
 impl PreloadMetrics {
     /// Registers all of them.
     pub fn register(&self, to: &mut Registry) {
-        to.register("preloaded", "Blobs that were preloaded, by result", self.blobs.clone());
+        to.register("preloaded", "Preloaded blobs, by result", self.blobs.clone());
     }
 }
 

@@ -57,13 +57,13 @@ pub enum QuiltServeError {
     #[error(transparent)]
     Fill(#[from] Arc<FillError>),
     /// It has no such file.
-    #[error("no such file")]
+    #[error("file not found in the quilt")]
     NoSuchPatch,
     /// The blob is not a quilt, or not where the columns say.
     #[error("not a quilt")]
     NotAQuilt(#[source] QuiltError),
     /// The memory budget has no room for the file.
-    #[error("no room")]
+    #[error("not enough free cache memory")]
     NoRoom,
 }
 

@@ -96,7 +96,7 @@ fn each<T, E: std::error::Error>(
         Ok(value) => Some(value),
         Err(error) => {
             let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
-            problems.push(key, format!("is of no use: {error}{cause}"));
+            problems.push(key, format!("is unusable: {error}{cause}"));
             None
         }
     }
@@ -107,7 +107,7 @@ fn roots(path: &Path) -> std::io::Result<RootCertStore> {
     for certificate in CertificateDer::pem_slice_iter(&pem) {
         let added = certificate.map(|it| roots.add(it).is_ok());
         if !added.unwrap_or(false) {
-            let problem = format!("{} holds a certificate that is damaged", path.display());
+            let problem = format!("{} contains an invalid certificate", path.display());
             return Err(std::io::Error::other(problem));
         }
     }
@@ -134,10 +134,13 @@ mod tests {
         config.cluster.previous_key_file = Some(file("other.key", &"f0".repeat(32)));
         let secrets = Secrets::read(&config).unwrap();
         assert_eq!(secrets.previous_key.unwrap().expose(), &[0xf0; 32]);
-        for (text, words) in [("0f".repeat(32), "is in use"), ("0f".to_owned(), "holds no key")] {
+        for (text, words) in [
+            ("0f".repeat(32), "the current key"),
+            ("0f".to_owned(), "does not contain a valid key"),
+        ] {
             file("other.key", &text);
             let told = Secrets::read(&config).unwrap_err().to_string();
-            assert!(told.starts_with("cluster.previous_key_file is of no use: "), "{told}");
+            assert!(told.starts_with("cluster.previous_key_file is unusable: "), "{told}");
             assert!(told.contains(words) && !told.contains(&text), "{told}");
         }
     }

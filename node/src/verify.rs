@@ -76,7 +76,7 @@ impl Verifier {
             let queue = Arc::clone(&queue);
             std::thread::Builder::new().name(format!("verify-{n}")).spawn(move || {
                 if let Err(error) = rustix::process::nice(NICENESS) {
-                    tracing::warn!(%error, "cannot lower the priority of a verifying thread");
+                    tracing::warn!(%error, "cannot lower the priority of a verification thread");
                 }
                 queue.work();
             })?;

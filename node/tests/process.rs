@@ -142,7 +142,7 @@ async fn a_hangup_reads_the_limits_again_and_a_bad_file_changes_nothing() {
     edge.says("configuration reloaded").await;
     eventually("requests are limited", || answers(ports.edge(), "/status", "429")).await;
     for (wrong, why) in [
-        ("max_streams = 0", "limits.max_streams is 0; the least is 1"),
+        ("max_streams = 0", "limits.max_streams is 0; the minimum is 1"),
         ("max_streams = \"many\"", "invalid type: string"),
     ] {
         write(&home, &ports, "one", wrong);
@@ -167,7 +167,10 @@ async fn a_probe_tells_whether_the_edge_that_runs_is_ready() {
     edge.signal(rustix::process::Signal::TERM);
     edge.end().await;
     let told = String::from_utf8(probe().stderr).unwrap();
-    assert!(told.contains("nobody answers at") && probe().status.code() == Some(1), "{told}");
+    assert!(
+        told.contains("cannot connect to the admin port") && probe().status.code() == Some(1),
+        "{told}"
+    );
 }
 
 #[tokio::test]
@@ -181,7 +184,7 @@ async fn a_certificate_that_cannot_be_used_is_told_when_the_configuration_is_che
         let checked = checking.arg("--check-config").arg("--config").arg(&config).output().unwrap();
         let told = String::from_utf8(checked.stderr).unwrap();
         assert_eq!(checked.status.code(), Some(2), "{told}");
-        assert!(told.contains("tls.certificate is of no use: ") && told.contains(wrong), "{told}");
+        assert!(told.contains("tls.certificate is unusable: ") && told.contains(wrong), "{told}");
         fs::write(&path, "no certificate").unwrap();
     }
 }

@@ -88,7 +88,7 @@ pub(super) fn write_lines(
             Err(RecvTimeoutError::Timeout) => Ok(()),
             Ok(Message::Close) | Err(RecvTimeoutError::Disconnected) => {
                 if let Err(error) = output.flush() {
-                    tracing::warn!(%error, "the access log could not be written to its end");
+                    tracing::warn!(%error, "cannot flush the access log");
                 }
                 return;
             }
@@ -103,6 +103,6 @@ fn complain(outcome: io::Result<()>, complained: &mut Option<SystemTime>) {
     let is_recent = |last: &SystemTime| last.elapsed().is_ok_and(|passed| passed < COMPLAINT);
     if !complained.as_ref().is_some_and(is_recent) {
         *complained = Some(SystemTime::now());
-        tracing::warn!(%error, "the access log cannot be written; lines are dropped");
+        tracing::warn!(%error, "cannot write the access log; dropping lines");
     }
 }

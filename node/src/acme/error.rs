@@ -8,7 +8,7 @@ use wcdn_daemon::tls::TlsError;
 #[derive(Debug, thiserror::Error)]
 pub(super) enum AcmeError {
     /// The authority said no.
-    #[error("the authority refuses {what}: {reason}")]
+    #[error("the certificate authority rejected the request for {what}: {reason}")]
     Refused {
         /// What it was asked for.
         what: &'static str,
@@ -16,18 +16,21 @@ pub(super) enum AcmeError {
         reason: String,
     },
     /// The authority forgot us, as one does that keeps its state in memory.
-    #[error("the authority does not know the account of this node; the next try makes a new one")]
+    #[error(
+        "the certificate authority does not recognize this edge's ACME account; the next attempt creates a new one"
+    )]
     NoAccount,
     /// The authority asked for the token, and did not get it.
     #[error(
-        "the authority cannot prove the names; port 80 of each must lead to this node: {reason}"
+        "the certificate authority cannot validate the domains; port 80 of each domain must reach this edge: \
+         {reason}"
     )]
     Unproved {
         /// What it said, by name.
         reason: String,
     },
     /// It could not be asked, or its answer makes no sense.
-    #[error("the authority gave no answer of use for {what}: {reason}")]
+    #[error("the request to the certificate authority for {what} failed: {reason}")]
     Failed {
         /// What it was asked for.
         what: &'static str,
@@ -35,16 +38,16 @@ pub(super) enum AcmeError {
         reason: String,
     },
     /// The order hangs.
-    #[error("the order was not done within {0:?}")]
+    #[error("the certificate order did not complete within {0:?}")]
     Slow(Duration),
     /// A certificate came that does not do.
-    #[error("the certificate that was issued {0}")]
+    #[error("the issued certificate {0}")]
     Useless(&'static str),
     /// A certificate came that is none.
-    #[error("the certificate that was issued cannot be used")]
+    #[error("the issued certificate is unusable")]
     Unusable(#[source] TlsError),
     /// Without its state a node would order at each start.
-    #[error("cannot keep {}, without which nothing is ordered", path.display())]
+    #[error("cannot write {}, which is required to order certificates", path.display())]
     Disk {
         /// The file.
         path: PathBuf,
@@ -104,7 +107,7 @@ mod tests {
         let refused = problem(r#"{"type": "urn:x:rateLimited", "detail": "too many\nof these"}"#);
         assert_eq!(
             refused.to_string(),
-            "the authority refuses a new order: API error: too many of these (urn:x:rateLimited)"
+            "the certificate authority rejected the request for a new order: API error: too many of these (urn:x:rateLimited)"
         );
         let forgotten = problem(&format!(r#"{{"type": "{NO_ACCOUNT}"}}"#));
         assert!(matches!(forgotten, AcmeError::NoAccount));

@@ -32,11 +32,11 @@ pub(super) struct Patience(Arc<Mutex<Option<Duration>>>);
 /// Why a request brought no answer.
 #[derive(Debug, thiserror::Error)]
 enum RequestError {
-    #[error("{0} did not answer within {REQUEST_TIMEOUT:?}")]
+    #[error("{0} did not respond within {REQUEST_TIMEOUT:?}")]
     Slow(String),
     #[error("cannot reach {0}")]
     Unreachable(String, #[source] hyper_util::client::legacy::Error),
-    #[error("{0} broke off, or sent more than 256 KiB")]
+    #[error("the response from {0} is truncated or larger than 256 KiB")]
     Body(String, #[source] Box<dyn std::error::Error + Send + Sync>),
 }
 

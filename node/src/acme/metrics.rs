@@ -27,7 +27,7 @@ impl Orders {
         let orders = Family::<Ended, Counter>::default();
         let of = |result| orders.get_or_create_owned(&Ended { result });
         let counters = Self { issued: of("issued"), failed: of("failed") };
-        to.register("acme_orders", "Orders for a certificate, by how they ended", orders);
+        to.register("acme_orders", "ACME certificate orders, by result", orders);
         counters
     }
 }

@@ -39,13 +39,13 @@ pub(super) async fn order(
     drop(proofs);
     let key = order.finalize().await.map_err(AcmeError::answered("a certificate"))?;
     let chain = order.poll_certificate(&POLLS).await;
-    let chain = chain.map_err(AcmeError::answered("the certificate that was ordered"))?;
+    let chain = chain.map_err(AcmeError::answered("the ordered certificate"))?;
     Ok(format!("{key}\n{chain}"))
 }
 
 /// Answers for the tokens of all names that the authority has no proof of yet, and tells it so.
 async fn prove(order: &mut Order, challenges: &Challenges) -> Result<Vec<Proof>, AcmeError> {
-    const WHAT: &str = "the proofs of an order";
+    const WHAT: &str = "the order's authorizations";
     let mut proofs = Vec::new();
     let mut authorizations = order.authorizations();
     while let Some(authorization) = authorizations.next().await {
@@ -55,11 +55,13 @@ async fn prove(order: &mut Order, challenges: &Challenges) -> Result<Vec<Proof>,
         }
         let failed = |reason: &str| AcmeError::Failed { what: WHAT, reason: reason.to_owned() };
         let challenge = authorization.challenge(ChallengeType::Http01);
-        let mut challenge = challenge.ok_or_else(|| failed("it offers no http-01"))?;
+        let mut challenge = challenge.ok_or_else(|| failed("no http-01 challenge was offered"))?;
         let authorization = challenge.key_authorization();
         let proof = challenges.prove(&challenge.token, authorization.as_str());
-        proofs.push(proof.ok_or_else(|| failed("a token that is none, or one too many"))?);
-        challenge.set_ready().await.map_err(AcmeError::answered("a proof"))?;
+        proofs.push(proof.ok_or_else(|| {
+            failed("the challenge token is invalid, or too many challenges are pending")
+        })?);
+        challenge.set_ready().await.map_err(AcmeError::answered("challenge validation"))?;
     }
     Ok(proofs)
 }
@@ -75,7 +77,7 @@ async fn are_proved(order: &mut Order) -> Result<(), AcmeError> {
             let reason = if reasons.is_empty() { reason(&problem) } else { reasons };
             Err(AcmeError::Unproved { reason })
         }
-        Err(error) => Err(AcmeError::answered("the state of an order")(error)),
+        Err(error) => Err(AcmeError::answered("the order status")(error)),
     }
 }
 

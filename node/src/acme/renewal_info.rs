@@ -49,7 +49,7 @@ pub(super) async fn ask(
     spread: f64,
 ) -> Result<RenewalInfo, AcmeError> {
     let reason =
-        account.renewal_info(name).await.map_err(AcmeError::answered("a renewal's time"))?;
+        account.renewal_info(name).await.map_err(AcmeError::answered("renewal information"))?;
     let (window, again) = (reason.0.suggested_window, reason.1.clamp(SHORTEST, LONGEST));
     let renewal = schedule::within(window.start.into()..window.end.into(), spread);
     Ok(RenewalInfo { renewal, again: SystemTime::now() + again })

@@ -86,7 +86,7 @@ impl Renewer {
             && is_damaged(&error)
         {
             let error: &dyn Error = &error;
-            tracing::warn!(error, "the certificate that was kept is of no use; another is ordered");
+            tracing::warn!(error, "the stored certificate is unusable; ordering a new one");
         }
         let now = SystemTime::now();
         let tries = store.tries(now);
@@ -108,8 +108,10 @@ impl Renewer {
         let waits = renewer.next_try(now).duration_since(now).unwrap_or_default();
         if renewer.certificates.validity().is_none() && !waits.is_zero() {
             let waits = Duration::from_secs(waits.as_secs());
-            let reason = format!("there was a try before this start; the next one is in {waits:?}");
-            tracing::warn!(next_in = ?waits, "no certificate yet, and a try not long ago");
+            let reason = format!(
+                "an order was attempted before this restart; the next attempt is in {waits:?}"
+            );
+            tracing::warn!(next_in = ?waits, "no TLS certificate yet; waiting to retry after a recent order attempt");
             *renewer.status.0.lock() = Some(reason);
         }
         renewer
@@ -164,7 +166,7 @@ impl Renewer {
         let advised = asking.unwrap_or(Err(AcmeError::Slow(ADVICE_TIMEOUT)));
         self.renewal_info = advised.unwrap_or_else(|error| {
             let error: &dyn Error = &error;
-            tracing::debug!(error, "the authority does not say when to renew");
+            tracing::debug!(error, "cannot get renewal information from the certificate authority");
             self.renewal_info.later(now)
         });
     }
@@ -274,10 +276,10 @@ impl Renewer {
             && let Ok(credentials) = AccountCredentials::deserialize(&kept.credentials)
         {
             let account = builder.from_credentials(credentials).await;
-            let account = account.map_err(AcmeError::answered("its directory"))?;
+            let account = account.map_err(AcmeError::answered("the ACME directory"))?;
             if kept.contact != contact {
                 let telling = account.update_contacts(&contacts).await;
-                telling.map_err(AcmeError::answered("other contacts"))?;
+                telling.map_err(AcmeError::answered("a contact update"))?;
                 self.keep_account(store::Account { contact, ..kept }).await?;
             }
             return Ok(account);
@@ -337,13 +339,13 @@ impl Renewer {
                 ?names,
                 ?again_in,
                 expires_in_days = days,
-                "certificate not renewed; the old one stays"
+                "cannot renew the certificate; keeping the current one"
             ),
             None => tracing::warn!(
                 error,
                 ?names,
                 ?again_in,
-                "no certificate yet; handshakes fail until there is one"
+                "no TLS certificate yet; TLS handshakes fail until one is issued"
             ),
         }
     }
@@ -354,10 +356,10 @@ fn take(store: &Store, pem: &str, names: &[String]) -> Result<(), AcmeError> {
     let file = store.keep_issued(pem)?;
     let issued = Certificates::load(&file, &file).map_err(AcmeError::Unusable)?;
     if !names.iter().all(|name| issued.is_for(name)) {
-        return Err(AcmeError::Useless("is not for all names that were ordered"));
+        return Err(AcmeError::Useless("does not cover all requested domains"));
     }
     if issued.validity().is_none_or(|it| it.left(SystemTime::now()).is_zero()) {
-        return Err(AcmeError::Useless("has expired already; is the clock right?"));
+        return Err(AcmeError::Useless("has already expired; check this host's clock"));
     }
     store.take_issued()
 }

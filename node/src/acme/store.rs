@@ -68,7 +68,7 @@ impl Store {
         let account = Account::parse(&self.read(ACCOUNT).ok()??);
         if account.is_none() {
             let path = self.dir.join(ACCOUNT);
-            tracing::warn!(path = %path.display(), "damaged account; a new one is made");
+            tracing::warn!(path = %path.display(), "the ACME account file is corrupt; creating a new account");
         }
         account
     }

@@ -24,7 +24,7 @@ impl CacheMetrics {
     pub fn register(&self, to: &mut Registry) {
         to.register(
             "scrubbed",
-            "Entries held for long whose bytes were checked again, by result",
+            "Long-lived cache entries rechecked for memory corruption, by result",
             self.scrubbed.clone(),
         );
     }
@@ -42,12 +42,16 @@ impl Collector for CacheGauges {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let budget = self.0.budget();
         let gauges = [
-            ("cache_bytes", "Bytes held by entries, fills and responses", budget.used()),
-            ("cache_limit_bytes", "Bytes that may be held", budget.limit()),
-            ("cache_entries", "Entries in memory", self.0.memory().entries()),
+            (
+                "cache_bytes",
+                "Memory used by cache entries, cache fills and responses, in bytes",
+                budget.used(),
+            ),
+            ("cache_limit_bytes", "Memory limit of the cache, in bytes", budget.limit()),
+            ("cache_entries", "Entries in the memory cache", self.0.memory().entries()),
             (
                 "cache_file_bytes",
-                "Bytes that files take of bodies sent often",
+                "Bytes of frequently requested bodies kept in files for sendfile",
                 self.0.file_budget().used(),
             ),
         ];

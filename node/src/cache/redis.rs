@@ -180,7 +180,7 @@ impl Redis {
         let attested = match self.shared.attestor.open(id, &value) {
             Ok(attested) => attested,
             Err(error) => {
-                tracing::warn!(blob = %id, %error, "a record in redis is not believed");
+                tracing::warn!(blob = %id, %error, "rejected an invalid Redis record");
                 count(Counted::Disbelieved);
                 return None;
             }
@@ -262,7 +262,7 @@ impl Redis {
         let sealing = tokio::task::spawn_blocking(move || shared.attestor.seal(&id, &entry));
         let sealed = sealing.await.ok()?;
         if sealed.is_none() {
-            tracing::error!(blob = %id, "bytes in memory have changed; is the memory sound?");
+            tracing::error!(blob = %id, "cached data is corrupt; check this host for faulty memory");
         }
         sealed
     }
@@ -306,7 +306,7 @@ impl Shared {
         }
         let newly = self.breaker.lock().trip(id, Instant::now());
         if newly {
-            tracing::warn!(%error, blob = %id, "redis is left alone for now");
+            tracing::warn!(%error, blob = %id, "Redis circuit breaker opened; bypassing Redis temporarily");
             self.closed.notify_one();
         }
         self.show();

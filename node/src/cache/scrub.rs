@@ -48,7 +48,7 @@ fn note(cache: &Cache, metrics: &CacheMetrics, key: &Key, sound: bool) {
     let result = if sound { "match" } else { "mismatch" };
     metrics.scrubbed.get_or_create(&Checked { result }).inc();
     if !sound {
-        tracing::error!(blob = %key.id, "bytes in memory have changed; is the memory sound?");
+        tracing::error!(blob = %key.id, "cached data is corrupt; check this host for faulty memory");
         cache.remove(key);
     }
 }

@@ -37,7 +37,7 @@ impl AccessLog {
     pub(super) fn check(&self, problems: &mut Problems) {
         if !(0.0..=1.0).contains(&self.sample) {
             let sample = self.sample;
-            problems.push("access_log.sample", format!("is {sample}; it lies between 0 and 1"));
+            problems.push("access_log.sample", format!("is {sample}; it must be between 0 and 1"));
         }
     }
 }

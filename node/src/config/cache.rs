@@ -40,7 +40,7 @@ impl Cache {
         at_least(problems, "cache.memory", self.memory, LEAST_MEMORY);
         if self.negative_ttl > Span::secs(2) {
             let ttl = self.negative_ttl;
-            problems.push("cache.negative_ttl", format!("is {ttl}; the most is 2s"));
+            problems.push("cache.negative_ttl", format!("is {ttl}; the maximum is 2s"));
         }
     }
 }

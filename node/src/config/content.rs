@@ -28,10 +28,11 @@ impl Content {
     pub(super) fn check(&self, control: &Control, problems: &mut Problems) {
         let unknown = match self.only.filter(|_| !control.is_given()) {
             None => return,
-            Some(Only::Pinned) => "what is pinned",
-            Some(Only::Names) => "what names lead to",
+            Some(Only::Pinned) => "the list of pinned blobs",
+            Some(Only::Names) => "file names",
         };
-        let problem = format!("is given, and nobody tells {unknown}; give control.endpoints, too");
+        let problem =
+            format!("requires a control plane to provide {unknown}; set control.endpoints");
         problems.push("content.only", problem);
     }
 }

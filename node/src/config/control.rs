@@ -71,13 +71,13 @@ impl Control {
     pub(super) fn check(&self, cluster: &Cluster, problems: &mut Problems) {
         if self.endpoints.len() > MAX_ENDPOINTS {
             let count = self.endpoints.len();
-            let problem = format!("has {count} entries; the most is {MAX_ENDPOINTS}");
+            let problem = format!("has {count} entries; the maximum is {MAX_ENDPOINTS}");
             problems.push("control.endpoints", problem);
         }
         let mut seen = BTreeSet::new();
         for endpoint in &self.endpoints {
             if !seen.insert(endpoint) {
-                let problem = format!("has {endpoint} twice; list each control plane once");
+                let problem = format!("contains {endpoint} twice; list each control plane once");
                 problems.push("control.endpoints", problem);
             }
             let uri = endpoint.parse::<http::Uri>();
@@ -86,25 +86,28 @@ impl Control {
             if !is_whole || !matches!(scheme, Some("http" | "https")) {
                 problems.push(
                     "control.endpoints",
-                    format!("has {endpoint}; write it like https://control.example.com:4501"),
+                    format!("contains the invalid URL {endpoint}; use a form such as https://control.example.com:4501"),
                 );
             } else if scheme == Some("https") && self.ca_file.is_none() {
-                problems.push("control.ca_file", format!("is missing, and {endpoint} needs it"));
+                problems.push(
+                    "control.ca_file",
+                    format!("is missing; it is required to verify the certificate of {endpoint}"),
+                );
             }
         }
         if self.is_given() && cluster.key_file.is_none() {
             problems.push(
                 "cluster.key_file",
-                "is missing, and control.endpoints needs it: the control plane knows its nodes by \
-                 this key",
+                "is missing; control.endpoints requires it, because edges authenticate to the control plane \
+                 with this key",
             );
         }
         match (&self.certificate, &self.key) {
             (Some(_), None) => {
-                problems.push("control.key", "is missing; control.certificate needs it")
+                problems.push("control.key", "is missing; control.certificate requires it")
             }
             (None, Some(_)) => {
-                problems.push("control.certificate", "is missing; control.key needs it");
+                problems.push("control.certificate", "is missing; control.key requires it");
             }
             _ => {}
         }
@@ -123,47 +126,53 @@ impl Gossip {
         for key in self.issuer_keys.iter().filter(|key| key.parse::<IssuerKey>().is_err()) {
             problems.push(
                 "gossip.issuer_keys",
-                format!("has {key}; a public key is 64 hexadecimal digits"),
+                format!(
+                    "contains the invalid key {key}; a public key must be 64 hexadecimal digits"
+                ),
             );
         }
         for seed in self.seeds.iter().filter(|seed| !is_host_and_port(seed)) {
-            problems.push("gossip.seeds", format!("has {seed}; write it like 10.0.0.5:4502"));
+            problems.push("gossip.seeds", format!("contains the invalid address {seed}; use a host and port, such as 10.0.0.5:4502"));
         }
         if cluster.strict && self.listen.is_none() {
             problems.push(
                 "cluster.strict",
-                "is true without gossip.listen: nothing would ever confirm the log, so that \
-                 nothing would be served",
+                "is true, but gossip.listen is not set; without gossip the edge cannot confirm that it is up \
+                 to date, and would reject every request",
             );
         }
         let is_everywhere = |address: &SocketAddr| address.ip().is_unspecified();
         if let Some(listen) = self.listen.filter(is_everywhere)
             && self.advertise.is_none()
         {
-            let problem =
-                format!("is missing; gossip.listen is {listen}, and others need an address");
+            let problem = format!(
+                "is missing; gossip.listen is the wildcard address {listen}, so set the address at which \
+                    other nodes reach this one"
+            );
             problems.push("gossip.advertise", problem);
         }
         if let Some(advertise) = self.advertise.filter(is_everywhere) {
-            let problem = format!("is {advertise}; it must be an address that others can send to");
+            let problem =
+                format!("is {advertise}; it must be an address that other nodes can reach");
             problems.push("gossip.advertise", problem);
         }
         if self.listen.is_none() {
             if control.is_given() {
                 problems.push(
                     "gossip.listen",
-                    "is missing, and control.endpoints needs it: events come by it",
+                    "is missing; control.endpoints requires it, because purges and other events arrive over \
+                     gossip",
                 );
             }
             return;
         }
         if !control.is_given() {
-            problems.push("control.endpoints", "is empty; gossip.listen needs a control plane");
+            problems.push("control.endpoints", "is empty; gossip.listen requires a control plane");
         }
         if self.issuer_keys.is_empty() {
             problems.push(
                 "gossip.issuer_keys",
-                "is empty; without the control plane's public key no event is believed",
+                "is empty; add the control plane's public key, which the edge needs to verify events",
             );
         }
     }

@@ -26,16 +26,18 @@ impl Cors {
     pub(super) fn check(&self, problems: &mut Problems) {
         let (count, is_open) = (self.origins.len(), self.origins.is_everybody());
         if count > MAX_ORIGINS {
-            let problem = format!("has {count} entries; the most is {MAX_ORIGINS}");
+            let problem = format!("has {count} entries; the maximum is {MAX_ORIGINS}");
             problems.push("cors.origins", problem);
         }
         if is_open && count > 1 {
-            problems.push("cors.origins", "has * beside others; leave it, or them, out");
+            problems
+                .push("cors.origins", "contains both * and specific origins; use one or the other");
         }
         if is_open && self.credentials {
             problems.push(
                 "cors.credentials",
-                "is true, and cors.origins has *, which browsers refuse together; list the origins",
+                "is true, but cors.origins contains *; browsers reject this combination, so list the origins \
+                 explicitly",
             );
         }
     }

@@ -77,7 +77,7 @@ impl Fetch {
             ],
         );
         if !(0.0..=1.0).contains(&self.hedge) {
-            problems.push("fetch.hedge", format!("is {}; it lies between 0 and 1", self.hedge));
+            problems.push("fetch.hedge", format!("is {}; it must be between 0 and 1", self.hedge));
         }
         takes_time(
             problems,

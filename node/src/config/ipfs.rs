@@ -59,15 +59,19 @@ impl Ipfs {
         let gateways = self.gateways.as_deref().unwrap_or_default();
         if gateways.len() > MAX_GATEWAYS {
             let count = gateways.len();
-            problems.push("ipfs.gateways", format!("has {count}; the most is {MAX_GATEWAYS}"));
+            problems.push(
+                "ipfs.gateways",
+                format!("has {count} entries; the maximum is {MAX_GATEWAYS}"),
+            );
         }
         let mut names: Vec<_> = gateways.iter().map(name).collect();
         names.sort();
         for pair in names.windows(2).filter(|pair| pair[0] == pair[1]) {
-            problems.push("ipfs.gateways", format!("has {} twice; leave one out", pair[0]));
+            problems
+                .push("ipfs.gateways", format!("contains {} twice; remove the duplicate", pair[0]));
         }
         for url in gateways.iter().filter(|url| url.to_string().ends_with("/ipfs")) {
-            problems.push("ipfs.gateways", format!("has {url}; leave out /ipfs"));
+            problems.push("ipfs.gateways", format!("contains {url}; remove the /ipfs suffix"));
         }
         let counts = [
             ("ipfs.max_per_gateway", self.max_per_gateway),
@@ -151,10 +155,10 @@ mod tests {
                     memory = \"1 MiB\"\nhead_timeout = \"0s\"\n";
         assert_eq!(
             config(text).check().unwrap_err().to_string(),
-            "ipfs.gateways has a.test twice; leave one out\n\
-             ipfs.gateways has http://a.test/ipfs; leave out /ipfs\n\
-             ipfs.head_timeout is 0; waiting for no time at all would refuse everything\n\
-             ipfs.memory is 1 MiB; the least is 16 MiB"
+            "ipfs.gateways contains a.test twice; remove the duplicate\n\
+             ipfs.gateways contains http://a.test/ipfs; remove the /ipfs suffix\n\
+             ipfs.head_timeout is 0; the duration must be greater than zero\n\
+             ipfs.memory is 1 MiB; the minimum is 16 MiB"
         );
     }
 }

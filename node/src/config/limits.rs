@@ -94,12 +94,13 @@ impl Limits {
     pub(super) fn check(&self, fetch: &Fetch, problems: &mut Problems) {
         let (fills, most) = (self.fills_per_client, fetch.max_fills);
         if wide(fills) > (most / 4).max(1) {
-            let problem = format!("is {fills}; the most is a quarter of fetch.max_fills ({most})");
+            let problem =
+                format!("is {fills}; the maximum is a quarter of fetch.max_fills ({most})");
             problems.push("limits.fills_per_client", problem);
         }
         at_least(problems, "limits.max_head", self.max_head, LEAST_HEAD);
         if self.max_headers > MAX_FIELDS {
-            let problem = format!("is {}; the most is {MAX_FIELDS}", self.max_headers);
+            let problem = format!("is {}; the maximum is {MAX_FIELDS}", self.max_headers);
             problems.push("limits.max_headers", problem);
         }
         not_zero(

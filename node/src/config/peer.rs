@@ -34,19 +34,22 @@ impl Peer {
         let is_everywhere = |address: &SocketAddr| address.ip().is_unspecified();
         if let Some(listen) = listen.peer {
             if is_everywhere(&listen) && self.advertise.is_none() {
-                let problem =
-                    format!("is missing; listen.peer is {listen}, and others need an address");
+                let problem = format!(
+                    "is missing; listen.peer is the wildcard address {listen}, so set the address at which \
+                        other edges reach this one"
+                );
                 problems.push("peer.advertise", problem);
             }
             if gossip.listen.is_none() {
                 problems.push(
                     "gossip.listen",
-                    "is missing, and listen.peer needs it: by gossip peers know of each other",
+                    "is missing; listen.peer requires it, because peers discover each other through gossip",
                 );
             }
         }
         if let Some(advertise) = self.advertise.filter(is_everywhere) {
-            let problem = format!("is {advertise}; it must be an address that others can reach");
+            let problem =
+                format!("is {advertise}; it must be an address that other edges can reach");
             problems.push("peer.advertise", problem);
         }
         not_zero(problems, [("peer.max_requests", self.max_requests)]);

@@ -57,8 +57,9 @@ impl Listen {
         for (n, (key, address)) in ports.iter().enumerate() {
             let Some(address) = address.filter(|address| address.port() != 0) else { continue };
             for (other, _) in ports.iter().take(n).filter(|(_, one)| *one == Some(address)) {
-                let problem =
-                    format!("is {address}, as {other} is; each needs an address of its own");
+                let problem = format!(
+                    "is {address}, the same as {other}; each listener needs its own address"
+                );
                 problems.push(key, problem);
             }
         }

@@ -73,19 +73,17 @@ impl Cluster {
             problems.push(
                 "cluster.lease",
                 format!(
-                    "is {lease}; it lies between 2s and 5m, for the head is asked for each second"
+                    "is {lease}; it must be between 2s and 5m, because the lease is renewed once per second"
                 ),
             );
         }
         match (&self.key_file, &self.previous_key_file) {
-            (None, Some(_)) => problems.push(
-                "cluster.key_file",
-                "is missing; cluster.previous_key_file is of use only beside it",
-            ),
+            (None, Some(_)) => problems
+                .push("cluster.key_file", "is missing; cluster.previous_key_file requires it"),
             (Some(key), Some(previous)) if key == previous => problems.push(
                 "cluster.previous_key_file",
                 format!(
-                    "is {}, as cluster.key_file is; leave it out unless keys are changed",
+                    "is {}, the same as cluster.key_file; set it only during a key rotation",
                     key.display()
                 ),
             ),
@@ -123,32 +121,32 @@ impl Redis {
             let count = self.urls.len();
             problems.push(
                 "redis.urls",
-                format!("has {count} URLs; give one, or set redis.cluster = true"),
+                format!("has {count} URLs; list only one, or set redis.cluster = true"),
             );
         }
         if !self.urls.is_empty() && cluster.key_file.is_none() {
             problems.push(
                 "cluster.key_file",
-                "is missing, and redis.urls needs it: nodes believe what is in Redis by this key; \
-                 make one with `openssl rand -hex 32` and give every node the same",
+                "is missing; redis.urls requires it, because edges authenticate Redis records with this key; \
+                 generate one with `openssl rand -hex 32` and use the same key on every node",
             );
         }
         let (longest, shortest) = (Span::secs(365 * 86_400), Span::secs(1));
         if self.ttl < shortest || self.ttl > longest {
             let ttl = self.ttl;
-            problems.push("redis.ttl", format!("is {ttl}; it lies between 1s and 365d"));
+            problems.push("redis.ttl", format!("is {ttl}; it must be between 1s and 365d"));
         }
         if self.max_pending < self.max_blob {
             let (pending, blob) = (self.max_pending, self.max_blob);
             problems.push(
                 "redis.max_pending",
-                format!("is {pending}; the least is redis.max_blob ({blob})"),
+                format!("is {pending}; the minimum is redis.max_blob ({blob})"),
             );
         }
         let most = Span::secs(6 * 3_600);
         if self.pin_check > most {
             let check = self.pin_check;
-            problems.push("redis.pin_check", format!("is {check}; the most is {most}"));
+            problems.push("redis.pin_check", format!("is {check}; the maximum is {most}"));
         }
         not_zero(problems, [("redis.connections", self.connections)]);
         takes_time(
@@ -161,10 +159,10 @@ impl Redis {
 /// What is wrong with a URL; it is not repeated, since it may hold a password.
 fn wrong_with(url: &str) -> Option<&'static str> {
     let Ok(info) = url.into_connection_info() else {
-        return Some("has an entry that is no URL; write it like redis://10.0.0.5:6379");
+        return Some("contains an invalid URL; use a form such as redis://10.0.0.5:6379");
     };
     let login = info.redis_settings();
     (login.username().is_some() || login.password().is_some()).then_some(
-        "has an entry with credentials; put them into redis.username and redis.password_file",
+        "contains a URL with credentials; move them to redis.username and redis.password_file",
     )
 }

@@ -72,20 +72,22 @@ fn an_order_that_cannot_be_is_told_with_each_reason() {
     .unwrap();
     assert_eq!(
         config.check().unwrap_err().to_string(),
-        "tls.key is given, as tls.acme is; leave one out\n\
-         tls.acme is given, but nothing to show it at; give listen.tls, too\n\
-         tls.acme is given, and kept in node.state_dir; give that, too\n\
-         tls.acme.agree_to_terms is not true; read the authority's terms of service, and agree to them\n\
+        "tls.key cannot be combined with tls.acme; remove one of them\n\
+         tls.acme requires listen.tls, the address at which the certificate is served\n\
+         tls.acme requires node.state_dir, where the certificate and account are stored\n\
+         tls.acme.agree_to_terms is not true; read the certificate authority's terms of service, then set it \
+         to true\n\
          tls.acme.directory is \"http://ca.test/dir\"; it must be an https URL\n\
-         tls.acme.contact has \"a@b.test\"; write mailto: and one address\n\
-         tls.acme.retry is 500ms; it lies between 1s and 7d\n\
-         tls.acme.names has \"*.a.test\", a wildcard, which only a proof by DNS covers; list names, or use files\n\
-         tls.acme.names has a.test twice"
+         tls.acme.contact contains \"a@b.test\"; use mailto: followed by one email address\n\
+         tls.acme.retry is 500ms; it must be between 1s and 7d\n\
+         tls.acme.names contains \"*.a.test\", but wildcards need the unsupported DNS challenge; list each \
+         name, or use tls.certificate and tls.key\n\
+         tls.acme.names contains a.test twice"
     );
     let nameless: Config = toml::from_str(&text.replace("\"cdn.example.com\"", "")).unwrap();
     assert_eq!(
         nameless.check().unwrap_err().to_string(),
-        "tls.acme.names has 0 names; a certificate has 1 to 100"
+        "tls.acme.names has 0 names; a certificate must have 1 to 100"
     );
 }
 
@@ -97,8 +99,9 @@ fn browsers_are_told_only_what_holds() {
     .unwrap();
     assert_eq!(
         config.check().unwrap_err().to_string(),
-        "tls.hsts is given, and is said over TLS only; give listen.tls, too\n\
-         tls.hsts.preload is true; lists take names only with include_subdomains and a max_age of 365d"
+        "tls.hsts requires listen.tls, because the HSTS header is only sent over TLS\n\
+         tls.hsts.preload is true; HSTS preload lists require include_subdomains and a max_age of at least \
+         365d"
     );
     let hsts = config.tls.hsts.unwrap();
     assert_eq!(hsts.header(), "max-age=31449600; includeSubDomains; preload");
@@ -124,17 +127,17 @@ fn every_problem_is_told_with_its_key_value_and_remedy() {
     .unwrap();
     let told = config.check().unwrap_err().to_string();
     for problem in [
-        "cache.memory is 8 MiB; the least is 16 MiB",
-        "cache.negative_ttl is 3s; the most is 2s",
-        "verify.max is 1 MiB; the least is verify.hold (2 MiB)",
-        "fetch.slice is 4 MiB; the most is a sixteenth of cache.memory (8 MiB)",
-        "fetch.tries is 0; the least is 1",
-        "fetch.idle_timeout is 0; waiting for no time at all would refuse everything",
-        "limits.fills_per_client is 128; the most is a quarter of fetch.max_fills (100)",
-        "walrus.n_shards is 3; a code needs at least 4 shards",
-        "access_log.sample is 1.5; it lies between 0 and 1",
-        "origin has a twice; names are unique",
-        "origin a has weight 0; it lies between 1 and 1000",
+        "cache.memory is 8 MiB; the minimum is 16 MiB",
+        "cache.negative_ttl is 3s; the maximum is 2s",
+        "verify.max is 1 MiB; the minimum is verify.hold (2 MiB)",
+        "fetch.slice is 4 MiB; the maximum is one sixteenth of cache.memory (8 MiB)",
+        "fetch.tries is 0; the minimum is 1",
+        "fetch.idle_timeout is 0; the duration must be greater than zero",
+        "limits.fills_per_client is 128; the maximum is a quarter of fetch.max_fills (100)",
+        "walrus.n_shards is 3; the minimum is 4 shards",
+        "access_log.sample is 1.5; it must be between 0 and 1",
+        "origin contains a twice; origin names must be unique",
+        "origin a has weight 0; the weight must be between 1 and 1000",
     ] {
         assert!(told.lines().any(|line| line == problem), "{problem} is missing in\n{told}");
     }
@@ -150,8 +153,8 @@ fn places_that_cannot_be_are_told() {
     .unwrap();
     assert_eq!(
         config.check().unwrap_err().to_string(),
-        "listen.admin is 127.0.0.1:80, as listen.edge is; each needs an address of its own\n\
-         proxy.trusted has ::ffff:10.0.0.0/104; write it as 10.0.0.0/8"
+        "listen.admin is 127.0.0.1:80, the same as listen.edge; each listener needs its own address\n\
+         proxy.trusted contains ::ffff:10.0.0.0/104; write it as 10.0.0.0/8"
     );
     let any: Config = toml::from_str("[listen]\nedge = \"[::]:0\"\nadmin = \"[::]:0\"\n").unwrap();
     assert_eq!(any.check(), Ok(()), "the system chooses two");
@@ -162,7 +165,7 @@ fn another_key_of_the_cluster_stands_beside_the_one_in_use() {
     let alone: Config = toml::from_str("[cluster]\nprevious_key_file = \"o\"\n").unwrap();
     assert_eq!(
         alone.check().unwrap_err().to_string(),
-        "cluster.key_file is missing; cluster.previous_key_file is of use only beside it"
+        "cluster.key_file is missing; cluster.previous_key_file requires it"
     );
     let keys = |other: &str| {
         let text = format!("[cluster]\nkey_file = \"k\"\nprevious_key_file = \"{other}\"\n");
@@ -171,7 +174,7 @@ fn another_key_of_the_cluster_stands_beside_the_one_in_use() {
     assert_eq!(keys("o"), Ok(()));
     assert_eq!(
         keys("k").unwrap_err().to_string(),
-        "cluster.previous_key_file is k, as cluster.key_file is; leave it out unless keys are changed"
+        "cluster.previous_key_file is k, the same as cluster.key_file; set it only during a key rotation"
     );
 }
 
@@ -185,27 +188,31 @@ fn a_control_plane_needs_what_it_needs() {
     .unwrap();
     assert_eq!(
         config.check().unwrap_err().to_string(),
-        "cluster.lease is 1s; it lies between 2s and 5m, for the head is asked for each second\n\
-         control.endpoints has control:4501; write it like https://control.example.com:4501\n\
-         control.ca_file is missing, and https://c:4501 needs it\n\
-         cluster.key_file is missing, and control.endpoints needs it: the control plane knows its \
-         nodes by this key\n\
-         control.certificate is missing; control.key needs it\n\
-         gossip.issuer_keys has abc; a public key is 64 hexadecimal digits\n\
-         gossip.seeds has 10.0.0.5; write it like 10.0.0.5:4502\n\
-         cluster.strict is true without gossip.listen: nothing would ever confirm the log, so that \
-         nothing would be served\n\
-         gossip.listen is missing, and control.endpoints needs it: events come by it"
+        "cluster.lease is 1s; it must be between 2s and 5m, because the lease is renewed once per second\n\
+         control.endpoints contains the invalid URL control:4501; use a form such as \
+         https://control.example.com:4501\n\
+         control.ca_file is missing; it is required to verify the certificate of https://c:4501\n\
+         cluster.key_file is missing; control.endpoints requires it, because edges authenticate to the \
+         control plane with this key\n\
+         control.certificate is missing; control.key requires it\n\
+         gossip.issuer_keys contains the invalid key abc; a public key must be 64 hexadecimal digits\n\
+         gossip.seeds contains the invalid address 10.0.0.5; use a host and port, such as 10.0.0.5:4502\n\
+         cluster.strict is true, but gossip.listen is not set; without gossip the edge cannot confirm that it \
+         is up to date, and would reject every request\n\
+         gossip.listen is missing; control.endpoints requires it, because purges and other events arrive over \
+         gossip"
     );
     let nowhere: Config = toml::from_str("[gossip]\nlisten = \"0.0.0.0:4519\"\n").unwrap();
     assert!(nowhere.check().unwrap_err().to_string().starts_with(
-        "gossip.advertise is missing; gossip.listen is 0.0.0.0:4519, and others need an address"
+        "gossip.advertise is missing; gossip.listen is the wildcard address 0.0.0.0:4519, so set the address \
+         at which other nodes reach this one"
     ));
     let alone: Config = toml::from_str("[gossip]\nlisten = \"127.0.0.1:0\"\n").unwrap();
     assert_eq!(
         alone.check().unwrap_err().to_string(),
-        "control.endpoints is empty; gossip.listen needs a control plane\n\
-         gossip.issuer_keys is empty; without the control plane's public key no event is believed"
+        "control.endpoints is empty; gossip.listen requires a control plane\n\
+         gossip.issuer_keys is empty; add the control plane's public key, which the edge needs to verify \
+         events"
     );
 }
 
@@ -218,11 +225,11 @@ fn control_planes_are_listed_once_each_and_are_not_too_many() {
         config.check().unwrap_err().to_string()
     };
     let told = listed(18);
-    assert!(told.contains("control.endpoints has 18 entries; the most is 16"), "{told}");
-    let twice = "control.endpoints has http://c16:4501 twice; list each control plane once";
+    assert!(told.contains("control.endpoints has 18 entries; the maximum is 16"), "{told}");
+    let twice = "control.endpoints contains http://c16:4501 twice; list each control plane once";
     assert!(told.contains(twice), "{told}");
     let told = listed(16);
-    assert!(!told.contains("control.endpoints has"), "{told}");
+    assert!(!told.lines().any(|line| line.starts_with("control.endpoints ")), "{told}");
 }
 
 #[test]
@@ -233,15 +240,16 @@ fn peers_need_gossip_and_an_address() {
     .unwrap();
     assert_eq!(
         config.check().unwrap_err().to_string(),
-        "listen.peer is 0.0.0.0:4513, as listen.admin is; each needs an address of its own\n\
-         peer.advertise is missing; listen.peer is 0.0.0.0:4513, and others need an address\n\
-         gossip.listen is missing, and listen.peer needs it: by gossip peers know of each other\n\
-         peer.max_requests is 0; the least is 1"
+        "listen.peer is 0.0.0.0:4513, the same as listen.admin; each listener needs its own address\n\
+         peer.advertise is missing; listen.peer is the wildcard address 0.0.0.0:4513, so set the address at \
+         which other edges reach this one\n\
+         gossip.listen is missing; listen.peer requires it, because peers discover each other through gossip\n\
+         peer.max_requests is 0; the minimum is 1"
     );
     let nowhere: Config = toml::from_str("[peer]\nadvertise = \"[::]:4513\"\n").unwrap();
     assert_eq!(
         nowhere.check().unwrap_err().to_string(),
-        "peer.advertise is [::]:4513; it must be an address that others can reach"
+        "peer.advertise is [::]:4513; it must be an address that other edges can reach"
     );
 }
 
@@ -251,7 +259,7 @@ fn names_need_room_and_somebody_who_tells_them() {
     let config: Config = toml::from_str(text).unwrap();
     assert_eq!(
         config.check().unwrap_err().to_string(),
-        "content.only is given, and nobody tells what names lead to; give control.endpoints, too\n\
-         names.memory is 1 MiB; the least is 4 MiB"
+        "content.only requires a control plane to provide file names; set control.endpoints\n\
+         names.memory is 1 MiB; the minimum is 4 MiB"
     );
 }

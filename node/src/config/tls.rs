@@ -55,9 +55,11 @@ impl Tls {
     pub(super) fn check(&self, node: &Identity, listen: &Listen, problems: &mut Problems) {
         for (key, path) in [("tls.certificate", &self.certificate), ("tls.key", &self.key)] {
             match (path, &self.acme) {
-                (Some(_), Some(_)) => problems.push(key, "is given, as tls.acme is; leave one out"),
+                (Some(_), Some(_)) => {
+                    problems.push(key, "cannot be combined with tls.acme; remove one of them")
+                }
                 (None, None) if listen.tls.is_some() => {
-                    problems.push(key, "is missing; listen.tls needs it, or tls.acme");
+                    problems.push(key, "is missing; listen.tls requires it unless tls.acme is set");
                 }
                 _ => {}
             }
@@ -86,12 +88,15 @@ impl Hsts {
 
     fn check(&self, listen: &Listen, problems: &mut Problems) {
         if listen.tls.is_none() {
-            problems.push("tls.hsts", "is given, and is said over TLS only; give listen.tls, too");
+            problems.push(
+                "tls.hsts",
+                "requires listen.tls, because the HSTS header is only sent over TLS",
+            );
         }
         if self.preload && !(self.include_subdomains && self.max_age >= YEAR) {
             problems.push(
                 "tls.hsts.preload",
-                "is true; lists take names only with include_subdomains and a max_age of 365d",
+                "is true; HSTS preload lists require include_subdomains and a max_age of at least 365d",
             );
         }
     }

@@ -23,11 +23,12 @@ impl Traffic {
     pub(super) fn check(&self, proxy: &Proxy, problems: &mut Problems) {
         let Some(header) = &self.country_header else { return };
         if self.country_header().is_none() {
-            let problem = format!("is {header:?}; name a header, such as cf-ipcountry");
+            let problem =
+                format!("is {header:?}; it must be a valid header name, such as cf-ipcountry");
             problems.push("traffic.country_header", problem);
         }
         if proxy.trusted.is_empty() {
-            let problem = "is given; name those who send it in proxy.trusted";
+            let problem = "requires proxy.trusted; list the networks of the proxies that send this header there";
             problems.push("traffic.country_header", problem);
         }
     }
@@ -49,8 +50,9 @@ mod tests {
         assert_eq!(problems("cf-ipcountry", &["10.0.0.0/8"]), Ok(()));
         assert_eq!(
             problems("two words", &[]).unwrap_err(),
-            "traffic.country_header is \"two words\"; name a header, such as cf-ipcountry\n\
-             traffic.country_header is given; name those who send it in proxy.trusted"
+            "traffic.country_header is \"two words\"; it must be a valid header name, such as cf-ipcountry\n\
+             traffic.country_header requires proxy.trusted; list the networks of the proxies that send this \
+             header there"
         );
     }
 }

@@ -56,12 +56,12 @@ impl Verify {
     pub(super) fn check(&self, problems: &mut Problems) {
         if self.max < self.hold {
             let (max, hold) = (self.max, self.hold);
-            problems.push("verify.max", format!("is {max}; the least is verify.hold ({hold})"));
+            problems.push("verify.max", format!("is {max}; the minimum is verify.hold ({hold})"));
         }
         not_zero(problems, [("verify.max_queue", self.max_queue)]);
         if !(0.0..=1.0).contains(&self.recheck) {
             let share = self.recheck;
-            problems.push("verify.recheck", format!("is {share}; it lies between 0 and 1"));
+            problems.push("verify.recheck", format!("is {share}; it must be between 0 and 1"));
         }
     }
 }

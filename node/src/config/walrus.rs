@@ -130,15 +130,16 @@ pub(super) fn check_origins(origins: &[OriginSpec], problems: &mut Problems) {
     let mut names: Vec<_> = origins.iter().map(|origin| &origin.name).collect();
     names.sort();
     for pair in names.windows(2).filter(|pair| pair[0] == pair[1]) {
-        problems.push("origin", format!("has {} twice; names are unique", pair[0]));
+        problems.push("origin", format!("contains {} twice; origin names must be unique", pair[0]));
     }
     for origin in origins.iter().filter(|origin| origin.url.is_of_blobs()) {
         let (name, url) = (&origin.name, &origin.url);
-        problems.push("origin", format!("{name} has the url {url}; leave out /v1/blobs"));
+        problems.push("origin", format!("{name} has the URL {url}; remove the /v1/blobs suffix"));
     }
     for origin in origins.iter().filter(|origin| !(1..=MAX_WEIGHT).contains(&origin.weight)) {
         let (name, weight) = (&origin.name, origin.weight);
-        let problem = format!("{name} has weight {weight}; it lies between 1 and {MAX_WEIGHT}");
+        let problem =
+            format!("{name} has weight {weight}; the weight must be between 1 and {MAX_WEIGHT}");
         problems.push("origin", problem);
     }
 }

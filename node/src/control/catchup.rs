@@ -34,11 +34,13 @@ pub struct ControlCatchup {
 enum Trouble {
     #[error("no control plane is connected")]
     NotConnected,
-    #[error("the control plane refuses")]
+    #[error("the control plane returned an error")]
     Refused(#[from] Status),
-    #[error("the control plane sends nothing for {0:?}")]
+    #[error("the control plane sent no data for {0:?}")]
     Silent(Duration),
-    #[error("the snapshot is of position {epoch}.{seq}, an older log than is followed")]
+    #[error(
+        "the snapshot at position {epoch}.{seq} is from an older event log than the one this edge follows"
+    )]
     Old { epoch: u64, seq: u64 },
     #[error("the snapshot {0}")]
     Malformed(&'static str),
@@ -175,11 +177,11 @@ async fn collect(
     mut parts: Streaming<GetSnapshotResponse>,
 ) -> Result<(Position, Snapshot), Trouble> {
     let Some(Part::Head(head)) = timed(parts.message()).await?.and_then(|first| first.part) else {
-        return Err(Trouble::Malformed("does not begin with its head"));
+        return Err(Trouble::Malformed("does not start with a header"));
     };
     let mut collected = Collected::new(&head);
     if head.floor_seq > collected.position.seq {
-        return Err(Trouble::Malformed("removes everything beyond its position"));
+        return Err(Trouble::Malformed("has a full purge later than its own log position"));
     }
     while let Some(GetSnapshotResponse { part }) = timed(parts.message()).await? {
         if let Some(part) = part {
@@ -212,40 +214,43 @@ impl Collected {
 
     fn add(&mut self, part: Part) -> Result<(), Trouble> {
         match part {
-            Part::Head(_) => return Err(Trouble::Malformed("has two heads")),
+            Part::Head(_) => return Err(Trouble::Malformed("has two headers")),
             Part::Removed(removed) => {
                 if removed.slots.len() != removed.seqs.len() {
-                    return Err(Trouble::Malformed("has more slots than numbers"));
+                    return Err(Trouble::Malformed(
+                        "has different numbers of purge slots and sequence numbers",
+                    ));
                 }
                 let Some(removals) = &mut self.removals else { return Ok(()) };
                 let most = REMOVAL_SLOTS as usize;
                 if removals.slots.len() + removed.slots.len() > most
                     || removed.slots.iter().any(|slot| *slot >= REMOVAL_SLOTS)
                 {
-                    return Err(Trouble::Malformed("has slots beyond the table"));
+                    return Err(Trouble::Malformed("has purge slots that are out of range"));
                 }
                 // Nothing that is fetched could ever be as new.
                 if removed.seqs.iter().any(|seq| *seq > self.position.seq) {
-                    return Err(Trouble::Malformed("removes beyond its position"));
+                    return Err(Trouble::Malformed("has a purge later than its own log position"));
                 }
                 removals.slots.extend(removed.slots.into_iter().zip(removed.seqs));
             }
             Part::Blocked(blocked) => {
                 for id in &blocked.ids {
                     let id = ContentId::try_from(&id[..]);
-                    self.blocked.push(id.map_err(|_| Trouble::Malformed("blocks what is no id"))?);
+                    self.blocked.push(id.map_err(|_| Trouble::Malformed("blocks an invalid ID"))?);
                 }
                 if self.blocked.len() > MAX_BLOCKS {
-                    return Err(Trouble::Malformed("blocks more than a node can hold"));
+                    return Err(Trouble::Malformed("exceeds the limit on blocked IDs"));
                 }
             }
             Part::Pinned(pinned) => {
                 for id in &pinned.ids {
                     let id = BlobId::try_from(&id[..]);
-                    self.pinned.push(id.map_err(|_| Trouble::Malformed("pins what is no blob"))?);
+                    self.pinned
+                        .push(id.map_err(|_| Trouble::Malformed("pins an invalid blob ID"))?);
                 }
                 if self.pinned.len() > MAX_PINS {
-                    return Err(Trouble::Malformed("pins more than a node can hold"));
+                    return Err(Trouble::Malformed("exceeds the limit on pinned blobs"));
                 }
             }
         }

@@ -59,13 +59,19 @@ impl Committees {
         let members: Vec<_> = committee.nodes.iter().filter_map(member).collect();
         let (epoch, nodes) = (committee.epoch, members.len());
         let left_out = committee.nodes.len() - nodes;
-        tracing::info!(epoch, nodes, left_out, "storage nodes of the control plane");
+        tracing::info!(
+            epoch,
+            nodes,
+            left_out,
+            "received the storage node list from the control plane"
+        );
         let (theirs, own) = (&committee.network, self.members.network().to_string());
         if !theirs.is_empty() && *theirs != own {
             tracing::warn!(
                 own,
                 theirs,
-                "the control plane is of another network (walrus.network): its storage nodes prove none of these blobs"
+                "the control plane uses a different Walrus network, so its storage nodes cannot verify this \
+                 edge's blobs; check walrus.network"
             );
         }
         self.members.take(&members, committee.allow_private);

@@ -75,13 +75,13 @@ impl FailureReporter {
         match route {
             Some(route) => tracing::warn!(
                 endpoint, way = %route, error, next_step,
-                "no session with a control plane; serving goes on"
+                "cannot connect to a control plane; still serving traffic"
             ),
             None => tracing::warn!(
                 endpoint,
                 error,
                 next_step,
-                "the name of a control plane is not found"
+                "cannot resolve the host name of a control plane"
             ),
         }
     }

@@ -24,7 +24,9 @@ impl ToldKeys {
         let told = std::mem::take(&mut self.0);
         match <[u8; 32]>::try_from(&part.pepper[..]) {
             Ok(pepper) => keys.replace(pepper, told, Position::from(part.position)),
-            Err(_) => tracing::warn!("API keys came without what they are hashed with"),
+            Err(_) => tracing::warn!(
+                "ignoring API keys from the control plane: their hashing secret is missing or invalid"
+            ),
         }
     }
 }

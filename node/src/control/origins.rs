@@ -47,10 +47,18 @@ impl PoolSelection {
         }
         let specs: Vec<_> = origins.iter().filter_map(spec).collect();
         if specs.is_empty() {
-            tracing::warn!(revision, "the control plane gives no origin; the old ones stay");
+            tracing::warn!(
+                revision,
+                "the control plane sent no usable origins; keeping the current ones"
+            );
             return;
         }
-        tracing::info!(epoch, revision, origins = specs.len(), "origins of the control plane");
+        tracing::info!(
+            epoch,
+            revision,
+            origins = specs.len(),
+            "received the origin list from the control plane"
+        );
         *present = (epoch, revision);
         self.pool.manage(specs.clone());
         if let Some(disk) = &self.disk {
@@ -65,7 +73,7 @@ fn spec(origin: &wcdn_proto::pb::edge::v1::Origin) -> Option<OriginSpec> {
         tracing::warn!(
             origin = origin.name,
             url = origin.url,
-            "the control plane names an origin that this node cannot ask"
+            "ignoring an invalid origin from the control plane"
         );
     }
     spec

@@ -214,7 +214,7 @@ impl Session {
     fn tell_of_another(&self) {
         tracing::info!(
             endpoint = self.endpoint.url(), way = %self.route,
-            "another address leads to the same control plane; waiting for that session to end"
+            "already connected to this control plane at another address; waiting for that session to end"
         );
     }
 
@@ -243,7 +243,7 @@ impl Session {
         let mut reporter = Reporter::new(sources.clone(), welcome, self.marks);
         tracing::info!(
             endpoint = self.endpoint.url(), way = %self.route, version = welcome.version,
-            "session with a control plane"
+            "connected to a control plane"
         );
         let ended = self.talk(&mut opened, &mut reporter).await;
         self.failures.clear();

@@ -74,11 +74,11 @@ struct Counted {
 /// Why records were not told.
 #[derive(Debug, thiserror::Error)]
 enum Untold {
-    #[error("no control plane answers in time")]
+    #[error("timed out waiting for a control plane")]
     Silent,
-    #[error("the control plane refuses them")]
+    #[error("the control plane rejected the traffic records")]
     Refused(#[source] Status),
-    #[error("the control plane has not stored them")]
+    #[error("the control plane did not store the traffic records")]
     NotStored,
 }
 
@@ -148,7 +148,7 @@ impl Recorder {
     async fn count(self: &Arc<Self>, is_last: bool) {
         let recorder = Arc::clone(self);
         if let Err(error) = spawn_blocking(move || recorder.count_now(is_last)).await {
-            tracing::error!(%error, "what viewers ask for is not counted");
+            tracing::error!(%error, "cannot aggregate traffic statistics");
         }
     }
 
@@ -186,7 +186,7 @@ impl Recorder {
         if let Err(error) = saved
             && !could_not
         {
-            tracing::warn!(%error, "cannot keep records of traffic; what is not told is lost if the node dies");
+            tracing::warn!(%error, "cannot save traffic records to disk; unsent records will be lost if this edge crashes");
         }
     }
 
@@ -207,7 +207,10 @@ impl Recorder {
                 Err(untold) => {
                     if !std::mem::replace(&mut was_told, true) {
                         let error: &dyn Error = &untold;
-                        tracing::warn!(error, "records of traffic wait to be told");
+                        tracing::warn!(
+                            error,
+                            "cannot send traffic records to a control plane; retrying"
+                        );
                     }
                     sleep(pause.mul_f64(rand::random_range(0.5..1.0))).await;
                     pause = (pause * 2).min(LONGEST_PAUSE);

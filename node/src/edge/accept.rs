@@ -99,7 +99,7 @@ pub(super) fn refusal<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     Some(async move {
         let answering = turn_away(&edge, peeked);
         if !matches!(timeout(Duration::from_secs(1), answering).await, Ok(Ok(()))) {
-            tracing::debug!("a connection too many went away unanswered");
+            tracing::debug!("cannot send 503 to a connection over the connection limit");
         }
         drop(permit);
     })

@@ -43,14 +43,22 @@ pub(super) fn admit(edge: &Edge, asked: &mut Asked) -> Result<(), Box<Result<Rep
         let has_room = in_flight.is_some();
         asked.stream = Some(streams.begin(in_flight));
         if !has_room {
-            let message = "this client has too many requests under way";
+            let message = "rate limit exceeded: too many concurrent requests from this client";
             return Err(refusal(ShedReason::ClientStreams, message, Duration::ZERO));
         }
     }
     let account = asked.account();
     account.request(asked.began).map_err(|wait| match account.has_key() {
-        true => refusal(ShedReason::KeyRequests, "this API key sends too many requests", wait),
-        false => refusal(ShedReason::ClientRequests, "this address sends too many requests", wait),
+        true => refusal(
+            ShedReason::KeyRequests,
+            "rate limit exceeded: too many requests with this API key",
+            wait,
+        ),
+        false => refusal(
+            ShedReason::ClientRequests,
+            "rate limit exceeded: too many requests from this IP address",
+            wait,
+        ),
     })
 }
 
@@ -62,7 +70,8 @@ pub(super) fn pass(
 ) -> Result<Target, Box<Result<Reply, ServeError>>> {
     let refusal = |error: ServeError| Box::new(Err(error));
     if !names_one_host(head, &asked.headers) {
-        let error = ServeError::new(Code::InvalidHost, "the request must have one Host");
+        let error =
+            ServeError::new(Code::InvalidHost, "the request must have exactly one Host header");
         return Err(refusal(error));
     }
     match head.method {
@@ -113,6 +122,6 @@ fn preflight(edge: &Edge, headers: &HeaderMap) -> Response<Body> {
 fn method_not_allowed(method: &Method) -> ServeError {
     ServeError::new(
         Code::MethodNotAllowed,
-        format!("{method} is not served here; an edge answers GET, HEAD and OPTIONS"),
+        format!("method {method} is not allowed; an edge accepts GET, HEAD and OPTIONS"),
     )
 }

@@ -101,11 +101,11 @@ pub(super) async fn run(
 ) {
     edge.metrics.connections.inc();
     if let Err(error) = stream.set_nodelay(true) {
-        tracing::debug!(%error, "cannot disable delayed sending");
+        tracing::debug!(%error, "cannot set TCP_NODELAY");
     }
     // What the system holds back for a slow viewer leaves in smaller pieces: so it is seen that it takes some.
     if let Err(error) = SockRef::from(&stream).set_tcp_notsent_lowat(UNSENT) {
-        tracing::debug!(%error, "cannot bound what waits to be sent");
+        tracing::debug!(%error, "cannot set TCP_NOTSENT_LOWAT");
     }
     let reset = ResetFlag::default();
     {
@@ -144,7 +144,7 @@ async fn converse(
     let address = match announced(edge, &mut peeked, peer).await {
         Ok(address) => address,
         Err(error) => {
-            tracing::debug!(%peer, %error, "connection without a PROXY header");
+            tracing::debug!(%peer, %error, "connection has no valid PROXY protocol header");
             return;
         }
     };
@@ -170,7 +170,7 @@ async fn converse(
         }
     };
     if let Err(error) = opened {
-        tracing::debug!(peer = %address, %error, "connection ended before it began");
+        tracing::debug!(peer = %address, %error, "connection closed during setup");
     }
 }
 
@@ -286,7 +286,7 @@ pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>
             biased;
             ended = serving.as_mut() => {
                 if let Err(error) = ended {
-                    tracing::debug!(peer = %connection.peer, error = &error as &dyn Error, "connection ended early");
+                    tracing::debug!(peer = %connection.peer, error = &error as &dyn Error, "connection closed early");
                     // The body may have ended it, and the system not have sent all it was given.
                     if connection.cut_withheld().is_some() {
                         connection.reset.set();
@@ -314,7 +314,7 @@ pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>
                     Action::Fine => {}
                     Action::Close => close(serving.as_mut()),
                     Action::Cut => {
-                        tracing::debug!(peer = %connection.peer, "connection cut: no progress");
+                        tracing::debug!(peer = %connection.peer, "closing a stalled connection");
                         connection.reset.set();
                         return;
                     }

@@ -35,7 +35,7 @@ impl Cordon {
         let ends = (for_ms > 0).then(|| Instant::now().checked_add(Duration::from_millis(for_ms)));
         *self.state.ends.lock() = ends.flatten();
         if self.state.is_set.swap(cordoned, Relaxed) != cordoned {
-            tracing::info!(cordoned, reason, "a control plane changes whether viewers come here");
+            tracing::info!(cordoned, reason, "the control plane changed this edge's cordon state");
         }
     }
 

@@ -138,56 +138,56 @@ impl ServeError {
 
     /// A range outside a body of `length` bytes.
     pub fn unsatisfiable(length: u64) -> Self {
-        let message = format!("the range lies outside the body, which has {length} bytes");
+        let message =
+            format!("the requested range is outside the file, which is {length} bytes long");
         Self { length: Some(length), ..Self::new(Code::RangeNotSatisfiable, message) }
     }
 
     /// The control plane withholds it.
     pub fn withheld() -> Self {
-        Self::new(Code::Blocked, "withheld by the operator of this network")
+        Self::new(Code::Blocked, "this content is blocked by the CDN operator")
     }
 
     /// The edge serves what its operator has pinned, and this is not.
     pub fn not_ours() -> Self {
-        let message = "this edge serves only what its operator has pinned; ask an aggregator";
+        let message = "this edge serves only content that its operator has pinned; fetch other blobs from a Walrus aggregator";
         Self::new(Code::NotServedHere, message)
     }
 
     /// The edge serves what names lead to, and this was asked for by its id.
     pub fn not_named() -> Self {
-        let message = "this edge serves files by their names only; ask an aggregator";
+        let message = "this edge serves files only by name, not by ID; use the file's named URL (/cdn/n/VAULT/NAME) or a \
+            Walrus aggregator";
         Self::new(Code::NotServedHere, message)
     }
 
     /// There is no such vault, or no such file in it.
     pub fn nameless() -> Self {
-        Self::new(Code::NameNotFound, "there is no such vault, or no such file in it")
+        Self::new(Code::NameNotFound, "the vault or file does not exist")
     }
 
     /// There is nobody who could tell what names lead to.
     pub fn untold() -> Self {
-        let message = "this edge follows no names, since it has no control plane; ask for an id";
+        let message = "this edge has no control plane, so it cannot resolve file names; use the blob URL (/cdn/ID)";
         Self::new(Code::NameNotFound, message)
     }
 
     /// Nobody tells what the name leads to, or it is another thing each time.
     pub fn unresolved() -> Self {
-        let message =
-            "the edge does not know what this name leads to, and its control plane does not answer";
+        let message = "the edge cannot resolve this file name because its control plane is not responding; try again later";
         Self::new(Code::NameUnresolved, message)
     }
 
     /// Nobody has told yet what the operator has pinned.
     pub fn unheard() -> Self {
-        let message =
-            "the edge does not know yet what its operator has pinned; it asks its control plane";
+        let message = "the edge has not yet received the list of pinned content from its control plane; try again later";
         Self::new(Code::Unconfirmed, message)
     }
 
     /// Too little is known of what was removed or is withheld.
     pub fn unconfirmed() -> Self {
-        let message =
-            "the edge does not know for certain what was removed; it asks its control plane";
+        let message = "the edge cannot confirm with its control plane that it has the latest purges and blocks; try \
+             again later";
         Self::new(Code::Unconfirmed, message)
     }
 
@@ -267,7 +267,7 @@ impl From<&FillError> for ServeError {
             FillError::Blocked => Self::from(Absence::Blocked),
             FillError::Withheld => Self::withheld(),
             FillError::Shed(_) | FillError::Abandoned | FillError::Overtaken => {
-                Self::new(Code::Overloaded, "the edge has no room for this request now")
+                Self::new(Code::Overloaded, "the edge is overloaded; try again later")
             }
             FillError::Throttled { retry_after } => Self::limited(message, *retry_after),
             FillError::Exhausted { kind: Exhaustion::Busy(after), .. } => {
@@ -291,9 +291,11 @@ impl From<Absence> for ServeError {
         match absence {
             Absence::NotFound => Self::new(
                 Code::BlobNotFound,
-                "Walrus has no such blob; one stored a moment ago may take some seconds to appear",
+                "the blob was not found on Walrus; a newly stored blob can take a few seconds to appear",
             ),
-            Absence::Blocked => Self::new(Code::Blocked, "withheld for legal reasons"),
+            Absence::Blocked => {
+                Self::new(Code::Blocked, "this content is blocked for legal reasons")
+            }
         }
     }
 }
@@ -314,9 +316,11 @@ impl From<Refused> for ServeError {
     fn from(refused: Refused) -> Self {
         let code = match refused {
             Refused::NoKey => Code::Unauthenticated,
-            Refused::NoLink | Refused::Key | Refused::Link(_) | Refused::Nobody => {
-                Code::AccessDenied
-            }
+            Refused::NoLink
+            | Refused::Key
+            | Refused::Link(_)
+            | Refused::Expired(_)
+            | Refused::Nobody => Code::AccessDenied,
         };
         Self::new(code, refused.to_string())
     }
@@ -327,12 +331,11 @@ impl From<Refusal> for ServeError {
         match refusal {
             Refusal::Malformed => Self::new(
                 Code::MalformedRequest,
-                "the head of the request is not HTTP/1.1, or could be read in more than one way",
+                "the request line or headers are malformed or ambiguous HTTP/1.1",
             ),
-            Refusal::TooLarge => Self::new(
-                Code::HeadTooLarge,
-                "the head of the request has more bytes or fields than this edge reads",
-            ),
+            Refusal::TooLarge => {
+                Self::new(Code::HeadTooLarge, "the request headers are too large or too many")
+            }
         }
     }
 }
@@ -342,16 +345,17 @@ impl From<QuiltServeError> for ServeError {
         match error {
             QuiltServeError::Fill(error) => Self::from(&*error),
             QuiltServeError::NoSuchPatch => {
-                Self::new(Code::PatchNotFound, "the quilt has no such file")
+                Self::new(Code::PatchNotFound, "the file was not found in the quilt")
             }
             QuiltServeError::NotAQuilt(cause) => {
                 let mut message = "the blob is not a quilt".to_owned();
                 write!(message, ": {cause}").expect("writing to a string succeeds");
                 Self::new(Code::NotAQuilt, message)
             }
-            QuiltServeError::NoRoom => {
-                Self::new(Code::Overloaded, "the edge has no room for this file now")
-            }
+            QuiltServeError::NoRoom => Self::new(
+                Code::Overloaded,
+                "the edge does not have enough free memory for this file; try again later",
+            ),
         }
     }
 }

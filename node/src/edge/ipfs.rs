@@ -80,12 +80,15 @@ pub(super) async fn answer(edge: &Edge, asked: &Asked) -> Result<Reply, ServeErr
     wanted.check(&asked.headers)?;
     edge.own_content.may_ask(&edge.log, &ipfs::id(&wanted.root))?;
     if !edge.ipfs.has_gateways() {
-        let message = "this edge serves nothing of IPFS: it has no gateways (ipfs.gateways)";
+        let message =
+            "IPFS is not enabled on this edge: no gateways are configured (ipfs.gateways)";
         return Err(ServeError::new(Code::IpfsNotFound, message));
     }
     let answering = Answering { edge, asked, wanted, walk: Walk::new(edge, asked) };
     answering.reply().await.map_err(|error| match error.code() {
-        Code::BlobNotFound => ServeError::new(Code::IpfsNotFound, "no IPFS gateway has it"),
+        Code::BlobNotFound => {
+            ServeError::new(Code::IpfsNotFound, "the content was not found on any IPFS gateway")
+        }
         _ => error,
     })
 }
@@ -138,7 +141,7 @@ impl Answering<'_> {
             return self.send(&index, cid, INDEX, *found);
         }
         let Node::Folder(entries) = &*folder else {
-            let message = "the folder has no index.html, and too many entries to list them";
+            let message = "the folder has no index.html and is too large to list";
             return Err(ServeError::new(Code::IpfsNotFound, message));
         };
         let guard = Guard::new(&self.edge.log, content_of(cid))?;
@@ -290,7 +293,7 @@ fn may_ask(log: &Log, cid: &Cid) -> Result<(), ServeError> {
 fn moved(wanted: &IpfsRequest<'_>) -> Result<Reply, ServeError> {
     let query = wanted.query.iter().map(|query| format!("?{query}")).collect::<String>();
     let to = HeaderValue::try_from(format!("{}/{query}", wanted.path));
-    let message = "this is a folder: put a slash behind its name";
+    let message = "this path is a folder; add a trailing slash";
     let to = to.map_err(|_| ServeError::new(Code::InvalidIdentifier, message))?;
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::MOVED_PERMANENTLY;

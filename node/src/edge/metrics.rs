@@ -73,12 +73,12 @@ impl EdgeMetrics {
             overload: overload.clone(),
             counters: OnceLock::new(),
         };
+        to.register("requests", "Responses started, by content source and status class", requests);
         to.register(
-            "requests",
-            "Responses begun, by where the bytes came from and class of status",
-            requests,
+            "response_head_seconds",
+            "Time from receiving the request headers to sending the response headers",
+            seconds,
         );
-        to.register("response_head_seconds", "From request head to response head", seconds);
         metrics.register(to);
         metrics
     }
@@ -86,19 +86,19 @@ impl EdgeMetrics {
     fn register(&self, to: &mut Registry) {
         to.register(
             "access_log_dropped",
-            "Lines of the access log that could not be written",
+            "Access log lines dropped because they could not be written",
             self.log_dropped.clone(),
         );
         to.register("response_bytes", "Body bytes sent to viewers", self.response_bytes.clone());
         to.register(
             "responses_cut",
-            "Responses that ended before their last byte",
+            "Responses that ended before the whole body was sent",
             self.responses_cut.clone(),
         );
-        to.register("connections", "Connections of viewers open", self.connections.clone());
+        to.register("connections", "Open viewer connections", self.connections.clone());
         to.register(
             "traffic_records_waiting",
-            "Records of what viewers asked for that no control plane has yet",
+            "Traffic records waiting to be sent to a control plane",
             self.records_waiting.clone(),
         );
     }

@@ -59,10 +59,10 @@ impl Target {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PathError {
     /// No such path.
-    #[error("there is nothing at this path")]
+    #[error("unknown path; files are served at /cdn/BLOB_ID and /cdn/n/VAULT/NAME")]
     Unknown,
     /// An aggregator has it, an edge has not.
-    #[error("an edge does not offer this route")]
+    #[error("edges do not support this aggregator API route")]
     NotOffered,
     /// A blob id is malformed.
     #[error(transparent)]
@@ -74,7 +74,7 @@ pub enum PathError {
     #[error(transparent)]
     ObjectId(#[from] InvalidObjectId),
     /// A file's name is malformed.
-    #[error("the file's name {0}")]
+    #[error("the file name {0}")]
     Identifier(&'static str),
 }
 
@@ -152,7 +152,7 @@ fn file(quilt: &str, name: &str) -> Result<Target, PathError> {
     let quilt = id_in(quilt).parse()?;
     let name = percent_decode_str(name)
         .decode_utf8()
-        .map_err(|_| PathError::Identifier("is not UTF-8"))?;
+        .map_err(|_| PathError::Identifier("is not valid UTF-8"))?;
     if name.len() > MAX_IDENTIFIER {
         return Err(PathError::Identifier("is longer than 65,535 bytes"));
     }
@@ -163,13 +163,13 @@ fn file(quilt: &str, name: &str) -> Result<Target, PathError> {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
     /// It is not there.
-    #[error("the query lacks {0}; ask with ?start=…&length=…")]
+    #[error("the query parameter {0} is missing; use ?start=…&length=…")]
     Missing(&'static str),
     /// It is no number.
-    #[error("{0} is no whole number of bytes")]
+    #[error("{0} must be a whole number of bytes")]
     Number(&'static str),
     /// The range ends beyond all numbers.
-    #[error("start and length exceed 2^64 together")]
+    #[error("the sum of start and length must be less than 2^64")]
     Overflow,
 }
 

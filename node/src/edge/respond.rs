@@ -168,7 +168,7 @@ pub(super) fn respond(edge: &Edge, asked: &Asked, found: Found) -> Result<Reply,
         if !conditions::if_match_holds(&asked.headers, etag) {
             return Err(ServeError::new(
                 Code::PreconditionFailed,
-                "If-Match names another version than the one that is here",
+                "the If-Match header does not match the current ETag",
             ));
         }
         match conditions::if_none_match(&asked.headers, etag) {
@@ -226,7 +226,10 @@ fn explicit(range: &Range<u64>, length: u64) -> Result<Range<u64>, ServeError> {
     if range.is_empty() || range.end > length {
         return Err(ServeError::new(
             Code::InvalidByteRange,
-            format!("bytes {} to {} were asked for; the blob has {length}", range.start, range.end),
+            format!(
+                "invalid byte range {} to {}; the blob is {length} bytes long",
+                range.start, range.end
+            ),
         ));
     }
     Ok(range.clone())

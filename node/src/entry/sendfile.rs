@@ -97,7 +97,7 @@ impl SendFile {
             && before + 1 == OFTEN
         {
             let becomes = self.write(n, slice, bytes, charge).unwrap_or_else(|error| {
-                tracing::debug!(%error, "cannot put a body into a file; it is copied for each viewer");
+                tracing::debug!(%error, "cannot write a body to a file for sendfile; sending it from memory instead");
                 REFUSED
             });
             slice.sent.store(becomes, Release);

@@ -201,7 +201,7 @@ impl Disk {
             match self.written(writing).await {
                 Ok(()) => return,
                 Err(error) => {
-                    tracing::error!(%error, what, attempt, dir = %self.dir.display(), "cannot keep what is withheld");
+                    tracing::error!(%error, what, attempt, dir = %self.dir.display(), "cannot save blocks and pins to disk");
                 }
             }
             sleep(RETRY_AFTER).await;
@@ -217,7 +217,7 @@ impl Disk {
                 self.metrics.disk_hangs.set(1);
                 tracing::warn!(
                     dir = %self.dir.display(), waited = ?HANGS_AFTER,
-                    "disk hangs; what is withheld is, and is not confirmed until it is written"
+                    "the disk is not responding; blocks are enforced, but not acknowledged until they are saved"
                 );
                 let written = writing.await;
                 self.metrics.disk_hangs.set(0);
@@ -292,7 +292,7 @@ impl Disk {
     fn save_committee(&self) {
         let Some(committee) = self.committee.lock().take() else { return };
         if let Err(error) = replace(&self.dir, COMMITTEE, &committee) {
-            tracing::warn!(%error, dir = %self.dir.display(), "cannot keep who the storage nodes are");
+            tracing::warn!(%error, dir = %self.dir.display(), "cannot save the storage node list to disk");
             // Unless there is a later one.
             self.committee.lock().get_or_insert(committee);
         }
@@ -311,7 +311,7 @@ impl Disk {
             let saving = tokio::task::spawn_blocking(move || disk.save(&saved));
             let bytes = saving.await.unwrap_or_else(|error| Err(io::Error::other(error)));
             if let Err(error) = &bytes {
-                tracing::warn!(%error, dir = %self.dir.display(), "cannot keep what is known of the log");
+                tracing::warn!(%error, dir = %self.dir.display(), "cannot save the event log state to disk");
             }
             if is_over {
                 return;

@@ -93,49 +93,49 @@ impl EventMetrics {
     pub fn register(&self, to: &mut Registry) {
         to.register(
             "events_rejected",
-            "Bytes that were found and not served since an event removed them, by where they lay",
+            "Copies of content that were found but not served because they had been purged, by cache tier",
             self.rejected.clone(),
         );
         to.register(
             "events_blocked",
-            "Answers that an id is withheld by the control plane",
+            "Requests rejected because the content is blocked by the control plane",
             self.blocked.clone(),
         );
         to.register(
             "events_not_ours",
-            "Answers that content is not the operator's own, and nothing else is served (content.only)",
+            "Requests rejected because content.only does not allow the content",
             self.not_ours.clone(),
         );
         to.register(
             "events_responses_cut",
-            "Responses cut because their id was blocked while they ran",
+            "Responses aborted because their content was blocked during the transfer",
             self.cut.clone(),
         );
         to.register(
             "events_fenced",
-            "Requests refused because the head of the log was not confirmed in time",
+            "Requests rejected because the edge could not confirm that its event log is up to date",
             self.fenced.clone(),
         );
         to.register(
             "events_outcomes_dropped",
-            "Outcomes of events that were not reported, since no control plane took them",
+            "Event acknowledgements dropped because no control plane accepted them",
             self.outcomes_dropped.clone(),
         );
         to.register(
             "events_blocks_not_kept",
-            "Times that the disk refused to keep what is withheld: a restart may forget it until it \
-             is read from the log again",
+            "Failures to save blocks to disk; after a restart, these blocks may not apply until the edge \
+             reads them from the event log again",
             self.blocks_not_kept.clone(),
         );
         to.register(
             "events_disk_hangs",
-            "Whether the disk has not answered for two seconds while blocks are written to it: they are \
-             in force, and not confirmed until it does",
+            "Whether a write of blocks to disk has been stalled for two seconds; the blocks are enforced, but \
+             not acknowledged until it completes",
             self.disk_hangs.clone(),
         );
         to.register(
             "events_session",
-            "Open sessions with control planes, by the entry of control.endpoints that leads to them",
+            "Open control plane sessions, by control.endpoints entry",
             self.sessions.clone(),
         );
     }
@@ -154,15 +154,23 @@ impl Collector for LogGauges {
         let (applied, known) = (self.0.positions.applied(), self.0.positions.known());
         let count = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
         let gauges = [
-            ("events_epoch", "Of the log that is followed", applied.epoch),
-            ("events_applied_seq", "Everything up to here is true on this node", applied.seq),
-            ("events_known_seq", "The highest event that a signature vouches for", known.seq),
+            ("events_epoch", "Log epoch of the event log that this edge follows", applied.epoch),
+            (
+                "events_applied_seq",
+                "Sequence number up to which this edge has applied all events",
+                applied.seq,
+            ),
+            (
+                "events_known_seq",
+                "Highest event sequence number seen in a signed message",
+                known.seq,
+            ),
             (
                 "events_removed_slots",
-                "Slots of the table of removals that are in use",
+                "Slots in use in the table of purged IDs",
                 count(self.0.removed.used()),
             ),
-            ("events_blocks", "Ids that are withheld", count(self.0.blocked.count())),
+            ("events_blocks", "Blocked IDs", count(self.0.blocked.count())),
         ];
         for (name, help, value) in gauges {
             let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));

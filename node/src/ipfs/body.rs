@@ -65,7 +65,7 @@ impl Body {
         if let First::File(node) = &first
             && !matches!(**node, Node::File(_))
         {
-            return Err(IpfsError::unreadable(cid, "it is no file"));
+            return Err(IpfsError::unreadable(cid, "it is not a file"));
         }
         Ok(Opened { ipfs: ipfs.clone(), cid: cid.clone(), first })
     }

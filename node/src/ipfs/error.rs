@@ -11,19 +11,19 @@ use crate::origin::{Origin, Unready, attempt::AttemptError};
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum IpfsError {
     /// Gateways agree that nobody has it.
-    #[error("no gateway has it")]
+    #[error("not found on any IPFS gateway")]
     NotFound,
     /// Gateways agree that it is withheld.
-    #[error("gateways withhold it")]
+    #[error("the IPFS gateways block this content")]
     Blocked,
     /// Every gateway that might have given it failed.
-    #[error("no gateway gave it")]
+    #[error("all IPFS gateways failed")]
     Exhausted(Refusals),
     /// Too much is looked for already.
-    #[error("too many blocks are looked for")]
+    #[error("too many IPFS block requests are in progress")]
     Full,
     /// A block is what its CID says, and not what a file or a folder is made of.
-    #[error("{cid} cannot be read: {why}")]
+    #[error("cannot read {cid}: {why}")]
     Unreadable {
         /// The block.
         cid: Cid,
@@ -31,7 +31,7 @@ pub(crate) enum IpfsError {
         why: String,
     },
     /// It takes far more blocks than its bytes are worth.
-    #[error("its bytes are scattered over too many blocks")]
+    #[error("the file is split into too many small blocks")]
     Scattered,
 }
 

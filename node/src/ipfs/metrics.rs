@@ -37,11 +37,19 @@ impl IpfsMetrics {
     pub fn register(&self, to: &mut Registry) {
         let requests = self.gateways.requests.clone();
         to.register("ipfs_requests", "Requests to IPFS gateways, by outcome", requests);
-        to.register("ipfs_blocks", "Blocks from IPFS gateways, verified", self.blocks.clone());
-        to.register("ipfs_bytes", "Bytes of these blocks", self.bytes.clone());
+        to.register(
+            "ipfs_blocks",
+            "Verified blocks received from IPFS gateways",
+            self.blocks.clone(),
+        );
+        to.register(
+            "ipfs_bytes",
+            "Bytes of verified blocks received from IPFS gateways",
+            self.bytes.clone(),
+        );
         to.register(
             "copies",
-            "Bodies that one network did not give, by the other one and what came of that",
+            "Fallback fetches from IPFS or Walrus after the other network failed, by fallback network and result",
             self.copies.clone(),
         );
     }

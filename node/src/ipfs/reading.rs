@@ -168,7 +168,10 @@ impl Reading {
         self.allowance -= 1;
         match node {
             Node::File(file) if file.size == size => self.put(file.within(range), depth + 1),
-            _ => Err(IpfsError::unreadable(&cid, "it is not the part that the file says it is")),
+            _ => Err(IpfsError::unreadable(
+                &cid,
+                "the block's type or size does not match its parent file",
+            )),
         }
     }
 

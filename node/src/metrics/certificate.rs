@@ -27,7 +27,7 @@ impl Collector for Expiry {
         let gauge = ConstGauge::new(i64::try_from(seconds).unwrap_or(i64::MAX));
         let (name, help) = (
             "certificate_expires_timestamp_seconds",
-            "When the certificate that viewers are shown expires, since 1970",
+            "Expiry time of the TLS certificate served to viewers, as a Unix timestamp",
         );
         gauge.encode(encoder.encode_descriptor(name, help, None, MetricType::Gauge)?)
     }

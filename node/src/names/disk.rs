@@ -83,12 +83,12 @@ impl Names {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return,
             Err(error) => {
-                tracing::warn!(%error, dir = %dir.display(), "cannot read what names lead to; it is asked for again");
+                tracing::warn!(%error, dir = %dir.display(), "cannot read the file name cache; names will be resolved through the control plane again");
                 return;
             }
         };
         if self.decode(&bytes).is_none() {
-            tracing::warn!(dir = %dir.display(), "damaged file of names; they are asked for again");
+            tracing::warn!(dir = %dir.display(), "the file name cache is corrupt; names will be resolved through the control plane again");
         }
     }
 
@@ -111,7 +111,7 @@ impl Names {
         let saving = tokio::task::spawn_blocking(move || names.write(&to));
         let written = saving.await.unwrap_or_else(|error| Err(io::Error::other(error)));
         written.unwrap_or_else(|error| {
-            tracing::warn!(%error, dir = %dir.display(), "cannot keep what names lead to");
+            tracing::warn!(%error, dir = %dir.display(), "cannot save the file name cache to disk");
             0
         })
     }

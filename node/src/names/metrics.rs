@@ -59,12 +59,12 @@ impl NameMetrics {
     pub fn register(&self, to: &mut Registry) {
         to.register(
             "names_asked",
-            "Questions to control planes about names, by what came of them",
+            "File name lookups sent to control planes, by result",
             self.asked.clone(),
         );
         to.register(
             "names_refused",
-            "Requests by names in vaults that are not public, refused for what they showed",
+            "Rejected requests for files in non-public vaults, by the credential presented",
             self.refused.clone(),
         );
     }
@@ -81,8 +81,8 @@ struct NameGauges(Arc<Names>);
 impl Collector for NameGauges {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let gauges = [
-            ("names_known", "Names of which it is known what they lead to", self.0.files.count()),
-            ("names_vaults", "Vaults whose names can be followed", self.0.vaults.count() as u64),
+            ("names_known", "File names in the name cache", self.0.files.count()),
+            ("names_vaults", "Vaults known to this edge", self.0.vaults.count() as u64),
         ];
         for (name, help, value) in gauges {
             let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));

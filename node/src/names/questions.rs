@@ -15,7 +15,7 @@ use crate::clients::Charge;
 
 /// Nobody says where a name leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("no control plane tells what the name leads to")]
+#[error("no control plane responded to the file name lookup")]
 pub(crate) struct Unanswered;
 
 /// The questions that nobody has answered yet.

@@ -79,8 +79,8 @@ pub(super) fn kept(config: &Config, metrics: &Metrics) -> io::Result<Option<(Arc
     }
     let Some(dir) = &config.node.state_dir else {
         tracing::warn!(
-            "node.state_dir is not given: at each start nothing is served until the control plane \
-             has told what is removed and withheld"
+            "node.state_dir is not set: after each start, this edge serves nothing until it receives the \
+             current purges and blocks from the control plane"
         );
         return Ok(None);
     };

@@ -26,10 +26,10 @@ pub enum AttemptError {
     #[error(transparent)]
     Refused(#[from] AggregatorError),
     /// It did not begin to answer.
-    #[error("no answer for {0:?}")]
+    #[error("did not respond within {0:?}")]
     Silent(Duration),
     /// It stopped sending.
-    #[error("no byte for {0:?}")]
+    #[error("stalled for {0:?}")]
     Stalled(Duration),
     /// It sends, but hardly.
     #[error(transparent)]
@@ -38,7 +38,9 @@ pub enum AttemptError {
     #[error(transparent)]
     Broken(#[from] BodyError),
     /// It says that the blob has another length than the bytes so far came with.
-    #[error("says the blob has {says} bytes; it began with {began}")]
+    #[error(
+        "reported a blob size of {says} bytes, but the transfer started with a size of {began}"
+    )]
     OtherLength {
         /// The length said now.
         says: u64,
@@ -46,10 +48,10 @@ pub enum AttemptError {
         began: u64,
     },
     /// It says a length that no blob of this network can have.
-    #[error("says the blob has {0} bytes, more than can be encoded")]
+    #[error("reported a blob size of {0} bytes, which exceeds the Walrus maximum")]
     ImpossibleLength(u64),
     /// Its bytes are not the blob.
-    #[error("its bytes are not the blob")]
+    #[error("sent data that does not match the blob ID")]
     Lied,
 }
 

@@ -86,12 +86,13 @@ impl OriginMetrics {
         to.register("origin_bytes", "Body bytes received from origins", self.bytes.clone());
         to.register(
             "origin_hedges",
-            "Second requests because the first let us wait: won, lost, or denied by the budget",
+            "Hedged requests to a second origin because the first was slow, by result: won, lost, or denied \
+             by the hedge budget",
             self.hedges.clone(),
         );
         to.register(
             "origin_failovers",
-            "Origins asked because another had failed",
+            "Requests retried on another origin after a failure",
             self.failovers.clone(),
         );
     }
@@ -119,13 +120,13 @@ struct Named {
 type Reading = (&'static str, &'static str, fn(&Report) -> f64);
 
 const READINGS: [Reading; 3] = [
-    ("origin_passing", "Whether the origin is asked as any other", |report| {
+    ("origin_passing", "Whether the origin is healthy and receives requests normally", |report| {
         f64::from(u8::from(report.is_passing()))
     }),
-    ("origin_in_flight", "Requests to the origin under way", |report| {
+    ("origin_in_flight", "Requests to the origin in progress", |report| {
         f64::from(u32::try_from(report.in_flight).unwrap_or(u32::MAX))
     }),
-    ("origin_latency_seconds", "How long the origin is expected to let us wait", |report| {
+    ("origin_latency_seconds", "Estimated response latency of the origin", |report| {
         report.cost.unwrap_or_default().as_secs_f64()
     }),
 ];

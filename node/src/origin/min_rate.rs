@@ -17,7 +17,7 @@ pub struct MinRate {
 
 /// A body that arrives more slowly than it may.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("fewer than {least} bytes a second for {window:?}")]
+#[error("sent fewer than {least} bytes per second for {window:?}")]
 pub struct Trickle {
     /// The least rate.
     pub least: u64,

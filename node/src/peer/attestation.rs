@@ -45,10 +45,10 @@ pub struct Voucher {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidAttestation {
     /// They are of another length or version.
-    #[error("these are no attestation")]
+    #[error("the attestation is malformed")]
     Malformed,
     /// The tag is not that of a key of this cluster.
-    #[error("the attestation was not made with this cluster's key")]
+    #[error("the attestation was not signed with this cluster's key")]
     Forged,
 }
 

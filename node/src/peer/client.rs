@@ -113,7 +113,7 @@ impl Peer {
 
     /// Its bytes are not what it says they are.
     pub fn lied(&self, id: &BlobId) {
-        tracing::warn!(peer = %self.node, blob = %id, "a peer sent bytes that are not the blob");
+        tracing::warn!(peer = %self.node, blob = %id, "peer sent data that does not match the blob ID");
         self.context.metrics.request("lied");
         self.note(Verdict::Lie);
     }
@@ -152,7 +152,7 @@ impl Peer {
             Err(error) => {
                 tracing::debug!(
                     peer = %self.node, blob = %ask.key.id,
-                    error = error as &dyn std::error::Error, "a peer does not serve"
+                    error = error as &dyn std::error::Error, "peer request failed"
                 );
                 self.failed(error);
             }
@@ -196,8 +196,8 @@ impl Peer {
             (was, health.is_ejected())
         };
         match (was, is) {
-            (false, true) => tracing::warn!(peer = %self.node, ?verdict, "peer is left alone"),
-            (true, false) => tracing::info!(peer = %self.node, "peer is asked again"),
+            (false, true) => tracing::warn!(peer = %self.node, ?verdict, "peer ejected"),
+            (true, false) => tracing::info!(peer = %self.node, "peer is healthy again"),
             _ => {}
         }
     }

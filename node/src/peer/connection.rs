@@ -39,11 +39,11 @@ pub(super) struct Connection {
 /// Why there is no connection.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ConnectionError {
-    #[error("no connection within {0:?}")]
+    #[error("connection timed out after {0:?}")]
     Late(Duration),
     #[error("cannot connect")]
     Tcp(#[from] io::Error),
-    #[error("cannot speak HTTP/2")]
+    #[error("HTTP/2 handshake failed")]
     Http(#[from] hyper::Error),
 }
 
@@ -91,7 +91,7 @@ impl Connection {
         let (address, shutdown) = (self.address, dialer.shutdown.clone());
         dialer.tasks.spawn(async move {
             if let Some(Err(error)) = shutdown.run_until_cancelled_owned(connection).await {
-                tracing::debug!(%address, %error, "connection to a peer ended");
+                tracing::debug!(%address, %error, "connection to a peer closed");
             }
         });
         *self.open.lock() = Some(sender.clone());

@@ -15,34 +15,34 @@ use crate::{
 #[derive(Debug, thiserror::Error)]
 pub enum PeerError {
     /// There is no connection to it.
-    #[error("it cannot be reached")]
+    #[error("cannot reach the peer")]
     Unreachable(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// As many requests as may be are under way.
-    #[error("{0} requests to it are under way, which is the limit")]
+    #[error("the peer is at its limit of {0} concurrent requests")]
     Full(usize),
     /// It said nothing, not even that it has no answer.
-    #[error("no answer for {0:?}")]
+    #[error("the peer did not respond within {0:?}")]
     Silent(Duration),
     /// It answered that it does not give the blob.
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// Its answer makes no sense.
-    #[error("its answer makes no sense")]
+    #[error("the peer sent an invalid response")]
     InvalidField(#[from] InvalidField),
     /// The connection broke, or it broke off the body.
-    #[error("it broke off")]
+    #[error("the connection to the peer dropped")]
     Lost(#[source] hyper::Error),
     /// It stopped sending.
-    #[error("no byte for {0:?}")]
+    #[error("the peer stalled for {0:?}")]
     Stalled(Duration),
     /// It sends, but hardly.
     #[error(transparent)]
     Trickling(#[from] Trickle),
     /// The body is longer or shorter than was said, or the blob is not as long as was known.
-    #[error("it has another length")]
+    #[error("the peer sent a body with an unexpected length")]
     Length,
     /// Its bytes are older than was asked for, or than those of this body that are here.
-    #[error("its bytes are too old")]
+    #[error("the peer's copy is out of date")]
     Older,
 }
 

@@ -61,38 +61,43 @@ struct Whose {
 impl PeerMetrics {
     pub(crate) fn register(&self, to: &mut Registry) {
         let requests = self.requests.clone();
-        to.register("peer_requests", "Requests to other nodes of the region, by outcome", requests);
-        to.register("peer_bytes", "Body bytes received from them", self.bytes.clone());
+        to.register(
+            "peer_requests",
+            "Requests to peers (other edges in the region), by outcome",
+            requests,
+        );
+        to.register("peer_bytes", "Body bytes received from peers", self.bytes.clone());
         to.register(
             "peer_hedges",
-            "Others asked because a peer let us wait: won, lost, or denied by the budget",
+            "Hedged requests to another source because a peer was slow, by result: won, lost, or denied by \
+             the hedge budget",
             self.hedges.clone(),
         );
         to.register(
             "peer_resumed",
-            "Bodies that went on elsewhere when a peer broke off",
+            "Transfers resumed from another source after a peer failed",
             self.resumed.clone(),
         );
-        to.register("peer_served", "Requests of other nodes, by answer", self.served.clone());
-        to.register("peer_serving", "Requests of other nodes under way", self.serving.clone());
+        to.register("peer_served", "Requests received from peers, by outcome", self.served.clone());
+        to.register("peer_serving", "Requests from peers in progress", self.serving.clone());
         to.register(
             "peer_strangers",
-            "Connections to the peer port that did not prove the cluster's key",
+            "Connections to the peer port that failed to authenticate with the cluster key",
             self.strangers.clone(),
         );
         to.register(
             "peer_nodes",
-            "Nodes of this region that read through each other, as seen here",
+            "Edges in this region that share their caches, including this one",
             self.nodes.clone(),
         );
         to.register(
             "checks_spared",
-            "Checks spared because another node vouches for the bytes",
+            "Verifications skipped because another node had already verified the data",
             self.spared.clone(),
         );
         to.register(
             "notes",
-            "Attestations sent to other regions, and received from them, by result",
+            "Attestations (proofs of verification) sent to and received from other regions, by result",
             self.notes.clone(),
         );
     }

@@ -86,7 +86,7 @@ fn certified(cluster_key: &[u8; 32]) -> Result<CertifiedKey, Error> {
     let seed = blake3::derive_key("wcdn 2026-11 ed25519 key of tls between nodes", cluster_key);
     let private = PrivatePkcs8KeyDer::from([&PKCS8[..], &seed].concat());
     let key = any_eddsa_type(&private)?;
-    let public = key.public_key().ok_or(Error::General("the key has no public half".into()))?;
+    let public = key.public_key().ok_or(Error::General("cannot derive the public key".into()))?;
     Ok(CertifiedKey::new(vec![CertificateDer::from(public.as_ref().to_vec())], key))
 }
 

@@ -66,10 +66,10 @@ pub struct Found {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// It does not understand what is asked, or counts slices otherwise.
-    #[error("it does not understand the request")]
+    #[error("the peer rejected the request as malformed")]
     Malformed,
     /// Origins do not have the blob, or withhold it.
-    #[error("origins do not give the blob: {absence:?}")]
+    #[error("the peer's origins did not return the blob: {absence:?}")]
     Absent {
         /// What they said.
         absence: Absence,
@@ -79,10 +79,10 @@ pub enum Refusal {
         age: Duration,
     },
     /// It knows less of the log than was asked for.
-    #[error("it knows less of the log")]
+    #[error("the peer is behind in the event log")]
     Behind,
     /// It cannot be held as a whole.
-    #[error("the blob has {total} bytes, too many to be held")]
+    #[error("the blob is too large to cache in one piece ({total} bytes)")]
     Large {
         /// Bytes of the blob.
         total: u64,
@@ -90,22 +90,22 @@ pub enum Refusal {
         token: Position,
     },
     /// The control plane has it withhold the blob.
-    #[error("the blob is withheld there")]
+    #[error("the blob is blocked on the peer")]
     Withheld,
     /// No origin served it.
-    #[error("no origin served it the blob")]
+    #[error("the peer could not fetch the blob from any origin")]
     Failed,
     /// It has no room; when to come back, if it says so.
-    #[error("it has no room")]
+    #[error("the peer is overloaded")]
     Busy(Option<Duration>),
     /// It has no answer in time.
-    #[error("it had no answer in time")]
+    #[error("the peer timed out fetching the blob")]
     Slow,
 }
 
 /// Something that makes no sense.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("{0} is missing or makes no sense")]
+#[error("{0} is missing or invalid")]
 pub struct InvalidField(&'static str);
 
 const NODE: &str = "wcdn-node";

@@ -58,7 +58,7 @@ pub(crate) async fn serve(
         let stream = match accepted {
             Ok((stream, _)) => stream,
             Err(error) => {
-                tracing::debug!(%error, "cannot accept a connection of a peer");
+                tracing::debug!(%error, "cannot accept a peer connection");
                 sleep(ACCEPT_PAUSE).await;
                 continue;
             }
@@ -71,7 +71,7 @@ pub(crate) async fn serve(
                 Ok(stream) => drive(server, stream, requests, refuse).await,
                 Err(error) => {
                     server.metrics.strangers.inc();
-                    tracing::debug!(%error, "a connection to the peer port was not let in");
+                    tracing::debug!(%error, "rejected a connection to the peer port");
                 }
             }
             drop(place);
@@ -107,7 +107,8 @@ impl Handshake {
         let Self(guard) = self;
         let crowded_out = CancellationToken::clone(guard.token());
         let opened = crowded_out.run_until_cancelled(timeout(HANDSHAKE_TIMEOUT, opening)).await;
-        let opened = opened.ok_or_else(|| io::Error::other("others want to be let in"))?;
+        let opened =
+            opened.ok_or_else(|| io::Error::other("too many handshakes are in progress"))?;
         opened.unwrap_or_else(|late| Err(late.into()))
     }
 }
@@ -119,7 +120,7 @@ async fn open(server: &Server, stream: TcpStream) -> io::Result<Stream> {
     let stream = TlsAcceptor::from(Arc::clone(&server.tls)).accept(stream).await?;
     match stream.get_ref().1.alpn_protocol() {
         Some(b"h2") => Ok(stream),
-        _ => Err(io::Error::other("it does not speak HTTP/2")),
+        _ => Err(io::Error::other("the client did not negotiate HTTP/2")),
     }
 }
 
@@ -151,6 +152,6 @@ async fn drive(
         }
     };
     if let Err(error) = ended {
-        tracing::debug!(%error, "connection of a peer ended");
+        tracing::debug!(%error, "connection from a peer closed");
     }
 }

@@ -57,14 +57,10 @@ impl PinMetrics {
 
     /// Registers all of them.
     pub fn register(&self, to: &mut Registry) {
-        to.register(
-            "pin_fills",
-            "Attempts to fetch what is pinned, by what came of them",
-            self.fills.clone(),
-        );
+        to.register("pin_fills", "Attempts to fetch pinned blobs, by result", self.fills.clone());
         to.register(
             "pin_renewals",
-            "Looks whether what is pinned is in the region's Redis, by what came of them",
+            "Checks that a pinned blob is still in the regional Redis cache, by result",
             self.renewals.clone(),
         );
     }
@@ -88,11 +84,15 @@ impl Collector for PinGauges {
         let count = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
         let gauge = |value: u64| ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));
         let gauges = [
-            ("pinned_bytes", "Bytes held by what is pinned", pinned.budget().used()),
-            ("pinned_limit_bytes", "Bytes that may be held by it", pinned.budget().limit()),
+            ("pinned_bytes", "Memory used by pinned blobs, in bytes", pinned.budget().used()),
+            (
+                "pinned_limit_bytes",
+                "Memory limit for pinned blobs, in bytes",
+                pinned.budget().limit(),
+            ),
             (
                 "pinned_ids",
-                "Blobs that are pinned, kept by this node or not",
+                "Pinned blobs, including those that only other edges hold",
                 count(log.pins.count()),
             ),
         ];
@@ -104,7 +104,7 @@ impl Collector for PinGauges {
                 MetricType::Gauge,
             )?)?;
         }
-        let help = "Pins that this node keeps, by state";
+        let help = "Pins assigned to this edge, by state";
         let mut states = encoder.encode_descriptor("pins", help, None, MetricType::Gauge)?;
         for (state, value) in self.reports.counts() {
             gauge(value).encode(states.encode_family(&ByState { state })?)?;

@@ -295,7 +295,9 @@ impl Reconciler {
         let cost = cost(entry.record().length);
         let (bytes, limit) = (ByteSize::new(cost), self.context.cache.pinned().budget().limit());
         let limit = ByteSize::new(limit);
-        let why = format!("it takes {bytes}, and others fill cache.pinned_memory ({limit})");
+        let why = format!(
+            "the blob needs {bytes}, but not enough of cache.pinned_memory ({limit}) is free"
+        );
         self.pins.put(id, State::OverBudget(cost), Some(Instant::now() + retry::jittered(ROOM)));
         self.context.reports.tell(id, Keeping::OverBudget, &why);
     }

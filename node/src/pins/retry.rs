@@ -53,14 +53,18 @@ impl Attempt {
         match (fetched, pinning) {
             (Ok(Fetched::Large { total }), _) => {
                 let (total, most) = (ByteSize::new(*total), ByteSize::new(most));
-                Self::Hopeless(format!("it has {total}; up to {most} are held as a whole"))
+                Self::Hopeless(format!(
+                    "the blob is too large to pin ({total}); the maximum is {most}"
+                ))
             }
             (Ok(Fetched::Whole(..)), Some(Pinning::Held)) => Self::Held,
             (Ok(Fetched::Whole(..)), Some(Pinning::Full)) => Self::OverBudget,
             (Ok(Fetched::Whole(..)), Some(Pinning::Unchecked)) => {
-                Self::Again("its bytes wait to be verified")
+                Self::Again("the blob is waiting to be verified")
             }
-            (Ok(Fetched::Whole(..)), _) => Self::Again("it was purged while it was fetched"),
+            (Ok(Fetched::Whole(..)), _) => {
+                Self::Again("the blob was purged while it was being fetched")
+            }
             (Err(error), _) => Self::failed(error),
         }
     }
@@ -72,7 +76,9 @@ impl Attempt {
             | FillError::Throttled { .. }
             | FillError::Exhausted { kind: Exhaustion::Busy(_), .. } => Self::Busy(why),
             FillError::Unverifiable { .. } => Self::Hopeless(why),
-            FillError::Overtaken | FillError::Abandoned => Self::Again("it was purged meanwhile"),
+            FillError::Overtaken | FillError::Abandoned => {
+                Self::Again("the fetch was interrupted by a purge or cancelled")
+            }
             FillError::NotFound
             | FillError::Blocked
             | FillError::Exhausted { .. }
@@ -135,7 +141,7 @@ mod tests {
         let not_found = of(FillError::NotFound);
         assert!(matches!(not_found, Attempt::Failed(why) if why == "no origin has the blob"));
         let large = Attempt::new(&Ok(Fetched::Large { total: 3 << 20 }), None, 1 << 20);
-        let expected = "it has 3 MiB; up to 1 MiB are held as a whole";
+        let expected = "the blob is too large to pin (3 MiB); the maximum is 1 MiB";
         assert!(matches!(large, Attempt::Hopeless(why) if why == expected));
     }
 }

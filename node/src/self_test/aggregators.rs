@@ -162,7 +162,8 @@ async fn open(aggregator: &Aggregator, id: &BlobId) -> Result<BlobResponse, Fail
     let response = aggregator.bypassing_cached_404().blob(id).await?;
     match response.total() {
         total if total > MAX_BLOB => {
-            let error = format!("it has {total} bytes, and this check reads at most {MAX_BLOB}");
+            let error =
+                format!("the blob is {total} bytes long, and this check reads at most {MAX_BLOB}");
             Err(Failure(ReadResult::TooLarge, error))
         }
         _ => Ok(response),

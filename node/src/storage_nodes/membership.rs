@@ -55,7 +55,11 @@ impl Membership {
         let named = named.map(|url| (StorageNode::new(http.clone(), url), Vec::new()));
         if let Some(committee) = &committee {
             let (nodes, left_out) = (committee.members().len(), committee.left_out());
-            tracing::info!(nodes, left_out, "storage nodes of walrus.committee_file");
+            tracing::info!(
+                nodes,
+                left_out,
+                "loaded the storage node list from walrus.committee_file"
+            );
         }
         let members = committee.as_ref().map(Committee::members).unwrap_or_default();
         this.replace(named.chain(members.iter().map(|it| connected(&this.public, it))));

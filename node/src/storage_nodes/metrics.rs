@@ -30,15 +30,20 @@ impl ProofMetrics {
     pub(crate) fn register(&self, to: &mut Registry) {
         to.register(
             "proofs",
-            "Blobs whose hashes were asked of storage nodes: given, or missing",
+            "Blobs whose verification hashes were requested from storage nodes, by result: given or missing",
             self.asked.clone(),
         );
         to.register(
             "checks",
-            "Checks begun, by what they compare: the hashes of a proof, or the id",
+            "Verifications started, by method: against hashes from storage nodes (proof) or by recomputing \
+             the blob ID (id)",
             self.checks.clone(),
         );
-        to.register("storage_nodes", "Storage nodes that can be asked", self.nodes.clone());
+        to.register(
+            "storage_nodes",
+            "Walrus storage nodes that this edge can query",
+            self.nodes.clone(),
+        );
         to.register(
             "storage_node_failures",
             "Storage node requests that failed or timed out, not counting 400, 404 and 451",

@@ -133,7 +133,8 @@ impl Spool {
             tracing::warn!(
                 series,
                 number,
-                "a control plane knows other records of traffic than this node told: one of both was put back to an earlier state"
+                "the control plane's traffic records differ from those this edge sent; one of the two was \
+                 restored to an earlier state"
             );
         }
         state.note(|| journal::numbers(numbers, gone));
@@ -211,7 +212,7 @@ impl Spool {
             Ok(file) => Some(file),
             Err(TryLockError::WouldBlock) => return false,
             Err(TryLockError::Error(error)) => {
-                tracing::warn!(%error, dir = %dir.display(), "cannot lock the records of traffic; going on without");
+                tracing::warn!(%error, dir = %dir.display(), "cannot lock the traffic record file; continuing without a lock");
                 None
             }
         };
@@ -219,13 +220,13 @@ impl Spool {
             Ok(bytes) => {
                 let kept = journal::decode(&bytes);
                 if kept.is_none() {
-                    tracing::warn!(dir = %dir.display(), "damaged records of traffic; what was not told is lost");
+                    tracing::warn!(dir = %dir.display(), "the traffic record file is corrupt; unsent records are lost");
                 }
                 kept
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => {
-                tracing::warn!(%error, dir = %dir.display(), "cannot read the records of traffic; what was not told is lost");
+                tracing::warn!(%error, dir = %dir.display(), "cannot read the traffic record file; unsent records are lost");
                 None
             }
         };

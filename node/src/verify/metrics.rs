@@ -38,12 +38,20 @@ impl VerifyMetrics {
 
     /// Registers those of checks alone.
     pub fn register(&self, to: &mut Registry) {
-        to.register("verifications", "Checks of bytes against their id", self.verified.clone());
+        to.register(
+            "verifications",
+            "Verifications of content against its ID",
+            self.verified.clone(),
+        );
         to.register(
             "verify_seconds",
-            "How long one check took once begun",
+            "Duration of one verification, excluding time in the queue",
             self.verify_seconds.clone(),
         );
-        to.register("verify_queue", "Checks waiting for a worker", self.verify_queue.clone());
+        to.register(
+            "verify_queue",
+            "Verifications waiting for a worker thread",
+            self.verify_queue.clone(),
+        );
     }
 }

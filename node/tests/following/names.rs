@@ -125,13 +125,20 @@ async fn a_vault_for_links_tells_strangers_nothing_and_a_withdrawn_link_is_none(
         }
     }
 
+    let covers = Covers::File;
+    let expired = Link { until_s: 60, key: 1, covers, is_head_only: false, network: None };
+    let expired = expired.sign(&LinkSecret::new(&PEPPER, VAULT_ID, 1), "a.txt");
+    let reply = viewer::get(node.edge(), &format!("/cdn/l/{expired}/{VAULT}/a.txt")).await;
+    assert_eq!(reply.status, 403);
+    assert!(text(&reply).contains("expired at 1970-01-01T00:01:00Z"), "{reply:?}");
+
     let second = vec![LinkKey { number: 2, until_ms: 0 }];
     scene.control_plane.said(|said| said.vault.as_mut().unwrap().link_keys = second);
     let key = NameKey::of_vault(VAULT_ID);
     scene.tell(&node, 11, Name { key, leads_to: Some(LeadsTo::ChangedVault) }).await;
     let reply = viewer::get(node.edge(), &link).await;
     assert_eq!(reply.status, 403);
-    assert!(text(&reply).contains("withdrawn"), "{reply:?}");
+    assert!(text(&reply).contains("revoked"), "{reply:?}");
 }
 
 #[tokio::test]

@@ -177,7 +177,7 @@ impl Task {
                 Ok(())
             }
             (Trouble::Broke(error), Upstream::Peer(peer)) => {
-                tracing::debug!(peer = %peer.node(), blob = %self.fill.key.id, %error, "passed over");
+                tracing::debug!(peer = %peer.node(), blob = %self.fill.key.id, %error, "peer failed during a cache fill; trying another source");
                 peer.failed(&error);
                 if progress > 0 {
                     self.shared.metrics.peer.resumed.inc();

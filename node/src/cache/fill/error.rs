@@ -13,13 +13,13 @@ pub enum FillError {
     #[error("no origin has the blob")]
     NotFound,
     /// Origins agree that the blob is withheld for legal reasons.
-    #[error("origins withhold the blob for legal reasons")]
+    #[error("the origins block the blob for legal reasons")]
     Blocked,
     /// There was no room to begin or to check.
-    #[error("no room: {0:?}")]
+    #[error("the edge is overloaded: {0:?}")]
     Shed(ShedReason),
     /// The client has begun too many fills.
-    #[error("this client asks for too much that is not in the cache")]
+    #[error("rate limit exceeded: this client has requested too much uncached content")]
     Throttled {
         /// How long to wait.
         retry_after: Duration,
@@ -33,13 +33,13 @@ pub enum FillError {
         kind: Exhaustion,
     },
     /// The bytes that viewers were being sent turned out not to be the blob.
-    #[error("the bytes received are not the blob: {tried}")]
+    #[error("the received data does not match the blob ID: {tried}")]
     Corrupt {
         /// Who was asked, and what came of it.
         tried: Tried,
     },
     /// No answer came in the time a viewer is kept waiting.
-    #[error("no answer within {waited:?}: {tried}")]
+    #[error("no origin responded within {waited:?}: {tried}")]
     Slow {
         /// How long the viewer waited.
         waited: Duration,
@@ -47,19 +47,19 @@ pub enum FillError {
         tried: Tried,
     },
     /// The blob is too large to be checked, and nothing is served unchecked.
-    #[error("the blob has {total} bytes, more than can be verified")]
+    #[error("the blob is too large to verify ({total} bytes)")]
     Unverifiable {
         /// Bytes of the blob.
         total: u64,
     },
     /// An event removed the bytes while they were fetched, again and again.
-    #[error("the blob was purged while it was fetched")]
+    #[error("the blob was purged while it was being fetched")]
     Overtaken,
     /// The control plane blocked the id while the response was sent.
-    #[error("the id was blocked meanwhile")]
+    #[error("the content was blocked during the transfer")]
     Withheld,
     /// Nobody reads it any more, or the node stops.
-    #[error("the fill was given up")]
+    #[error("the cache fill was cancelled")]
     Abandoned,
 }
 
@@ -113,7 +113,7 @@ impl Tried {
 impl fmt::Display for Tried {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0.is_empty() {
-            return f.write_str("none was asked");
+            return f.write_str("no origin was tried");
         }
         self.0.iter().enumerate().try_for_each(|(n, (origin, error))| {
             write!(f, "{}{origin}: {error}", if n == 0 { "" } else { "; " })

@@ -270,7 +270,7 @@ impl Task {
             .inspect_err(|error| {
                 tracing::warn!(
                     peer = %download.peer().node(), blob = %self.fill.key.id, %error,
-                    "a peer's attestation is not believed"
+                    "rejected an invalid attestation from a peer"
                 );
             })
             .ok()

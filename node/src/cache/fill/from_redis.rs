@@ -153,7 +153,7 @@ impl Task {
                     let digest = blake3::hash(&slice);
                     failover.lied(&origin);
                     if odd.iter().any(|(_, other)| *other == digest) {
-                        tracing::error!(blob = %id, "a node of this cluster attested wrong bytes");
+                        tracing::error!(blob = %id, "a node in this cluster attested data that does not match the blob ID");
                         self.shared.metrics.false_attestations.inc();
                         return Err(self.disprove(failover).await);
                     }
@@ -249,7 +249,7 @@ impl Task {
                     shared.cache.admit(key, Arc::new(entry.verified(Level::Full, etag)));
                 }
                 Verdict::Mismatch => {
-                    tracing::error!(blob = %key.id, "a node of this cluster attested wrong bytes");
+                    tracing::error!(blob = %key.id, "a node in this cluster attested data that does not match the blob ID");
                     shared.metrics.false_attestations.inc();
                     upstream.inspect(|upstream| upstream.lied(&key.id));
                     shared.cache.remove(&key);

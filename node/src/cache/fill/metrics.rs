@@ -46,11 +46,11 @@ impl FillMetrics {
 
     /// Registers those of fills alone.
     pub fn register(&self, to: &mut Registry) {
-        to.register("fills_in_flight", "Fills under way", self.fills.clone());
-        to.register("fills", "Fills ended, by result", self.fills_total.clone());
+        to.register("fills_in_flight", "Cache fills in progress", self.fills.clone());
+        to.register("fills", "Finished cache fills, by result", self.fills_total.clone());
         to.register(
             "false_attestations",
-            "Blobs that another node vouched for and that were something else",
+            "Blobs that another node reported as verified but that failed verification",
             self.false_attestations.clone(),
         );
     }

@@ -188,7 +188,7 @@ impl Task {
                 "shed"
             }
             error => {
-                tracing::warn!(blob = %id, error = error as &dyn std::error::Error, "fill failed");
+                tracing::warn!(blob = %id, error = error as &dyn std::error::Error, "cache fill failed");
                 "failed"
             }
         }

@@ -41,9 +41,9 @@ pub(super) async fn run(shared: Arc<Shared>) {
         was_away = true;
         tokio::select! {
             () = watch(&shared) => {}
-            () = lost.notified() => tracing::warn!("redis closed the connection"),
+            () = lost.notified() => tracing::warn!("Redis closed the connection"),
             () = shared.demoted.notified() => {
-                tracing::warn!("redis is a copy of another by now, and takes no writes: looking for that one");
+                tracing::warn!("the Redis server is now a read-only replica; reconnecting to find the primary");
                 // That one has what this one had.
                 was_away = false;
             }
@@ -64,14 +64,14 @@ async fn connect(shared: &Shared, was_away: &mut bool) -> Arc<Notify> {
                 *shared.breaker.lock() = CircuitBreaker::new(shared.settings.cluster);
                 shared.connections.store(Some(Arc::new(connections)));
                 shared.tried.cancel();
-                tracing::info!(cluster = shared.settings.cluster, "redis is connected");
+                tracing::info!(cluster = shared.settings.cluster, "connected to Redis");
                 return lost;
             }
             Ok(Err(error)) => error.to_string(),
-            Err(_elapsed) => "no answer in time".to_owned(),
+            Err(_elapsed) => "timed out".to_owned(),
         };
         if !std::mem::replace(was_away, true) {
-            tracing::warn!(error = failure, "cannot reach redis; serving from memory and origins");
+            tracing::warn!(error = failure, "cannot reach Redis; serving from memory and origins");
         }
         shared.tried.cancel();
         shared.metrics.count(Operation::Connect, Counted::Outage);
@@ -124,7 +124,7 @@ async fn watch(shared: &Shared) {
         if shared.breaker.lock().all_passing()
             && let Some(since) = closed_since.take()
         {
-            tracing::info!("redis answers again");
+            tracing::info!("Redis is responding again");
             if since.elapsed() >= SHORT_OUTAGE {
                 shared.healed.notify_one();
             }

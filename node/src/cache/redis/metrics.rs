@@ -113,17 +113,17 @@ impl RedisMetrics {
     pub fn register(&self, to: &mut Registry) {
         to.register(
             "redis_operations",
-            "Operations on the region's Redis, by what came of them",
+            "Operations on the regional Redis cache, by result",
             self.operations.clone(),
         );
         to.register(
             "redis_get_seconds",
-            "How long looking for a blob in Redis took",
+            "Duration of blob lookups in Redis",
             self.get_seconds.clone(),
         );
         to.register(
             "redis_available",
-            "Share of the region's Redis that is asked; 1 when all is well, 0 when it is away",
+            "Fraction of the regional Redis cache that is available, from 0 (down) to 1 (healthy)",
             self.available.clone(),
         );
     }

@@ -98,7 +98,7 @@ impl Permit<'_> {
                 Err(_elapsed) if !writes(self.operation) && !self.is_silent() => {
                     return Err(Trouble::Outage);
                 }
-                Err(_elapsed) => &"no answer in time",
+                Err(_elapsed) => &"timed out",
             };
         if writes(self.operation) {
             *self.shared.pause.lock() = Some(Instant::now() + WRITE_PAUSE);
@@ -143,7 +143,7 @@ impl Shared {
             Trouble::Crowded => Counted::Crowded,
             Trouble::Outage => Counted::Outage,
             Trouble::Refused(error) => {
-                tracing::debug!(blob = %id, %error, "redis refuses an operation");
+                tracing::debug!(blob = %id, %error, "Redis rejected an operation");
                 Counted::Refused
             }
         };

@@ -51,13 +51,13 @@ pub struct Attested {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidRecord {
     /// Another version of the format.
-    #[error("the record has version {0}")]
+    #[error("unsupported record version {0}")]
     Version(u8),
     /// No record at all.
-    #[error("the value is no record")]
+    #[error("the record is malformed")]
     Malformed,
     /// The tag is not that of a key of the cluster.
-    #[error("the record was not made with this cluster's key")]
+    #[error("the record was not signed with this cluster's key")]
     Forged,
 }
 

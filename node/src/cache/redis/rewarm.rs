@@ -23,7 +23,7 @@ pub async fn run(redis: Redis, cache: Arc<Cache>) {
         sleep(wait).await;
         let written = rewarm(&redis, &cache).await;
         if written > 0 {
-            tracing::info!(written, "blobs in memory were given back to redis");
+            tracing::info!(written, "rewarmed Redis with blobs from memory");
         }
     }
 }

@@ -54,15 +54,21 @@ impl Default for Acme {
 impl Acme {
     pub(super) fn check(&self, node: &Identity, listen: &Listen, problems: &mut Problems) {
         if listen.tls.is_none() {
-            problems.push("tls.acme", "is given, but nothing to show it at; give listen.tls, too");
+            problems.push(
+                "tls.acme",
+                "requires listen.tls, the address at which the certificate is served",
+            );
         }
         if node.state_dir.is_none() {
-            problems.push("tls.acme", "is given, and kept in node.state_dir; give that, too");
+            problems.push(
+                "tls.acme",
+                "requires node.state_dir, where the certificate and account are stored",
+            );
         }
         if !self.agree_to_terms {
             problems.push(
                 "tls.acme.agree_to_terms",
-                "is not true; read the authority's terms of service, and agree to them",
+                "is not true; read the certificate authority's terms of service, then set it to true",
             );
         }
         let directory = self.directory.parse::<http::Uri>();
@@ -72,12 +78,13 @@ impl Acme {
             problems.push("tls.acme.directory", problem);
         }
         for contact in self.contact.iter().filter(|contact| !is_contact(contact)) {
-            let problem = format!("has {contact:?}; write mailto: and one address");
+            let problem =
+                format!("contains {contact:?}; use mailto: followed by one email address");
             problems.push("tls.acme.contact", problem);
         }
         if !(LEAST_RETRY..=MOST_RETRY).contains(&self.retry) {
             let retry = self.retry;
-            let problem = format!("is {retry}; it lies between {LEAST_RETRY} and {MOST_RETRY}");
+            let problem = format!("is {retry}; it must be between {LEAST_RETRY} and {MOST_RETRY}");
             problems.push("tls.acme.retry", problem);
         }
         self.check_names(problems);
@@ -87,14 +94,14 @@ impl Acme {
         const KEY: &str = "tls.acme.names";
         if self.names.is_empty() || self.names.len() > MAX_CERTIFICATE_NAMES {
             let (count, most) = (self.names.len(), MAX_CERTIFICATE_NAMES);
-            problems.push(KEY, format!("has {count} names; a certificate has 1 to {most}"));
+            problems.push(KEY, format!("has {count} names; a certificate must have 1 to {most}"));
         }
         let mut seen = BTreeSet::new();
         for name in &self.names {
             if let Err(problem) = check_name(name) {
-                problems.push(KEY, format!("has {name:?}, {problem}"));
+                problems.push(KEY, format!("contains {name:?}, {problem}"));
             } else if !seen.insert(name) {
-                problems.push(KEY, format!("has {name} twice"));
+                problems.push(KEY, format!("contains {name} twice"));
             }
         }
     }
@@ -103,16 +110,18 @@ impl Acme {
 /// Whether it is a name that HTTP-01 can prove, as the authority will write it (RFC 1123 §2.1).
 fn check_name(name: &str) -> Result<(), &'static str> {
     if name.starts_with("*.") {
-        return Err("a wildcard, which only a proof by DNS covers; list names, or use files");
+        return Err(
+            "but wildcards need the unsupported DNS challenge; list each name, or use tls.certificate and tls.key",
+        );
     }
     if name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() {
-        return Err("an address; it must be a name");
+        return Err("which is an IP address; use a host name");
     }
     if !name.is_ascii() {
-        return Err("which is not in ASCII; write it as xn--…");
+        return Err("which is not ASCII; use its Punycode form (xn--…)");
     }
     if name.bytes().any(|byte| byte.is_ascii_uppercase()) {
-        return Err("with capitals; write it in lower case");
+        return Err("which has uppercase letters; use lower case");
     }
     let is_label = |label: &str| {
         let is_of_alphabet = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
@@ -130,7 +139,11 @@ fn check_name(name: &str) -> Result<(), &'static str> {
     let is_sound = name.len() <= 253
         && name.split('.').all(is_label)
         && !name.rsplit('.').next().is_some_and(is_number);
-    if is_sound { Ok(()) } else { Err("which is no name of a host, such as cdn.example.com") }
+    if is_sound {
+        Ok(())
+    } else {
+        Err("which is not a valid host name; use a name such as cdn.example.com")
+    }
 }
 
 /// `mailto:` and one address, without the headers that a URL may have (RFC 8555 §7.3).
@@ -158,18 +171,18 @@ mod tests {
             ("[::1]", "address"),
             ("CDN.example.com", "lower case"),
             ("bücher.example", "xn--"),
-            ("cdn.example.com.", "no name"),
-            ("", "no name"),
-            ("a..b", "no name"),
-            ("-a.test", "no name"),
-            ("a_b.test", "no name"),
-            ("cdn.example.com:443", "no name"),
-            ("a.*.test", "no name"),
-            ("1.2.3", "no name"),
-            ("a.0x1f", "no name"),
-            ("0x", "no name"),
-            (&long, "no name"),
-            (&longest, "no name"),
+            ("cdn.example.com.", "not a valid host name"),
+            ("", "not a valid host name"),
+            ("a..b", "not a valid host name"),
+            ("-a.test", "not a valid host name"),
+            ("a_b.test", "not a valid host name"),
+            ("cdn.example.com:443", "not a valid host name"),
+            ("a.*.test", "not a valid host name"),
+            ("1.2.3", "not a valid host name"),
+            ("a.0x1f", "not a valid host name"),
+            ("0x", "not a valid host name"),
+            (&long, "not a valid host name"),
+            (&longest, "not a valid host name"),
         ] {
             let told = check_name(name).unwrap_err();
             assert!(told.contains(problem), "{name}: {told}");

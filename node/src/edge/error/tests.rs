@@ -42,10 +42,11 @@ fn who_is_not_admitted_is_told_what_would_help() {
     };
     for (refused, status, words) in [
         (Refused::NoKey, 401, "x-api-key"),
-        (Refused::NoLink, 403, "for links only"),
-        (Refused::Key, 403, "may not read"),
-        (Refused::Link(LinkRefused::Ended), 403, "the link has ended: ask for a new one"),
-        (Refused::Link(LinkRefused::Network), 403, "not good from this network"),
+        (Refused::NoLink, 403, "requires a signed URL"),
+        (Refused::Key, 403, "does not have read access"),
+        (Refused::Link(LinkRefused::Ended), 403, "the signed URL has expired; request a new one"),
+        (Refused::Expired(jiff::Timestamp::UNIX_EPOCH), 403, "expired at 1970-01-01T00:00:00Z"),
+        (Refused::Link(LinkRefused::Network), 403, "not valid from your IP address"),
     ] {
         let (code, body) = told(refused);
         let body = std::str::from_utf8(&body).unwrap().to_owned();

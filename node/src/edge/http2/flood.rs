@@ -181,7 +181,7 @@ impl<S> Counted<S> {
             }
             Verdict::Hopeless => {
                 progress.flood();
-                Err(io::Error::other("the viewer floods the connection"))
+                Err(io::Error::other("the client is flooding the connection with HTTP/2 frames"))
             }
         }
     }

@@ -66,9 +66,9 @@ impl<'a> IpfsRequest<'a> {
         let names = names.split('/').filter(|name| !name.is_empty());
         let names = names.map(|name| percent_decode_str(name).decode_utf8().map(Cow::into_owned));
         let names = names.collect::<Result<Vec<_>, _>>();
-        let names = names.map_err(|_| PathError::Identifier("is not UTF-8"))?;
+        let names = names.map_err(|_| PathError::Identifier("is not valid UTF-8"))?;
         if names.len() > MAX_DEPTH {
-            return Err(PathError::Identifier("lies below more than 64 folders").into());
+            return Err(PathError::Identifier("is nested more than 64 folders deep").into());
         }
         let formats = query.unwrap_or_default().split('&');
         let format = formats.filter_map(|pair| pair.strip_prefix("format=")).next_back();
@@ -95,11 +95,12 @@ impl<'a> IpfsRequest<'a> {
     pub(super) fn check(&self, headers: &HeaderMap) -> Result<(), ServeError> {
         let is_for_all = self.names.is_empty() && !self.path.ends_with('/');
         if is_for_all && headers.get(SERVICE_WORKER).is_some_and(|value| value == "script") {
-            let message = "a service worker must lie in a folder: here it would be for all content";
+            let message = "a service worker must be inside a folder; at this path its scope would cover all IPFS content";
             return Err(ServeError::new(Code::ServiceWorker, message));
         }
         if self.format == Format::Other {
-            let message = "an edge sends files, and single blocks (format=raw), and nothing else";
+            let message =
+                "unsupported format; an edge serves only files and single blocks (format=raw)";
             return Err(ServeError::new(Code::NotAcceptable, message));
         }
         Ok(())

@@ -65,7 +65,7 @@ impl<'a> Walk<'a> {
                 Codec::Raw | Codec::Other(_) => None,
             };
             here = entry.ok_or_else(|| {
-                ServeError::new(Code::IpfsNotFound, format!("there is no {name:?} in {here}"))
+                ServeError::new(Code::IpfsNotFound, format!("{name:?} was not found in {here}"))
             })?;
             cids.push(here.clone());
         }
@@ -106,7 +106,8 @@ impl<'a> Walk<'a> {
             Codec::Raw => true,
             Codec::DagPb => self.is_known_file(cid),
             Codec::Other(_) => {
-                let message = "this is neither a file nor a folder; ask for its block (format=raw)";
+                let message =
+                    "this CID is not a file or folder; request its raw block with format=raw";
                 return Err(ServeError::new(Code::NotAcceptable, message));
             }
         };
@@ -121,7 +122,7 @@ impl<'a> Walk<'a> {
             }
             Node::Folder(_) | Node::Shard(_) => Ok(Thing::Folder(Arc::clone(&node))),
             Node::Symlink(_) => {
-                let message = "this is a symbolic link, and leads to nothing here";
+                let message = "this path is a symbolic link, which the edge does not follow";
                 Err(ServeError::new(Code::IpfsNotFound, message))
             }
         }
@@ -160,13 +161,17 @@ impl<'a> Walk<'a> {
 /// [`Code::NotAcceptable`]: no gateway could change the result.
 pub(super) fn verifiable(cid: &Cid) -> Result<(), ServeError> {
     cid.verifiable().map_err(|cause| {
-        let message =
-            format!("the edge cannot verify this content: {cause}; add it again with sha2-256");
+        let message = format!(
+            "the edge cannot verify this content: {cause}; add it to IPFS again with sha2-256"
+        );
         ServeError::new(Code::NotAcceptable, message)
     })
 }
 
 /// What was asked for only if it needs no fetching does.
 pub(super) fn not_cached() -> ServeError {
-    ServeError::new(Code::PreconditionFailed, "only-if-cached was asked for, and it is not here")
+    ServeError::new(
+        Code::PreconditionFailed,
+        "the request specifies only-if-cached, and the content is not cached",
+    )
 }

@@ -5,6 +5,7 @@
 use std::{borrow::Cow, ops::ControlFlow};
 
 use http::HeaderValue;
+use jiff::Timestamp;
 use wcdn_proto::{
     KeyId,
     link::{Link, LinkRefused, LinkSecret, LinkUse, SignedLink},
@@ -30,19 +31,30 @@ pub(super) enum Admitted {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(in crate::edge) enum Refused {
     /// Nothing was shown that could admit.
-    #[error("this vault is for API keys that may read it (x-api-key), and for links")]
+    #[error(
+        "this vault requires authentication; send an API key with read access in the x-api-key header, or use a \
+        signed URL"
+    )]
     NoKey,
     /// The same where keys do not admit.
-    #[error("this vault is for links only: ask its owner for one")]
+    #[error(
+        "this vault is private and requires a signed URL; request one from the vault's owner, or create one with \
+        `wcdn link VAULT/NAME`"
+    )]
     NoLink,
     /// The key may not read the vault.
-    #[error("this API key may not read the vault")]
+    #[error("this API key does not have read access to the vault")]
     Key,
     /// The link does not admit.
     #[error(transparent)]
     Link(LinkRefused),
+    /// The signed URL has a valid signature, but expired at this time.
+    #[error("the signed URL expired at {0}; request a new one")]
+    Expired(Timestamp),
     /// The vault is for people of whom this program does not know.
-    #[error("this edge is too old to know whom this vault is for")]
+    #[error(
+        "this edge does not support the vault's access mode; the operator must upgrade the edge"
+    )]
     Nobody,
 }
 
@@ -52,7 +64,20 @@ impl Refused {
         match self {
             Self::NoKey | Self::NoLink | Self::Nobody => "nothing",
             Self::Key => "key",
-            Self::Link(_) => "link",
+            Self::Link(_) | Self::Expired(_) => "link",
+        }
+    }
+
+    /// Adds the expiry time if the request was rejected because its signed URL, `link`, has expired.
+    fn with_expiry(self, link: Option<&str>) -> Self {
+        let expiry = || {
+            let (fields, _signature) = link?.rsplit_once('~')?;
+            let until_s = fields.parse::<Link>().ok()?.until_s;
+            Timestamp::from_second(until_s.try_into().ok()?).ok()
+        };
+        match self {
+            Self::Link(LinkRefused::Ended) => expiry().map_or(self, Self::Expired),
+            _ => self,
         }
     }
 }
@@ -109,7 +134,7 @@ pub(super) fn admit(
             return ServeError::unresolved();
         }
         edge.names.metrics().refused(refused.shown());
-        refused.into()
+        refused.with_expiry(path.link.as_deref()).into()
     })
 }
 
@@ -212,6 +237,19 @@ mod tests {
 
     fn id() -> KeyId {
         "0000000001".parse().unwrap()
+    }
+
+    #[test]
+    fn only_an_expired_signed_url_reports_its_expiry_time() {
+        let link = Some("1798761600~1~f~signature");
+        let expired = Refused::Link(LinkRefused::Ended);
+        assert_eq!(
+            expired.with_expiry(link).to_string(),
+            "the signed URL expired at 2027-01-01T00:00:00Z; request a new one"
+        );
+        assert_eq!(expired.with_expiry(Some("18446744073709551615~1~f~signature")), expired);
+        let modified = Refused::Link(LinkRefused::Changed);
+        assert_eq!(modified.with_expiry(link), modified);
     }
 
     #[test]

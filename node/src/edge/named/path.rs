@@ -93,13 +93,13 @@ fn decoded(text: &str) -> Result<Cow<'_, str>, PathError> {
         return Ok(composed(text));
     }
     let text = percent_decode_str(text).decode_utf8();
-    let text = text.map_err(|_| PathError::Identifier("is not UTF-8"))?;
+    let text = text.map_err(|_| PathError::Identifier("is not valid UTF-8"))?;
     Ok(composed(&text).into_owned().into())
 }
 
 /// Why no file has a name with such a part.
 pub(super) const UNFIT: PathError =
-    PathError::Identifier("has a part that is empty, \".\" or \"..\"");
+    PathError::Identifier("has a path segment that is empty, \".\" or \"..\"");
 
 /// Whether a part is empty, as in "a//b". No file is called so; but a website has a page for whoever asks for what is not there.
 pub(super) fn has_empty_part(name: &str) -> bool {
@@ -112,7 +112,7 @@ fn check(name: &str) -> Result<(), PathError> {
         return Err(PathError::Identifier("is longer than 1,024 bytes"));
     }
     if name.chars().any(char::is_control) {
-        return Err(PathError::Identifier("has control characters"));
+        return Err(PathError::Identifier("contains control characters"));
     }
     match name.split('/').any(|part| matches!(part, "." | "..")) {
         true => Err(UNFIT),

@@ -23,8 +23,9 @@ pub(super) fn claim(dir: &Path, node: &NodeId) -> io::Result<u64> {
     let latest = match parse(&text) {
         Some((owner, _)) if owner != node.as_str() => {
             let (dir, problem) = (dir.display(), ErrorKind::InvalidInput);
-            let text =
-                format!("{dir} is of node {owner}, this is {node}; each needs a folder of its own");
+            let text = format!(
+                "{dir} belongs to node {owner}, but this node is {node}; each node needs its own state directory"
+            );
             return Err(io::Error::new(problem, text));
         }
         Some((_, latest)) => latest,
