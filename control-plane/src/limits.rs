@@ -171,7 +171,7 @@ impl Limiter {
     /// Shows whether the Redis answers, if there is one.
     pub(crate) fn register(&self, registry: &mut Registry) {
         if let Some(shared) = &self.shared {
-            let help = "Whether limits are counted in Redis, together with other control planes";
+            let help = "Whether rate limits are shared with other control planes through Redis";
             registry.register("limits_redis_up", help, shared.up.clone());
         }
     }

@@ -126,7 +126,7 @@ impl Keyring {
             }
             return found;
         }
-        let full = |_| Refusal::Full { what: "keys that are looked up" };
+        let full = |_| Refusal::Full { what: "concurrent API key lookups" };
         let _place = self.strangers.try_acquire().map_err(full)?;
         let attempt = turn()?;
         let found = self.look_up(store, changes, &hash, &self.lookups).await;

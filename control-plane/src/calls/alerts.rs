@@ -74,7 +74,7 @@ pub(crate) async fn set_rule(
     let violations: Vec<Violation> = unknown
         .map(|(n, name)| Violation {
             field: format!("rule.channels[{n}]"),
-            problem: format!("is {name:?}, which is none; `wcdn alerts channels` lists them"),
+            problem: format!("is {name:?}, which is not an alert channel; `wcdn alerts channels` lists the channels"),
         })
         .collect();
     if !violations.is_empty() {
@@ -97,7 +97,7 @@ pub(crate) async fn delete_rule(
         return Ok(admin::DeleteRuleResponse {});
     }
     if Alerting::is_built_in(&request.name) {
-        let problem = "came with the program, and is as it came: disable it instead";
+        let problem = "is a built-in rule, which cannot be deleted; disable it instead";
         return Err(Refusal::invalid("name", problem));
     }
     Err(Refusal::NoRule { rule: request.name })
@@ -120,7 +120,7 @@ pub(crate) async fn create_silence(
     }
     let reason = parse::text("reason", reason)?;
     if reason.trim().is_empty() {
-        let problem = "is missing: others want to know why nobody is told";
+        let problem = "is missing; explain why the alerts are silenced";
         return Err(Refusal::invalid("reason", problem));
     }
     let silence = admin::Silence {

@@ -120,12 +120,16 @@ fn month(text: &str, now_ms: u64) -> Result<u64, Refusal> {
         return Ok(Step::Month.begin(now_ms));
     }
     let begin = moment_ms(&format!("{text}-01")).ok().filter(|_| text.len() == "2026-12".len());
-    let problem =
-        || format!("is {:?}; write one such as 2026-12", text.chars().take(40).collect::<String>());
+    let problem = || {
+        format!(
+            "is {:?}; expected a month such as 2026-12",
+            text.chars().take(40).collect::<String>()
+        )
+    };
     match begin {
         None => Err(Refusal::invalid("month", problem())),
         Some(begin) if begin > now_ms => {
-            Err(Refusal::invalid("month", format!("is {text}, which has not begun")))
+            Err(Refusal::invalid("month", format!("is {text}, which is in the future")))
         }
         Some(begin) => Ok(begin),
     }
@@ -171,6 +175,6 @@ mod tests {
         let Err(Refusal::Invalid { violations }) = month("2028-03", now_ms) else {
             panic!("it begins tomorrow")
         };
-        assert_eq!(violations[0].problem, "is 2028-03, which has not begun");
+        assert_eq!(violations[0].problem, "is 2028-03, which is in the future");
     }
 }

@@ -57,7 +57,7 @@ pub(crate) async fn export(
 ) -> Result<Responses<admin::ExportAuditResponse>, Refusal> {
     let format = match request.format() {
         AuditFormat::Unspecified if request.format != 0 => {
-            let problem = format!("is {}, which is none", request.format);
+            let problem = format!("is {}, which is not a known format", request.format);
             return Err(Refusal::invalid("format", problem));
         }
         AuditFormat::Unspecified | AuditFormat::Jsonl => AuditFormat::Jsonl,

@@ -59,7 +59,7 @@ pub(crate) async fn import(
     let admin::ImportBlocksRequest { list, reason, dry_run, lenient } = request;
     let reason = parse::text("reason", reason)?.into();
     if list.is_empty() {
-        return Err(Refusal::invalid("list", "is empty: send the lines"));
+        return Err(Refusal::invalid("list", "is empty; send one ID per line"));
     }
     // A hundred thousand lines take a while.
     let list = spawn_blocking(move || read(&list, lenient)).await;
@@ -120,7 +120,7 @@ fn read(list: &[u8], lenient: bool) -> Result<(Denylist, Vec<ListedUrl>), Refusa
     let read = reader.push(list).and_then(|()| reader.end_with_urls());
     let (list, urls) = read.map_err(|error| Refusal::invalid("list", error.to_string()))?;
     if list.damaged == 0 || lenient {
-        let problem = "names nothing: was it fetched, and is it the right one?";
+        let problem = "contains no entries; check that the right list was downloaded";
         return if list.is_none() && urls.is_empty() {
             Err(Refusal::invalid("list", problem))
         } else {

@@ -22,7 +22,8 @@ pub(crate) async fn find(
     let found = match request.content {
         Some(Content::Blob(id)) => {
             let id = BlobId::try_from(&id[..]);
-            let id = id.map_err(|_| Refusal::invalid("blob", "is no blob id: it has 32 bytes"))?;
+            let id =
+                id.map_err(|_| Refusal::invalid("blob", "is not a blob ID; expected 32 bytes"))?;
             store.in_time(store.copy_of_blob(&id)).await?
         }
         Some(Content::Cid(cid)) => {
@@ -30,7 +31,7 @@ pub(crate) async fn find(
             let cid = cid.map_err(|error| Refusal::invalid("cid", error.to_string()))?;
             store.in_time(store.copy_of_cid(&cid)).await?
         }
-        None => return Err(Refusal::invalid("content", "is missing: name a blob or a CID")),
+        None => return Err(Refusal::invalid("content", "is missing; specify a blob ID or a CID")),
     };
     let is_withheld = |id| records.log.state().read().blocks().contains(&ContentId::Blob(id));
     let is_free = |found: &Copied| {

@@ -351,11 +351,12 @@ fn ids(ids: &[String]) -> Result<Vec<FileId>, Refusal> {
 
 fn some(files: &[String]) -> Result<(), Refusal> {
     match files.len() {
-        0 => Err(Refusal::invalid("files", "is empty: name at least one file")),
+        0 => Err(Refusal::invalid("files", "is empty; specify at least one file")),
         1..=MAX_FILES => Ok(()),
-        count => {
-            Err(Refusal::invalid("files", format!("has {count} entries; the most is {MAX_FILES}")))
-        }
+        count => Err(Refusal::invalid(
+            "files",
+            format!("has {count} entries; the maximum is {MAX_FILES}"),
+        )),
     }
 }
 

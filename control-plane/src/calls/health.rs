@@ -114,7 +114,7 @@ fn chosen(
     kind: admin::OriginKind,
 ) -> Result<Vec<Target>, Refusal> {
     if names.len() > MAX_NAMES {
-        let problem = format!("has {} entries; the most is {MAX_NAMES}", names.len());
+        let problem = format!("has {} entries; the maximum is {MAX_NAMES}", names.len());
         return Err(Refusal::invalid("names", problem));
     }
     let mut targets = Target::all(&health.pools.now());
@@ -129,7 +129,7 @@ fn chosen(
         let name: String = name.chars().take(80).collect();
         return Err(Refusal::invalid(
             format!("names[{n}]"),
-            format!("is {name:?}, which is no origin"),
+            format!("is {name:?}, which is not a known origin"),
         ));
     }
     let wanted: HashSet<&str> = names.iter().map(String::as_str).collect();

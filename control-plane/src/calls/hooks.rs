@@ -243,7 +243,7 @@ impl HookCall<'_> {
         within_budget(budget.as_ref())?;
         parse::entries::check_json(body)?;
         let asked = serde_json::from_slice(body).map_err(|error| {
-            Refusal::invalid("body", format!("is not what a hook takes: {error}"))
+            Refusal::invalid("body", format!("is not a valid purge request: {error}"))
         });
         let HookRequest { ids, all, force, vault, owner, tag, prefix, pattern, dry_run } = asked?;
         if force && !hook.force {
@@ -258,7 +258,10 @@ impl HookCall<'_> {
         let purged = changes::purge(records, nodes, &caller, request).await?;
         // It did what it should: that this is noted is not worth an error.
         if let Err(error) = records.store.in_time(records.store.hook_used(&hook)).await {
-            tracing::warn!(error = &error as &dyn std::error::Error, "use of a hook is not noted");
+            tracing::warn!(
+                error = &error as &dyn std::error::Error,
+                "cannot record the last use of a purge hook"
+            );
         }
         Ok(purged)
     }

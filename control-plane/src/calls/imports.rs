@@ -40,7 +40,7 @@ pub(crate) async fn begin(
     let admin::BeginImportRequest { publisher, vault_prefix, dry_run } = request;
     if !importing.accounts().any(|name| name == publisher) {
         let known = importing.accounts().collect::<Vec<_>>().join(", ");
-        let known = if known.is_empty() { "none is configured".to_owned() } else { known };
+        let known = if known.is_empty() { "none configured".to_owned() } else { known };
         let asked: String = publisher.chars().take(100).collect();
         let problem = format!("is {asked:?}; accounts that can be imported: {known}");
         return Err(Refusal::invalid("publisher", problem));
@@ -120,7 +120,7 @@ pub(crate) async fn add(
     let admin::ImportFilesRequest { vault, files, dry_run } = request;
     let vault = vaults::find(records, caller, &vault).await?;
     if files.is_empty() || files.len() > MAX_LISTED {
-        let problem = format!("has {} entries; it must be 1 to {MAX_LISTED}", files.len());
+        let problem = format!("has {} entries; expected 1 to {MAX_LISTED}", files.len());
         return Err(Refusal::invalid("files", problem));
     }
     let looking = files.into_iter().map(|file| {
@@ -203,7 +203,9 @@ fn media_type(said: String) -> Result<String, Refusal> {
     let is_short = said.len() <= 100 && said.bytes().all(|byte| (b' '..=b'~').contains(&byte));
     match is_short && (said.is_empty() || said.contains('/')) {
         true => Ok(said),
-        false => Err(Refusal::invalid("media_type", "is none; write it like image/png")),
+        false => {
+            Err(Refusal::invalid("media_type", "is not a valid media type, such as image/png"))
+        }
     }
 }
 
@@ -214,7 +216,7 @@ fn prefix(text: String) -> Result<String, Refusal> {
         true => Ok(text),
         false => {
             let problem =
-                format!("must be up to {MAX_PREFIX} visible characters, none of them \"/\"");
+                format!("must be at most {MAX_PREFIX} printable characters, without \"/\"");
             Err(Refusal::invalid("vault_prefix", problem))
         }
     }

@@ -127,7 +127,7 @@ pub(crate) async fn update_if(
             }
         }
     }
-    Err(Refusal::Full { what: "changes of this key at once" })
+    Err(Refusal::Full { what: "concurrent updates to this API key" })
 }
 
 pub(crate) async fn rotate(
@@ -169,7 +169,7 @@ pub(crate) async fn rotate_if(
             }
         }
     }
-    Err(Refusal::Full { what: "changes of this key at once" })
+    Err(Refusal::Full { what: "concurrent updates to this API key" })
 }
 
 pub(crate) async fn revoke(
@@ -300,7 +300,7 @@ fn within(
         Err(refusal)
     };
     if let Some(scope) = own.scopes.lacks(settings.scopes) {
-        return beyond(&format!("the scope {scope}"));
+        return beyond(&format!("your key lacks the scope {scope}"));
     }
     let adds = |own: &[String], given: &[String]| given.iter().any(|name| !own.contains(name));
     if own.is_bound()
@@ -308,12 +308,12 @@ fn within(
             || adds(&own.vaults, &settings.vaults)
             || adds(&own.owners, &settings.owners))
     {
-        return beyond("a vault outside of its own");
+        return beyond("the target key covers vaults that your key cannot access");
     }
     let is_within = |network| own.networks.iter().any(|own| own.contains(network));
     let everywhere = settings.networks.is_empty() || !settings.networks.iter().all(is_within);
     if !own.networks.is_empty() && everywhere {
-        return beyond("a network outside of its own");
+        return beyond("the target key allows networks that your key does not");
     }
     let rate = |settings: &Settings| match (settings.per_minute, access.limiter.key_per_minute()) {
         (0, 0) => u32::MAX,
@@ -321,13 +321,13 @@ fn within(
         (own, _) => own,
     };
     if own.per_minute > 0 && rate(settings) > rate(own) {
-        return beyond("more requests a minute than its own");
+        return beyond("the target key has a higher rate limit than your key");
     }
     // 0 is no bound, or one that the configuration may raise any day.
     for (own, given, what) in [
-        (own.expires_at_ms, settings.expires_at_ms, "a time after its own end"),
-        (own.max_file, settings.max_file, "larger files than its own"),
-        (own.max_bytes, settings.max_bytes, "more bytes than its own"),
+        (own.expires_at_ms, settings.expires_at_ms, "the target key outlives your key"),
+        (own.max_file, settings.max_file, "the target key has a larger file size limit"),
+        (own.max_bytes, settings.max_bytes, "the target key has a larger upload quota"),
     ] {
         if own > 0 && (given == 0 || given > own) {
             return beyond(what);
@@ -342,13 +342,13 @@ fn end_of_grace(access: &Access, request: &admin::RotateKeyRequest) -> Result<u6
     let now_ms = now_ms();
     if grace > MAX_GRACE {
         let [grace, most] = [grace, MAX_GRACE].map(|span| Span::millis(millis(span)));
-        let problem = format!("is {grace}; the most is {most}");
+        let problem = format!("is {grace}; the maximum is {most}");
         return Err(Refusal::invalid("grace_ms", problem));
     }
     let from = if request.at_ms == 0 { now_ms } else { request.at_ms };
     let latest = now_ms.saturating_add(millis(MAX_AHEAD));
     if from < now_ms.saturating_sub(60_000) || from > latest {
-        return Err(Refusal::invalid("at_ms", "must be a time from now to a year ahead"));
+        return Err(Refusal::invalid("at_ms", "must be between now and one year from now"));
     }
     Ok(from.saturating_add(millis(grace)))
 }

@@ -96,7 +96,8 @@ pub(crate) async fn rotate(
         LinkKeyRefused::NoVault => Refusal::NoVault { vault: vault.name },
         LinkKeyRefused::Full => {
             let problem = format!(
-                "keeps a former key, and {MAX_LINK_KEYS} keys are good already: wait until one ends, or leave it out to end all links"
+                "cannot be set while {MAX_LINK_KEYS} signing keys are still valid; wait for one to expire, or \
+                 omit the grace period to revoke all signed URLs now"
             );
             Refusal::invalid("grace_s", problem)
         }
@@ -138,7 +139,7 @@ fn linked(text: &str) -> Result<(String, Covers), Refusal> {
     let folder = named(folder)?;
     let parts = folder.split('/').count();
     let deep = |_| {
-        let problem = format!("has {parts} folders within each other; the most is {}", u8::MAX);
+        let problem = format!("is {parts} folders deep; the maximum is {}", u8::MAX);
         Refusal::invalid("path", problem)
     };
     let covers = Covers::Folder(u8::try_from(parts).map_err(deep)?);
@@ -163,11 +164,11 @@ fn end(now_ms: u64, asked_ms: u64, own_end_ms: Option<u64>) -> Result<u64, Refus
     let asked_ms = if asked_ms == 0 { after(GOOD).min(latest_ms) } else { asked_ms };
     let until_s = asked_ms / 1_000;
     if until_s.saturating_mul(1_000) <= now_ms || asked_ms > after(MAX_GOOD) {
-        return Err(Refusal::invalid("until_ms", "must be a time within the next ten years"));
+        return Err(Refusal::invalid("until_ms", "must be within the next ten years"));
     }
     if asked_ms > latest_ms {
-        let what = "what it takes to withdraw links (files:write, as an owner of the vault), so \
-            that those it makes are good for a day at most, and no longer than it may read the vault";
+        let what = "its signed URLs must expire within 24 hours, and no later than its access to the vault; a longer \
+            expiry requires permission to revoke signed URLs (files:write, as an owner of the vault)";
         return Err(Refusal::BeyondCaller { what: what.to_owned() });
     }
     Ok(until_s)

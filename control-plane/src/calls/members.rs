@@ -118,7 +118,7 @@ pub(crate) async fn invite(
     let role = role(request.role)?;
     let until_ms = until(records, caller, &vault, None, request.until_ms).await?;
     if request.uses > MAX_USES {
-        let problem = format!("is {}; the most is {MAX_USES}", request.uses);
+        let problem = format!("is {}; the maximum is {MAX_USES}", request.uses);
         return Err(Refusal::invalid("uses", problem));
     }
     let now = now_ms();
@@ -236,7 +236,7 @@ async fn key(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Key
 }
 
 fn role(number: i32) -> Result<Role, Refusal> {
-    let problem = "is missing, or none; say viewer, contributor or owner";
+    let problem = "is missing or invalid; use viewer, contributor or owner";
     Role::of(number.into()).ok_or_else(|| Refusal::invalid("role", problem))
 }
 
@@ -250,7 +250,7 @@ async fn until(
     asked_ms: u64,
 ) -> Result<u64, Refusal> {
     if asked_ms > 0 && asked_ms <= now_ms() {
-        return Err(Refusal::invalid("until_ms", "is a time which is past"));
+        return Err(Refusal::invalid("until_ms", "is in the past"));
     }
     let shared_ms = match caller.owns(vault) {
         true => 0,
@@ -262,9 +262,9 @@ async fn until(
     };
     let ends = [key_ms, shared_ms];
     match ends.into_iter().filter(|end| *end > 0).min() {
-        Some(end) if asked_ms == 0 || asked_ms > end => {
-            Err(Refusal::BeyondCaller { what: "a time after its own end".to_owned() })
-        }
+        Some(end) if asked_ms == 0 || asked_ms > end => Err(Refusal::BeyondCaller {
+            what: "the membership would outlast your own access; set an earlier expiry".to_owned(),
+        }),
         _ => Ok(asked_ms),
     }
 }
@@ -275,7 +275,7 @@ fn expiry(now_ms: u64, asked_ms: u64) -> Result<u64, Refusal> {
     match asked_ms {
         0 => Ok(within(INVITED)),
         asked if asked > now_ms && asked <= within(MAX_INVITED) => Ok(asked),
-        _ => Err(Refusal::invalid("expires_at_ms", "must be a time within the next 31 days")),
+        _ => Err(Refusal::invalid("expires_at_ms", "must be within the next 31 days")),
     }
 }
 
@@ -295,7 +295,7 @@ mod tests {
         assert_eq!(expiry(1, 31 * day).unwrap(), 31 * day);
         for wrong in [1, 2 + 31 * day, u64::MAX] {
             let Err(Refusal::Invalid { violations }) = expiry(1, wrong) else { panic!("{wrong}") };
-            assert_eq!(violations[0].problem, "must be a time within the next 31 days");
+            assert_eq!(violations[0].problem, "must be within the next 31 days");
         }
     }
 

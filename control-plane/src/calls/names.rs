@@ -52,7 +52,8 @@ pub(crate) async fn find(
     let key = match key_id.as_str() {
         "" => None,
         text => {
-            let wrong = |_| Refusal::invalid("key_id", "is no id of a key: it has ten digits");
+            let wrong =
+                |_| Refusal::invalid("key_id", "is not an API key ID; expected ten characters");
             Some(text.parse::<KeyId>().map_err(wrong)?)
         }
     };
@@ -89,13 +90,13 @@ pub(crate) async fn find(
 
 fn is_bounded(vault: &str, paths: &[String]) -> Result<(), Refusal> {
     if paths.len() > MAX_PATHS {
-        let problem = format!("has {} entries; the most is {MAX_PATHS}", paths.len());
+        let problem = format!("has {} entries; the maximum is {MAX_PATHS}", paths.len());
         return Err(Refusal::invalid("paths", problem));
     }
     let mut texts = paths.iter().map(String::as_str).chain([vault]);
     match texts.find(|text| text.len() > MAX_TEXT) {
         Some(text) => {
-            let problem = format!("has a text of {} bytes; the most is {MAX_TEXT}", text.len());
+            let problem = format!("has a value of {} bytes; the maximum is {MAX_TEXT}", text.len());
             Err(Refusal::invalid("paths", problem))
         }
         None => Ok(()),

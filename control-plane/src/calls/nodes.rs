@@ -61,7 +61,9 @@ pub(crate) async fn cordon(
     if cordoned {
         if known.has_session && !cordons.are_heeded_by(&id) {
             let version = &known.who.version;
-            let problem = format!("is of version {version}, which serves on: update it first");
+            let problem = format!(
+                "runs version {version}, which does not support cordoning; upgrade the node first"
+            );
             return Err(Refusal::invalid("node", problem));
         }
         let (node, by_name) = (id.clone(), caller.key.name.clone());

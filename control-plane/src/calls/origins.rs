@@ -91,7 +91,7 @@ pub(crate) async fn refresh(
         Some(Source::Document(document)) => Operators::parse(&document)
             .map_err(|error| Refusal::invalid("document", with_causes(&error)))?,
         Some(Source::Url(url)) => lists.fetch(&url).await?,
-        None => return Err(Refusal::invalid("source", "is missing: give a document or a URL")),
+        None => return Err(Refusal::invalid("source", "is missing; specify a document or a URL")),
     };
     let (mut difference, mut next) = (Difference::default(), OriginPool::default());
     let merge = |pool: &mut OriginPool| -> Result<bool, RefreshError> {

@@ -118,7 +118,7 @@ impl<T: Message> Page<T> {
 
 /// Returns the error for a token that this list did not issue.
 pub(crate) fn invalid_token() -> Refusal {
-    Refusal::invalid("page_token", "is none of this list")
+    Refusal::invalid("page_token", "is not a valid cursor for this list")
 }
 
 /// Returns how many rows to load in order to pass `bytes`, given the size of the largest row seen.

@@ -82,7 +82,7 @@ impl Problems {
 pub(crate) fn purge(request: &admin::PurgeRequest) -> Result<Option<Vec<Removable>>, Refusal> {
     match (request.all, request.ids.is_empty()) {
         (true, true) => Ok(None),
-        (true, false) => Err(Refusal::invalid("all", "is set, and there are ids: choose one")),
+        (true, false) => Err(Refusal::invalid("all", "cannot be combined with ids")),
         (false, _) => {
             let named = several(&request.ids, MAX_PURGED, Removable::named)?;
             Ok(Some(named.into_iter().collect()))
@@ -101,12 +101,12 @@ pub(crate) fn pinned(ids: &[String]) -> Result<Vec<BlobId>, Refusal> {
 /// Regions; none stands for all.
 pub(crate) fn regions(names: &[String]) -> Result<Vec<Region>, Refusal> {
     if names.len() > MAX_REGIONS {
-        let problem = format!("has {} entries; the most is {MAX_REGIONS}", names.len());
+        let problem = format!("has {} entries; the maximum is {MAX_REGIONS}", names.len());
         return Err(Refusal::invalid("regions", problem));
     }
     let region = |(n, name): (usize, &String)| {
         let wrong = |error: InvalidName| {
-            Refusal::invalid(format!("regions[{n}]"), format!("is wrong: {error}"))
+            Refusal::invalid(format!("regions[{n}]"), format!("is invalid: {error}"))
         };
         name.parse().map_err(wrong)
     };
@@ -130,10 +130,10 @@ fn several<T: Ord>(
     named: impl Fn(&str) -> Result<T, InvalidLine>,
 ) -> Result<BTreeSet<T>, Refusal> {
     if ids.is_empty() {
-        return Err(Refusal::invalid("ids", "is empty: name at least one id"));
+        return Err(Refusal::invalid("ids", "is empty; specify at least one ID"));
     }
     if ids.len() > most {
-        let problem = format!("has {} entries; the most is {most}", ids.len());
+        let problem = format!("has {} entries; the maximum is {most}", ids.len());
         return Err(Refusal::invalid("ids", problem));
     }
     let (mut contents, mut problems) = (BTreeSet::new(), Problems::default());
@@ -157,11 +157,11 @@ fn unreadable(text: &str, error: &dyn std::error::Error) -> String {
 pub(crate) fn token(text: String) -> Result<Option<String>, Refusal> {
     let field = "idempotency_token";
     if text.len() > MAX_TOKEN {
-        let problem = format!("has {} bytes; the most is {MAX_TOKEN}", text.len());
+        let problem = format!("has {} bytes; the maximum is {MAX_TOKEN}", text.len());
         return Err(Refusal::invalid(field, problem));
     }
     if text.contains('\0') {
-        return Err(Refusal::invalid(field, "has a NUL character"));
+        return Err(Refusal::invalid(field, "contains a NUL character"));
     }
     Ok(Some(text).filter(|text| !text.is_empty()))
 }
@@ -173,7 +173,8 @@ pub(crate) fn name(text: String) -> Result<String, Refusal> {
     }
     let shown: String = text.chars().take(MAX_NAME).collect();
     let problem = format!(
-        "is {shown:?}; use 1 to {MAX_NAME} visible characters, of one script in a word, so that it looks like no other"
+        "is {shown:?}; use 1 to {MAX_NAME} printable characters, and do not mix scripts (such as Latin and \
+         Cyrillic) within a word"
     );
     Err(Refusal::invalid("name", problem))
 }
@@ -190,11 +191,11 @@ pub(crate) fn key_name(text: String) -> Result<String, Refusal> {
 /// A text for people.
 pub(crate) fn text(field: &str, text: String) -> Result<String, Refusal> {
     if text.chars().count() > MAX_TEXT {
-        let problem = format!("has {} characters; the most is {MAX_TEXT}", text.chars().count());
+        let problem = format!("has {} characters; the maximum is {MAX_TEXT}", text.chars().count());
         return Err(Refusal::invalid(field, problem));
     }
     if text.contains(|c: char| c.is_control()) {
-        return Err(Refusal::invalid(field, "has control characters; write one line"));
+        return Err(Refusal::invalid(field, "must be a single line without control characters"));
     }
     Ok(text)
 }
@@ -204,10 +205,10 @@ pub(crate) fn pool(pool: Option<edge::OriginPool>) -> Result<edge::OriginPool, R
     let pool = pool.ok_or_else(|| Refusal::invalid("pool", "is missing"))?;
     let mut problems = Problems::default();
     if pool.origins.is_empty() {
-        let problem = format!("has 0 entries; give 1 to {MAX_ORIGINS}");
+        let problem = format!("has 0 entries; expected 1 to {MAX_ORIGINS}");
         problems.push("pool.origins", problem);
     } else if pool.origins.iter().all(|origin| origin.ejected) {
-        problems.push("pool.origins", "are all ejected; leave one that can be asked");
+        problems.push("pool.origins", "are all ejected; keep at least one origin in service");
     }
     origins(&mut problems, "pool.origins", &pool.origins);
     origins(&mut problems, "pool.publishers", &pool.publishers);
@@ -216,41 +217,41 @@ pub(crate) fn pool(pool: Option<edge::OriginPool>) -> Result<edge::OriginPool, R
 
 fn origins(problems: &mut Problems, list: &str, origins: &[edge::Origin]) {
     if origins.len() > MAX_ORIGINS {
-        let problem = format!("has {} entries; give 1 to {MAX_ORIGINS}", origins.len());
+        let problem = format!("has {} entries; expected 1 to {MAX_ORIGINS}", origins.len());
         problems.push(list, problem);
     }
     let mut names = BTreeSet::new();
     for (n, origin) in origins.iter().enumerate().take(MAX_ORIGINS) {
         let field = |name| format!("{list}[{n}].{name}");
         if let Err(error) = origin.name.parse::<OriginName>() {
-            problems.push(field("name"), format!("is wrong: {error}"));
+            problems.push(field("name"), format!("is invalid: {error}"));
         }
         if !names.insert(origin.name.as_str()) {
-            problems.push(field("name"), format!("is {:?}, as another is", origin.name));
+            problems.push(field("name"), format!("is {:?}, which is a duplicate", origin.name));
         }
         match origin.url.parse::<BaseUrl>() {
             Ok(url) if url.is_of_blobs() => {
-                problems.push(field("url"), "must be without /v1/blobs, which is put behind it");
+                problems.push(field("url"), "must not include /v1/blobs, which edges append");
             }
             Ok(_) => {}
-            Err(error) => problems.push(field("url"), format!("is wrong: {error}")),
+            Err(error) => problems.push(field("url"), format!("is invalid: {error}")),
         }
         if !origin.dialect.is_empty() {
             match origin.dialect.parse::<Dialect>() {
                 Ok(_) if list == "pool.origins" => {
-                    problems.push(field("dialect"), "is of publishers only");
+                    problems.push(field("dialect"), "only applies to publishers");
                 }
                 Ok(_) => {}
-                Err(error) => problems.push(field("dialect"), format!("is wrong: {error}")),
+                Err(error) => problems.push(field("dialect"), format!("is invalid: {error}")),
             }
         }
         if !origin.cdn.is_empty()
             && let Err(error) = origin.cdn.parse::<BaseUrl>()
         {
-            problems.push(field("cdn"), format!("is wrong: {error}"));
+            problems.push(field("cdn"), format!("is invalid: {error}"));
         }
         if origin.weight > MAX_WEIGHT {
-            let problem = format!("is {}; the most is {MAX_WEIGHT}", origin.weight);
+            let problem = format!("is {}; the maximum is {MAX_WEIGHT}", origin.weight);
             problems.push(field("weight"), problem);
         }
         for (name, words) in [("reason", &origin.reason), ("operator", &origin.operator)] {
@@ -269,14 +270,14 @@ pub(crate) fn register(register: edge::Register) -> Result<(Registered, Position
     let node = register.node.parse();
     let region = register.region.parse();
     if let Err(error) = &node {
-        problems.push("register.node", format!("is wrong: {error}"));
+        problems.push("register.node", format!("is invalid: {error}"));
     }
     if let Err(error) = &region {
-        problems.push("register.region", format!("is wrong: {error}"));
+        problems.push("register.region", format!("is invalid: {error}"));
     }
     if lease > MAX_LEASE {
         // Receipts wait for so long.
-        let problem = format!("is {}; the most is {}", register.lease_ms, MAX_LEASE.as_millis());
+        let problem = format!("is {}; the maximum is {}", register.lease_ms, MAX_LEASE.as_millis());
         problems.push("register.lease_ms", problem);
     }
     let applied = Position::from(register.applied);

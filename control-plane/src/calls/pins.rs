@@ -44,7 +44,10 @@ pub(crate) async fn list(
     let mut page = Page::new(request.page_size, &request.page_token)?;
     let wanted = match request.state() {
         PinState::Unspecified if request.state != 0 => {
-            return Err(Refusal::invalid("state", format!("is {}, which is none", request.state)));
+            return Err(Refusal::invalid(
+                "state",
+                format!("is {}, which is not a known pin state", request.state),
+            ));
         }
         PinState::Unspecified => None,
         state => Some(state),

@@ -43,7 +43,7 @@ pub(crate) async fn begin(
     let draft = Draft::done(Class::Operation, "preload", caller.author());
     let detail = json!({"ids": ids.len(), "regions": request.regions});
     records.audit.note(Draft { target: id.clone(), detail, ..draft });
-    tracing::info!(job = id, by = caller.key.name, blobs = ids.len(), "preload begins");
+    tracing::info!(job = id, by = caller.key.name, blobs = ids.len(), "preload started");
     Ok(admin::PreloadResponse { job: preloads.standing(&id) })
 }
 

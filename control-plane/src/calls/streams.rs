@@ -85,9 +85,9 @@ impl Streams {
     /// Room for one more stream of events, of a receipt, of pins or of a preload.
     pub(crate) fn permit(&self, caller: &Caller) -> Result<StreamPermit, Refusal> {
         let of_key = self.watches_of.acquire(caller.key.id.clone());
-        let of_key = of_key.ok_or(Refusal::Full { what: "streams of this key" })?;
+        let of_key = of_key.ok_or(Refusal::Full { what: "open streams for this API key" })?;
         let room = Arc::clone(&self.watches).try_acquire_owned();
-        let what = "streams of events, receipts, pins and preloads";
+        let what = "open event, receipt, pin and preload streams";
         let room = room.map_err(|_| Refusal::Full { what })?;
         Ok(StreamPermit { _room: room, _of_key: of_key })
     }
@@ -95,7 +95,7 @@ impl Streams {
     /// Room for one more replay or snapshot.
     pub(crate) fn read_permit(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let room = Arc::clone(&self.reads).try_acquire_owned();
-        room.map_err(|_| Refusal::Full { what: "replays and snapshots" })
+        room.map_err(|_| Refusal::Full { what: "concurrent replays and snapshots" })
     }
 
     /// A stream, and its writing end.

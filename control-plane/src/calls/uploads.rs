@@ -174,7 +174,7 @@ async fn receive(
     let Some(Message::Head(said)) = first.and_then(|first| first.part) else {
         return Err(Refusal::invalid(
             "head",
-            "is missing: the first message says what the file is",
+            "is missing; the first message must describe the file",
         ));
     };
     let (token, offset) = (parse::token(said.token.clone())?, said.offset);
@@ -185,7 +185,10 @@ async fn receive(
     let Some(token) = token else {
         return match offset {
             0 => take(records, intake, &head, bytes).await.map(|file| (head, file)),
-            _ => Err(Refusal::invalid("token", "is missing; without one an upload begins at 0")),
+            _ => Err(Refusal::invalid(
+                "token",
+                "is missing; an upload without a token must start at offset 0",
+            )),
         };
     };
     let file = under(records, intake, caller, &head.vault, (token.as_str(), said), offset, bytes);
@@ -198,7 +201,7 @@ async fn next_bytes(
 ) -> Result<Option<Bytes>, Refusal> {
     while let Some(message) = messages.message().await.map_err(|status| unreadable(&status))? {
         let Some(Message::Bytes(bytes)) = message.part else {
-            return Err(Refusal::invalid("head", "comes once, before all bytes"));
+            return Err(Refusal::invalid("head", "must be sent once, before any data"));
         };
         if !bytes.is_empty() {
             return Ok(Some(bytes));
@@ -238,7 +241,10 @@ async fn under(
     };
     let writing = match known {
         Some(upload) if (&upload.head.vault, &upload.head.name) != (&said.vault, &said.name) => {
-            return Err(Refusal::invalid("token", "is of another file; choose a new one"));
+            return Err(Refusal::invalid(
+                "token",
+                "belongs to the upload of another file; use a new token",
+            ));
         }
         Some(upload) => intake.resume(&upload.id, max_file).await?,
         None => {

@@ -178,7 +178,10 @@ pub(super) async fn tell(records: &Records, caller: &Caller) -> Option<admin::Ch
     match names::tell(records, caller).await {
         Ok(change) => Some(change),
         Err(refusal) => {
-            tracing::warn!(reason = refusal.reason(), "edges hear later of names that were moved");
+            tracing::warn!(
+                reason = refusal.reason(),
+                "cannot notify edges of changed file names now; they will be notified later"
+            );
             None
         }
     }
@@ -239,8 +242,10 @@ fn is_known(tusky: &TuskyEndpoints, backend: &str) -> Result<(), Refusal> {
     }
     let shown: String = backend.chars().take(80).collect();
     let names: Vec<&str> = tusky.names().collect();
-    let known = if names.is_empty() { "there is none".to_owned() } else { names.join(", ") };
-    let problem = format!("is {shown:?}, which is no Tusky endpoint of the configuration: {known}");
+    let known = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+    let problem = format!(
+        "is {shown:?}, which is not a configured Tusky endpoint; configured endpoints: {known}"
+    );
     Err(Refusal::invalid("backend", problem))
 }
 
@@ -250,7 +255,7 @@ fn name(text: String) -> Result<String, Refusal> {
     let is_dots = name == "." || name == "..";
     if is_dots || name.contains('/') || name.parse::<VaultId>().is_ok() {
         let problem = format!(
-            "is {name:?}; a vault has no \"/\" in its name, and neither dots nor an id for one"
+            "is {name:?}; a vault name cannot contain \"/\", be \".\" or \"..\", or look like a vault ID"
         );
         return Err(Refusal::invalid("name", problem));
     }
@@ -258,7 +263,7 @@ fn name(text: String) -> Result<String, Refusal> {
 }
 
 fn access(number: i32) -> Result<Access, Refusal> {
-    let problem = || format!("is {number}; say 1 (public), 2 (key) or 3 (private)");
+    let problem = || format!("is {number}; use 1 (public), 2 (key) or 3 (private)");
     Access::of(number.into()).ok_or_else(|| Refusal::invalid("access", problem()))
 }
 
@@ -266,7 +271,7 @@ fn max_age(seconds: u32) -> Result<u32, Refusal> {
     if seconds <= MAX_AGE_S {
         return Ok(seconds);
     }
-    let problem = format!("is {seconds} seconds; the most is {MAX_AGE_S}, a year");
+    let problem = format!("is {seconds} seconds; the maximum is {MAX_AGE_S} (one year)");
     Err(Refusal::invalid("max_age_s", problem))
 }
 
@@ -282,7 +287,7 @@ fn owner(caller: &Caller, asked: String) -> Result<String, Refusal> {
             let owners = settings.owners.join(", ");
             Err(Refusal::invalid(
                 "owner",
-                format!("is missing; the key may make vaults of {owners}"),
+                format!("is missing; this API key can create vaults for these owners: {owners}"),
             ))
         }
         (true, _) => Err(Refusal::VaultsOnly { key: caller.key.name.clone() }),

@@ -141,7 +141,7 @@ pub(crate) async fn rotate(
     let grace_ms = request.grace_ms.unwrap_or_else(|| millis(GRACE));
     if grace_ms > millis(MAX_GRACE) {
         let [grace, most] = [grace_ms, millis(MAX_GRACE)].map(Span::millis);
-        let problem = format!("is {grace}; the most is {most}");
+        let problem = format!("is {grace}; the maximum is {most}");
         return Err(Refusal::invalid("grace_ms", problem));
     }
     let by = caller.author();
@@ -159,22 +159,22 @@ pub(crate) async fn send_event(
     request: admin::SendEventRequest,
 ) -> Result<admin::SendEventResponse, Refusal> {
     let kind = events::custom(&request.name).ok_or_else(|| {
-        Refusal::invalid("name", "must have 1 to 60 of a to z, 0 to 9, \"_\" and \".\"")
+        Refusal::invalid("name", "must be 1 to 60 characters from a-z, 0-9, \"_\" and \".\"")
     })?;
     if request.data.len() > MAX_DATA {
-        let problem = format!("has {} bytes; the most is {MAX_DATA}", request.data.len());
+        let problem = format!("has {} bytes; the maximum is {MAX_DATA}", request.data.len());
         return Err(Refusal::invalid("data", problem));
     }
     let text = if request.data.is_empty() { "{}".to_owned() } else { request.data };
     let data = RawValue::from_string(text)
-        .map_err(|error| Refusal::invalid("data", format!("is no JSON: {error}")))?;
+        .map_err(|error| Refusal::invalid("data", format!("is not valid JSON: {error}")))?;
     if !data.get().starts_with('{') {
         return Err(Refusal::invalid("data", "must be an object, such as {\"item\": 7}"));
     }
     let vault = match request.vault.as_str() {
         // Nobody else may hear of it, and a key that is bound to vaults hears of nothing else.
         "" if caller.key.settings.is_bound() => {
-            let problem = "is missing; this key is bound to vaults: name the one that it is of";
+            let problem = "is required, because this API key is restricted to specific vaults";
             return Err(Refusal::invalid("vault", problem));
         }
         "" => None,
@@ -220,7 +220,8 @@ fn refuse(refused: WebhookRefused, webhook: &Webhook) -> Refusal {
         WebhookRefused::Full { what, most } => Refusal::LimitReached { what, most },
         WebhookRefused::MakerEnded => {
             let problem = format!(
-                "cannot be true: the key {:?}, which made it, has ended; make another webhook",
+                "cannot be true, because the API key {:?} that created the webhook expired or was revoked; \
+                 create a new webhook",
                 webhook.created_by
             );
             Refusal::invalid("enabled", problem)
@@ -241,7 +242,7 @@ fn hears_as_much(caller: &Caller, webhook: &Webhook) -> Result<(), Refusal> {
 }
 
 fn url(sending: &Sending, text: &str) -> Result<Url, Refusal> {
-    let wrong = |problem: String| Refusal::invalid("url", format!("is wrong: {problem}"));
+    let wrong = |problem: String| Refusal::invalid("url", format!("is invalid: {problem}"));
     let url: Url = text.parse().map_err(|error| wrong(format!("{error}")))?;
     sending.courier().admits(&url).map_err(|error| wrong(error.to_string()))?;
     Ok(url)
@@ -278,7 +279,7 @@ fn at_most(field: &str, count: usize) -> Result<(), Refusal> {
     if count <= MAX_NAMED {
         return Ok(());
     }
-    Err(Refusal::invalid(field, format!("has {count} entries; the most is {MAX_NAMED}")))
+    Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {MAX_NAMED}")))
 }
 
 fn millis(time: Duration) -> u64 {

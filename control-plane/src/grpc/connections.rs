@@ -99,8 +99,9 @@ pub(super) fn encrypted(
             let (stream, peer, permits) = arriving.await?;
             let handshake = timeout(HANDSHAKE, acceptor.accept(stream)).await;
             let stream = handshake.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-            let stream =
-                stream.inspect_err(|error| tracing::debug!(%error, "no TLS on gRPC port"))?;
+            let stream = stream.inspect_err(
+                |error| tracing::debug!(%error, "TLS handshake failed on the gRPC port"),
+            )?;
             let shown = stream.get_ref().1.peer_certificates();
             let has_certificate = shown.is_some_and(|chain| !chain.is_empty());
             Ok(Admitted::new(stream, ConnectionInfo { peer, has_certificate }, permits, &cut))
@@ -128,7 +129,7 @@ fn accept(incoming: Incoming) -> impl Stream<Item = Arriving> {
                     return Some((arriving, (listener, room, clients)));
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "cannot accept on the gRPC port");
+                    tracing::warn!(%error, "cannot accept a connection on the gRPC port");
                     sleep(Duration::from_millis(50)).await;
                 }
             }
@@ -143,8 +144,8 @@ async fn arrive(
 ) -> io::Result<(TcpStream, IpAddr, Permits)> {
     stream.set_nodelay(true)?;
     let entered = clients.admit(&mut stream).await;
-    let (peer, own) =
-        entered.inspect_err(|error| tracing::debug!(%error, "not let in on the gRPC port"))?;
+    let (peer, own) = entered
+        .inspect_err(|error| tracing::debug!(%error, "connection rejected on the gRPC port"))?;
     Ok((stream, peer, (permit, own)))
 }
 

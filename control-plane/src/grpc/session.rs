@@ -142,9 +142,9 @@ impl Session {
         services.metrics.sessions.dec();
         drop(entered);
         match ended {
-            Ok(()) => tracing::info!(%node, "edge left"),
+            Ok(()) => tracing::info!(%node, "edge disconnected"),
             Err(refusal) => {
-                tracing::info!(%node, reason = refusal.reason(), "session ended");
+                tracing::info!(%node, reason = refusal.reason(), "edge session closed");
                 down.end(refusal).await;
             }
         }
@@ -283,7 +283,10 @@ impl Session {
                 }
             }
             Some(Up::Register(_)) => {
-                return Err(Refusal::invalid("kind", "is register, which comes first and once"));
+                return Err(Refusal::invalid(
+                    "kind",
+                    "must not be register after the first message",
+                ));
             }
             // Of a later version.
             None => {}
@@ -353,6 +356,8 @@ async fn next_cordon(cordon: &mut Option<Told>) -> edge::Cordon {
 fn bounded(field: &'static str, count: usize, most: usize) -> Result<(), Refusal> {
     match count <= most {
         true => Ok(()),
-        false => Err(Refusal::invalid(field, format!("has {count} entries; the most is {most}"))),
+        false => {
+            Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {most}")))
+        }
     }
 }

@@ -44,7 +44,7 @@ impl ConnectionLimits {
         match self.connections.acquire(peer.into()) {
             Some(permit) => Ok((peer, ConnectionPermit(Some(permit)))),
             None => Err(io::Error::other(format!(
-                "{peer} has as many connections as it may (limits.max_connections_per_client)"
+                "{peer} reached the per-client connection limit (limits.max_connections_per_client)"
             ))),
         }
     }

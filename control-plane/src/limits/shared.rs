@@ -105,7 +105,7 @@ impl Shared {
                 None
             }
             Err(_elapsed) => {
-                self.down(number, "it does not answer in time");
+                self.down(number, "request timed out");
                 None
             }
         }
@@ -122,7 +122,7 @@ impl Shared {
         if self.up.set(0) > 0 {
             tracing::warn!(
                 why,
-                "the Redis of the limits is away: each control plane counts by itself"
+                "rate limit Redis is unavailable; each control plane now enforces limits locally"
             );
         }
         self.lost.notify_one();
@@ -136,11 +136,15 @@ impl Shared {
                     Ok(Ok(connection)) => {
                         *self.connection.write() = Some((number, connection));
                         self.up.set(1);
-                        tracing::info!("limits are counted in Redis");
+                        tracing::info!("rate limits are shared through Redis");
                         self.lost.notified().await;
                     }
-                    Ok(Err(error)) => tracing::debug!(%error, "no Redis for the limits"),
-                    Err(_elapsed) => tracing::debug!("the Redis of the limits does not answer"),
+                    Ok(Err(error)) => {
+                        tracing::debug!(%error, "cannot connect to the rate limit Redis")
+                    }
+                    Err(_elapsed) => {
+                        tracing::debug!("timed out connecting to the rate limit Redis")
+                    }
                 }
                 sleep(CONNECT).await;
             }

@@ -9,143 +9,147 @@ impl Refusal {
     /// For people: what is wrong, and the remedy.
     pub(crate) fn message(&self) -> String {
         match self {
-            Self::NoCall { name } => format!("there is no call {name:?}"),
-            Self::KeyMissing => "an API key is needed: send it as \"x-api-key\", or as \
-                \"authorization: Bearer …\"; `wcdn-control-plane create-key NAME` makes one, \
-                with the configuration of this control plane"
+            Self::NoCall { name } => format!("unknown method {name:?}"),
+            Self::KeyMissing => "an API key is required: send it in \"x-api-key\" or as \"authorization: Bearer …\"; to create \
+                one, run `wcdn-control-plane create-key NAME` with this control plane's configuration"
                 .into(),
-            Self::KeyDamaged => "the API key is damaged: digits are missing or changed; copy it \
-                again"
+            Self::KeyDamaged => "the API key is malformed: characters are missing or changed; copy it again"
                 .into(),
-            Self::KeyUnknown => "the API key is unknown to this control plane; \
-                `wcdn-control-plane create-key NAME` makes one, \
-                with the configuration of this control plane"
+            Self::KeyUnknown => "the API key is unknown to this control plane; to create one, run `wcdn-control-plane create-key \
+                NAME` with this control plane's configuration"
                 .into(),
-            Self::KeyRevoked { key } => format!("the API key {key:?} was revoked; use another one"),
-            Self::KeyExpired { key } => format!("the API key {key:?} has expired; use another one"),
+            Self::KeyRevoked { key } => format!("the API key {key:?} was revoked; use another key"),
+            Self::KeyExpired { key } => format!("the API key {key:?} has expired; use another key"),
             Self::KeyRotated { key } => {
-                format!("the API key {key:?} was rotated; use the text that it was given then")
+                format!("the API key {key:?} was rotated and this secret is no longer valid; use the new secret")
             }
             Self::TooManyFailures { wait } => format!(
-                "too many API keys that are none came from this address; try again in {} s",
+                "too many invalid API keys were sent from this IP address; try again in {} s",
                 wait.as_secs().max(1)
             ),
             Self::RateLimited { budget } => format!(
-                "more was asked for than {} requests a minute; try again in {} s",
+                "rate limit of {} requests per minute exceeded; try again in {} s",
                 budget.quota,
                 whole_seconds(budget.wait.unwrap_or_default()).max(1)
             ),
             Self::AddressRefused { key, address } => {
                 let address = address.map_or("an unknown address".to_owned(), |it| it.to_string());
-                format!("the API key {key:?} is not good from {address}; see its networks")
+                format!("the API key {key:?} is not allowed from {address}; check the key's allowed networks")
             }
             Self::ScopeMissing { key, any_of } => {
                 let names: Vec<&str> = any_of.iter().map(|scope| scope.as_str()).collect();
                 let names = names.join(" or ");
                 format!(
-                    "the API key {key:?} lacks the scope {names}; whoever has keys:admin can add it"
+                    "the API key {key:?} lacks the scope {names}; a key with keys:admin can add the scope"
                 )
             }
             Self::VaultsOnly { key } => {
                 format!(
-                    "the API key {key:?} is restricted to vaults, and this touches more than them"
+                    "the API key {key:?} is restricted to specific vaults, but this request is not limited to \
+                     those vaults; use an unrestricted key"
                 )
             }
             Self::BeyondCaller { what } => {
                 format!(
-                    "the caller's key lacks {what}; no key gives, or takes over, what it does not have"
+                    "the request exceeds your API key's own permissions: {what}"
                 )
             }
-            Self::NoHook => "there is no such hook; `wcdn hooks` lists them".into(),
+            Self::NoHook => "purge hook not found; `wcdn hooks` lists the hooks".into(),
             Self::HookNameTaken { name } => {
-                format!("there is a hook {name:?} already; choose another name")
+                format!("a purge hook named {name:?} already exists; choose another name")
             }
-            Self::HookNotSigned { problem } => format!("the call is not believed: {problem}"),
+            Self::HookNotSigned { problem } => format!("signature verification failed: {problem}"),
             Self::HookExpired { hook } => {
-                format!("the hook {hook:?} has ended, with the key that made it; make another one")
+                format!("the purge hook {hook:?} is no longer valid because the API key that created it expired or \
+                    was revoked; create a new hook")
             }
             Self::HookMayNotForce { hook } => format!(
-                "the hook {hook:?} may not purge what is pinned; leave \"force\" out, or make a hook that may"
+                "the purge hook {hook:?} is not allowed to purge pinned content; omit \"force\", or create a \
+                 hook that allows it"
             ),
             Self::NoWebhook { webhook } => {
-                format!("there is no webhook {webhook:?} of this key; `wcdn webhooks` lists them")
+                format!("webhook {webhook:?} not found for this API key; `wcdn webhooks` lists your webhooks")
             }
             Self::WebhookNameTaken { name } => {
-                format!("there is a webhook {name:?} already, yours or another's; choose another name")
+                format!("a webhook named {name:?} already exists, possibly for another API key; choose another name")
             }
             Self::NoDelivery => {
-                "there is no such delivery, or it is older than 30 days; `wcdn webhooks deliveries` lists them"
+                "delivery not found, or older than 30 days; `wcdn webhooks deliveries` lists the deliveries"
                     .into()
             }
-            Self::NoKey { key } => format!("there is no key {key:?}; name its id or its name"),
+            Self::NoKey { key } => format!("API key {key:?} not found; specify the key's ID or name"),
             Self::KeyNameTaken { name } => format!(
-                "there is a key {name:?}, or was: changes and the audit log name it; choose another name"
+                "the API key name {name:?} is taken, and names stay reserved for the audit log after a key is \
+                 revoked; choose another name"
             ),
-            Self::KeyEnded { key } => format!("the key {key:?} was revoked; make another one"),
+            Self::KeyEnded { key } => format!("the API key {key:?} was revoked; create a new key"),
             Self::KeyChanged { revision } => {
-                format!("the key has revision {revision} by now; read it, and change it again")
+                format!("the API key was modified and is now at revision {revision}; fetch it again and retry")
             }
             Self::KeyTexts { key } => format!(
-                "the key {key:?} has as many texts as may be good at once; wait for one to end, or rotate it \
-                 without grace"
+                "the API key {key:?} already has the maximum number of valid secrets; wait for an old secret \
+                 to expire, or rotate without a grace period"
             ),
             Self::EdgeUnknown => {
-                "edges must show the token that follows from the cluster's key, as \
-                \"authorization: Bearer …\", or a client certificate; is cluster.key_file the same \
-                on both sides?"
+                "edge authentication failed: an edge must send the token derived from the cluster key as \
+                 \"authorization: Bearer …\", or a client certificate; check that cluster.key_file is the \
+                 same on the edge and the control plane"
                     .into()
             }
             Self::Invalid { violations } => summary(violations),
             Self::TokenReused { change } => format!(
-                "the idempotency token was used for another request, which became {change}; choose \
-                 a new one"
+                "the idempotency token was already used for a different request, which created the change \
+                 {change}; use a new token"
             ),
             Self::PoolChanged { revision } => {
-                format!("the origin pool has revision {revision} by now; read it, and set it again")
+                format!("the origin pool was modified and is now at revision {revision}; fetch it again and retry")
             }
-            Self::List { problem } => format!("the origins stay as they are: {problem}"),
+            Self::List { problem } => format!("the origin pool was not updated: {problem}"),
             Self::NoChange { id } => {
                 format!(
-                    "there is no change {id:?}, or it is older than the log, or the log lacks it since a \
-                     standby was promoted or a copy restored: then make it again"
+                    "change {id:?} not found; it may be older than the event log's retention, or lost in a \
+                     failover or restore, in which case submit it again"
                 )
             }
             Self::LogTruncated { after, oldest } => format!(
-                "the log no longer has what follows {}:{}; it begins after {}:{}",
+                "the event log no longer has the events after {}:{}; it now starts after {}:{}",
                 after.epoch, after.seq, oldest.epoch, oldest.seq
             ),
-            Self::Full { what } => format!("there are too many {what}; try again"),
+            Self::Full { what } => format!("too many {what}; try again later"),
             Self::LimitReached { what, most } => {
-                format!("the limit of {most} {what} is reached; delete one first")
+                format!("the limit of {most} {what} has been reached; delete one first")
             }
             Self::BlocksFull { most } => {
-                format!("more than {most} ids would be withheld (limits.max_blocks)")
+                format!("the request would exceed the limit of {most} blocked IDs; unblock some, or raise \
+                    limits.max_blocks")
             }
             Self::PinsFull { most } => {
-                format!("more than {most} blobs would be pinned (limits.max_pins)")
+                format!("the request would exceed the limit of {most} pinned blobs; unpin some, or raise limits.max_pins")
             }
             Self::KeysFull { most } => format!(
-                "there would be more than {most} API keys that have not ended (limits.max_keys); revoke some"
+                "the request would exceed the limit of {most} active API keys; revoke some, or raise \
+                 limits.max_keys"
             ),
             Self::Pinned { spared } => pinned(spared),
             Self::NotPinned { id } => format!("{id} is not pinned"),
             Self::NoPreload { id } => format!(
-                "there is no preload {id:?} here: it is kept for an hour, by the control plane that was \
-                 asked for it, until that stops"
+                "preload {id:?} not found; its status is kept for an hour, only on the control plane that \
+                 started it, and is lost on a restart"
             ),
             Self::NoNodes { region: Some(region), known } => {
                 let known: Vec<&str> = known.iter().map(Region::as_str).collect();
                 let known = known.join(", ");
                 format!(
-                    "no node of region {region} has a session with this control plane; there are {known}"
+                    "no node in region {region} is connected to this control plane; connected regions: {known}"
                 )
             }
             Self::NoNodes { region: None, .. } => {
-                "no node has a session with this control plane".into()
+                "no node is connected to this control plane".into()
             }
             Self::NoVault { vault } => {
                 format!(
-                    "there is no vault {vault:?} that this key may touch; `wcdn vaults` lists them"
+                    "vault {vault:?} does not exist, or this API key cannot access it; `wcdn vaults` lists \
+                     your vaults"
                 )
             }
             Self::VaultNameReserved { name } => format!(
@@ -164,107 +168,113 @@ impl Refusal {
             ),
             Self::VaultNameTaken { name } => {
                 format!(
-                    "there is a vault {name:?} already, yours or another's; choose another name"
+                    "a vault named {name:?} already exists, possibly for another tenant; choose another name"
                 )
             }
             Self::VaultNotEmpty { files } => format!(
-                "files in the vault: {files}; delete them first, or say that they are to go with it"
+                "the vault is not empty (files: {files}); delete the files first, or delete the vault \
+                 together with its files"
             ),
             Self::VaultChanged { revision } => {
-                format!("the vault has revision {revision} by now; read it, and change it again")
+                format!("the vault was modified and is now at revision {revision}; fetch it again and retry")
             }
             Self::VaultFull { most } => format!(
-                "the vault has no room: all versions in it may have {} together; delete some, or raise that",
+                "the vault's quota of {} for all file versions would be exceeded; delete files, or raise the \
+                 quota",
                 ByteSize::new(*most)
             ),
             Self::RoleMissing { vault, role } => format!(
-                "vault {vault:?} is shared with this key, and this needs the role {role} there; an owner can give it"
+                "this action requires the role {role} in vault {vault:?}; ask an owner of the vault to grant it"
             ),
-            Self::NoMember { key } => format!("the vault is not shared with the key {key:?}"),
+            Self::NoMember { key } => format!("the API key {key:?} is not a member of the vault"),
             Self::MembersFull { what, most } => {
-                format!("the vault would have more than {most} {what}; remove some")
+                format!("the vault would exceed the limit of {most} {what}; remove some first")
             }
             Self::NoInvitation => {
-                "there is no such invitation, or it has ended, or was used up; ask for another one"
+                "the invitation does not exist, has expired or has no uses left; ask for a new invitation"
                     .into()
             }
             Self::SecretChanged { latest } => format!(
-                "the latest keys of the vault are number {latest} by now; read them, and begin again"
+                "the vault's encryption keys changed, and the latest is now number {latest}; fetch the keys \
+                 again and retry"
             ),
             Self::NotEncrypted { vault } => format!(
-                "vault {vault:?} is encrypted, and the file is not; `wcdn upload` encrypts it, or age to the public \
-                 key of the vault"
+                "vault {vault:?} only accepts encrypted files; upload with `wcdn upload`, or use age to \
+                 encrypt the file to the vault's public key"
             ),
-            Self::VaultEncrypted => "each encrypted vault has keys of its own, so files do not move \
-                there or away; download the file, and upload it again"
+            Self::VaultEncrypted => "files cannot be moved into or out of an encrypted vault, because each one has its own keys; \
+                download the file and upload it to the destination"
                 .into(),
             Self::QuiltShared => "the file shares a quilt with other private files, and moving it would \
                 expose them; download it and upload it to the destination instead"
                 .into(),
             Self::NotRetained { name } => {
-                format!("the bytes of {name:?} are no longer on the control plane; upload the file again")
+                format!("the content of {name:?} is no longer on the control plane; upload the file again")
             }
             Self::KeyFull { most } => format!(
-                "the API key has no room: all versions that it uploaded may have {} together; delete some, or raise that",
+                "the API key's upload quota of {} for all file versions would be exceeded; delete files, or \
+                 raise the quota",
                 ByteSize::new(*most)
             ),
             Self::NoFile { file } => format!(
-                "there is no file {file:?} that this key may touch; name its id, or \"vault/name\""
+                "file {file:?} does not exist, or this API key cannot access it; specify a file ID or \
+                 \"vault/name\""
             ),
             Self::FileNameTaken { name } => {
-                format!("there is a file {name:?} in the vault already; choose another name")
+                format!("a file named {name:?} already exists in the vault; choose another name")
             }
             Self::FileChanged { revision } => {
-                format!("the file has revision {revision} by now; read it, and change it again")
+                format!("the file was modified and is now at revision {revision}; fetch it again and retry")
             }
             Self::NoRule { rule } => {
-                format!("there is no rule {rule:?}; `wcdn alerts rules` lists them")
+                format!("alert rule {rule:?} not found; `wcdn alerts rules` lists the rules")
             }
             Self::NoChannel { channel } => {
-                format!("there is no channel {channel:?}; `wcdn alerts channels` lists them")
+                format!("alert channel {channel:?} not found; `wcdn alerts channels` lists the channels")
             }
-            Self::NoSilence => "there is no such silence, or it has ended".into(),
-            Self::NoNode { node } => format!("there is no node {node:?}; `wcdn nodes` lists them"),
+            Self::NoSilence => "the silence does not exist, or has expired".into(),
+            Self::NoNode { node } => format!("node {node:?} not found; `wcdn nodes` lists the nodes"),
             Self::NodeNotLost { node, state } => format!(
                 "node {node:?} is {state} and may still be serving; stop it, or wait until `wcdn nodes` shows it \
                  as lost"
             ),
             Self::NoVersion { number } => format!("the file has no version {number}"),
-            Self::NoFiles => "no stored file is like that; nothing was removed".into(),
+            Self::NoFiles => "no stored file matches the filter; nothing was purged".into(),
             Self::NoImport { id } => {
                 format!(
-                    "there is no import {id:?}, or a later one of the same account took its place"
+                    "import {id:?} does not exist, or was replaced by a later import of the same account"
                 )
             }
-            Self::NoContent { id } => format!("Walrus has nothing under the id {id}"),
+            Self::NoContent { id } => format!("{id} was not found on Walrus"),
             Self::NoSource { id } => {
-                format!("nobody tells now whether Walrus has {id}; send it again")
+                format!("cannot check whether {id} exists on Walrus, because no edge or aggregator responded; try again")
             }
             Self::NoCopy => {
-                "nobody knows what else these bytes are called: they were not uploaded here, or Walrus \
-                does not have them as a blob of their own"
+                "no matching blob ID or CID is known: the content was not uploaded here, or is not stored on \
+                 Walrus as a separate blob"
                     .into()
             }
             Self::FileTooLarge { most } => {
-                format!("the file is too large; the most is {}", ByteSize::new(*most))
+                format!("the file is too large; the maximum is {}", ByteSize::new(*most))
             }
             Self::MediaRefused { media } => {
-                format!("by its content or its name the file is {media}, which is not taken here")
+                format!("the file type {media}, detected from the file's content or name, is not allowed")
             }
-            Self::Infected { found } => format!("the scanner found {found:?} in the file"),
+            Self::Infected { found } => format!("the virus scanner found {found:?} in the file"),
             Self::Unscannable { finding } => format!(
                 "the file cannot be scanned for viruses because it exceeds a scanner limit ({finding}); \
                 if it is an archive, upload its contents separately"
             ),
             Self::TooLargeToScan { most } => {
-                format!("the file is too large for the virus scanner; the most is {}", ByteSize::new(*most))
+                format!("the file is too large for the virus scanner; the maximum is {}", ByteSize::new(*most))
             }
             Self::ScannerFailed => {
-                "the virus scanner does not answer, and nothing is taken without it; try again"
+                "the virus scanner is not responding, and uploads must be scanned; try again"
                     .into()
             }
             Self::TuskyFailed => {
-                "the Tusky endpoint cannot be reached, or broke off; `wcdn origins` tells how it does"
+                "the Tusky endpoint is unreachable or dropped the connection; check its health with `wcdn \
+                 origins`"
                     .into()
             }
             Self::SpoolFull => {
@@ -272,43 +282,44 @@ impl Refusal {
                  delete failed ones (`wcdn files retry`), or raise uploads.max_spool"
                     .into()
             }
-            Self::NoUpload => "there is no such upload; begin it anew".into(),
-            Self::UploadExpired => "nothing came for too long; begin the upload anew".into(),
-            Self::UploadOffset { offset } => format!("the upload goes on at byte {offset}"),
-            Self::UploadBusy => "somebody else writes to this upload; try again".into(),
+            Self::NoUpload => "upload not found; start a new upload".into(),
+            Self::UploadExpired => "the upload expired after being idle for too long; start a new upload".into(),
+            Self::UploadOffset { offset } => format!("the offset does not match; resume the upload at byte {offset}"),
+            Self::UploadBusy => "another request is writing to this upload; try again".into(),
             Self::ChecksumDiffers => {
-                "what came is not what the checksum is of; send it again".into()
+                "the received data does not match the checksum; send it again".into()
             }
-            Self::UploadJoined => "the upload was made of others, and takes no bytes".into(),
-            Self::UploadBroken => "the upload broke off, or ended before its end; send it again, or go on \
-                where it stands if it is one that can"
+            Self::UploadJoined => "the upload was concatenated from partial uploads and cannot accept more data".into(),
+            Self::UploadBroken => "the upload was interrupted or incomplete; send it again, or resume it if it is resumable"
                 .into(),
             Self::Unproven { applied, head } => format!(
-                "the node claims to have applied {}:{}, but the log ends at {}:{}, and no frame that \
-                 was signed here proves more; is this the node's control plane, and its store whole?",
+                "the node reports event log position {}:{} without a valid signature, but the log ends at \
+                 {}:{}; check that the node uses the right control plane and that the database has not lost \
+                 data",
                 applied.epoch, applied.seq, head.epoch, head.seq
             ),
             Self::NameTaken { node } => {
-                format!("a later start of node {node:?} has a session; is its name used twice?")
+                format!("a newer instance of node {node:?} is already connected; check that no two nodes have the \
+                    same name")
             }
-            Self::Superseded => "the node has opened another session".into(),
-            Self::EpochRaised => "a new log began; open the session again".into(),
+            Self::Superseded => "the node opened a newer session, which replaces this one".into(),
+            Self::EpochRaised => "a new log epoch started; reconnect".into(),
             Self::AuditRewritten { seq } => format!(
-                "the audit log is not signed: entry {seq} is gone, or another one than this control plane \
-                 saw; it was rewritten, or brought back without its end. Compare an export with a filter or as \
-                 CSV with files that you kept; a control plane that is started again takes it as it is"
+                "cannot sign the audit log: entry {seq} is missing or differs from the one this control plane \
+                 saw, so the log was rewritten or restored from an incomplete backup; compare a filtered or \
+                 CSV export with your earlier exports; a restarted control plane accepts the log as it is"
             ),
             Self::AuditBroken { broken } => format!(
-                "the audit log is not signed: {broken}. Compare it with files that you kept"
+                "cannot sign the audit log: {broken}; compare the log with your earlier exports"
             ),
             Self::AuditForgotten => {
-                "old entries were forgotten while they were exported; export them again".into()
+                "old audit entries reached the end of their retention during the export; run the export again".into()
             }
-            Self::Deadline => "the deadline has passed".into(),
-            Self::Stalled => "the stream was not read".into(),
-            Self::Draining => "the control plane stops; ask another one, or again".into(),
-            Self::StoreFailed => "the store failed; a change may have been written all the same: \
-                the same request under the same idempotency token is safe"
+            Self::Deadline => "the request deadline was exceeded".into(),
+            Self::Stalled => "the stream was closed because the client stopped reading".into(),
+            Self::Draining => "the control plane is shutting down; retry, or use another replica".into(),
+            Self::StoreFailed => "the database request failed, and the change may or may not have been saved; it is safe to retry \
+                with the same idempotency token"
                 .into(),
         }
     }
@@ -322,8 +333,8 @@ fn pinned(Spared { some, count }: &Spared) -> String {
     }
     let colon = if some.is_empty() { "" } else { ": " };
     format!(
-        "nothing was purged, since {count} of the blobs are pinned{colon}{}; unpin them, or purge with force: \
-         then the pins stay, and their bytes are fetched anew",
+        "nothing was purged, because {count} of the blobs are pinned{colon}{}; unpin them, or purge with \
+         force, which keeps the pins and fetches the content again",
         named.join(", ")
     )
 }

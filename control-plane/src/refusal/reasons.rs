@@ -77,8 +77,8 @@ impl From<FileRefused> for Refusal {
             FileRefused::QuiltShared => Self::QuiltShared,
             FileRefused::TooMany { field, most } => {
                 let problem = format!(
-                    "would have more than {most} entries together with those that the file already has; \
-                     upload without new entries, or remove some from the file first"
+                    "would have more than {most} entries, including the file's existing ones; upload without \
+                     new entries, or remove some from the file first"
                 );
                 Self::invalid(field, problem)
             }
@@ -101,14 +101,17 @@ impl From<Forgotten> for Refusal {
 
 impl From<BrokenChain> for Refusal {
     fn from(broken: BrokenChain) -> Self {
-        tracing::error!(error = &broken as &dyn std::error::Error, "audit log is broken");
+        tracing::error!(
+            error = &broken as &dyn std::error::Error,
+            "audit log hash chain is broken"
+        );
         Self::AuditBroken { broken }
     }
 }
 
 impl From<StoreError> for Refusal {
     fn from(error: StoreError) -> Self {
-        tracing::error!(error = &error as &dyn std::error::Error, "store cannot be read");
+        tracing::error!(error = &error as &dyn std::error::Error, "cannot read from the database");
         Self::StoreFailed
     }
 }

@@ -31,23 +31,23 @@ use crate::{
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct AlertsQuery {
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// Also those that have ended.
+    /// Include resolved alerts.
     #[serde(default)]
     #[param(required = false)]
     ended: bool,
 }
 
-/// What is wrong, and what was
+/// List alerts
 ///
-/// The latest first.
+/// Returns alerts, newest first.
 #[utoipa::path(get, path = "/alerts", tag = "alerts", operation_id = "listAlerts",
     params(AlertsQuery), responses((status = 200, body = Page<Alert>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Alert>>, Problem> {
@@ -58,9 +58,9 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Alert>>, Problem> {
     Ok(Json(Page::new(list.alerts, list.next_page_token)))
 }
 
-/// When something is wrong
+/// List alert rules
 ///
-/// Every rule, and all figures that rules may be on.
+/// Returns all alert rules, and the metrics that rules can watch.
 #[utoipa::path(get, path = "/alert-rules", tag = "alerts", operation_id = "listRules",
     responses((status = 200, body = AlertRules)))]
 pub(super) async fn rules(call: ApiCall) -> Result<Json<AlertRules>, Problem> {
@@ -69,9 +69,9 @@ pub(super) async fn rules(call: ApiCall) -> Result<Json<AlertRules>, Problem> {
     Ok(Json(alerts::list_rules(&call.services.alerting, &caller, request).await?.into()))
 }
 
-/// Make a rule
+/// Create or replace an alert rule
 ///
-/// It replaces the one of its name.
+/// Replaces any existing rule with the same name.
 #[utoipa::path(post, path = "/alert-rules", tag = "alerts", operation_id = "setRule",
     request_body = AlertRule, responses((status = 200, body = AlertRule)))]
 pub(super) async fn set_rule(call: ApiCall, body: Body) -> Result<Json<AlertRule>, Problem> {
@@ -81,11 +81,11 @@ pub(super) async fn set_rule(call: ApiCall, body: Body) -> Result<Json<AlertRule
     Ok(Json(set.rule.unwrap_or_default().into()))
 }
 
-/// Forget a rule
+/// Delete an alert rule
 ///
-/// One that came with the program is then as it came.
+/// Deleting a modified built-in rule restores its default settings.
 #[utoipa::path(delete, path = "/alert-rules/{id}", tag = "alerts", operation_id = "deleteRule",
-    params(("id" = String, Path, description = "its name")),
+    params(("id" = String, Path, description = "Alert rule name.")),
     responses((status = 204)))]
 pub(super) async fn delete_rule(call: ApiCall, rule: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteRule).await?;
@@ -94,7 +94,7 @@ pub(super) async fn delete_rule(call: ApiCall, rule: Id) -> Result<StatusCode, P
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Where alerts go
+/// List alert channels
 #[utoipa::path(get, path = "/alert-channels", tag = "alerts", operation_id = "listChannels",
     responses((status = 200, body = Page<AlertChannel>)))]
 pub(super) async fn channels(call: ApiCall) -> Result<Json<Page<AlertChannel>>, Problem> {
@@ -105,9 +105,9 @@ pub(super) async fn channels(call: ApiCall) -> Result<Json<Page<AlertChannel>>, 
     Ok(Json(Page::new(list.channels, String::new())))
 }
 
-/// Have alerts go somewhere
+/// Create or replace an alert channel
 ///
-/// It replaces the channel of its name. What is secret of it is never shown again.
+/// Replaces any existing channel with the same name. Secret settings are never returned.
 #[utoipa::path(post, path = "/alert-channels", tag = "alerts", operation_id = "setChannel",
     request_body = AlertChannel, responses((status = 200, body = AlertChannel)))]
 pub(super) async fn set_channel(call: ApiCall, body: Body) -> Result<Json<AlertChannel>, Problem> {
@@ -118,9 +118,9 @@ pub(super) async fn set_channel(call: ApiCall, body: Body) -> Result<Json<AlertC
     Ok(Json(set.channel.unwrap_or_default().into()))
 }
 
-/// Have alerts no longer go there
+/// Delete an alert channel
 #[utoipa::path(delete, path = "/alert-channels/{id}", tag = "alerts", operation_id = "deleteChannel",
-    params(("id" = String, Path, description = "its name")),
+    params(("id" = String, Path, description = "Alert channel name.")),
     responses((status = 204)))]
 pub(super) async fn delete_channel(call: ApiCall, channel: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteChannel).await?;
@@ -129,11 +129,11 @@ pub(super) async fn delete_channel(call: ApiCall, channel: Id) -> Result<StatusC
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Try a channel
+/// Test an alert channel
 ///
-/// Sends a word by it now, and says what came back.
+/// Sends a test notification to the channel and returns the result.
 #[utoipa::path(post, path = "/alert-channels/{id}/test", tag = "alerts", operation_id = "testChannel",
-    params(("id" = String, Path, description = "its name")),
+    params(("id" = String, Path, description = "Alert channel name.")),
     responses((status = 200, body = TriedChannel)))]
 pub(super) async fn test_channel(
     call: ApiCall,
@@ -145,7 +145,7 @@ pub(super) async fn test_channel(
     Ok(Json(alerts::test_channel(records, alerting, &caller, request).await?.into()))
 }
 
-/// Of what nobody is told
+/// List silences
 #[utoipa::path(get, path = "/silences", tag = "alerts", operation_id = "listSilences",
     responses((status = 200, body = Page<Silence>)))]
 pub(super) async fn silences(call: ApiCall) -> Result<Json<Page<Silence>>, Problem> {
@@ -155,7 +155,9 @@ pub(super) async fn silences(call: ApiCall) -> Result<Json<Page<Silence>>, Probl
     Ok(Json(Page::new(list.silences, String::new())))
 }
 
-/// Tell nobody for a while
+/// Create a silence
+///
+/// Suppresses notifications for matching alerts until the silence expires.
 #[utoipa::path(post, path = "/silences", tag = "alerts", operation_id = "createSilence",
     request_body = NewSilence, responses((status = 200, body = Silence)))]
 pub(super) async fn silence(call: ApiCall, body: Body) -> Result<Json<Silence>, Problem> {
@@ -166,9 +168,9 @@ pub(super) async fn silence(call: ApiCall, body: Body) -> Result<Json<Silence>, 
     Ok(Json(made.silence.unwrap_or_default().into()))
 }
 
-/// End a silence
+/// Delete a silence
 #[utoipa::path(delete, path = "/silences/{id}", tag = "alerts", operation_id = "deleteSilence",
-    params(("id" = String, Path, description = "its id")),
+    params(("id" = String, Path, description = "Silence ID.")),
     responses((status = 204)))]
 pub(super) async fn end_silence(call: ApiCall, silence: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteSilence).await?;
@@ -177,20 +179,23 @@ pub(super) async fn end_silence(call: ApiCall, silence: Id) -> Result<StatusCode
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Have a node take no more viewers
+/// Cordon a node
 ///
-/// It is not ready for balancers, and answers those it has.
+/// The node reports itself as not ready, so load balancers stop sending it traffic. It keeps serving its current
+/// viewers.
 #[utoipa::path(post, path = "/nodes/{id}/cordon", tag = "system", operation_id = "cordonNode",
-    params(("id" = String, Path, description = "its name")),
+    params(("id" = String, Path, description = "Node name.")),
     request_body(content = Option<CordonReason>),
     responses((status = 200, body = Node)))]
 pub(super) async fn cordon(call: ApiCall, node: Id, body: Body) -> Result<Json<Node>, Problem> {
     change_cordon(call, node, body, true).await
 }
 
-/// Have a node take viewers again
+/// Uncordon a node
+///
+/// The node receives traffic from load balancers again.
 #[utoipa::path(post, path = "/nodes/{id}/uncordon", tag = "system", operation_id = "uncordonNode",
-    params(("id" = String, Path, description = "its name")),
+    params(("id" = String, Path, description = "Node name.")),
     request_body(content = Option<CordonReason>),
     responses((status = 200, body = Node)))]
 pub(super) async fn uncordon(call: ApiCall, node: Id, body: Body) -> Result<Json<Node>, Problem> {

@@ -42,13 +42,13 @@ const REPORTED: u32 = 10;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct TrafficQuery {
-    /// From then on; a day before `until` if it is left out.
+    /// Start of the time range, inclusive. Default: one day before `until`.
     #[param(format = DateTime)]
     from: Option<String>,
-    /// Before then; now if it is left out.
+    /// End of the time range, exclusive. Default: now.
     #[param(format = DateTime)]
     until: Option<String>,
-    /// Between two points: "1m", "1h" or "1d"; as a chart needs it if it is left out.
+    /// Interval between data points: "1m", "1h" or "1d". By default the interval is chosen to suit the time range.
     #[serde(default)]
     #[param(required = false)]
     step: String,
@@ -58,19 +58,19 @@ pub(super) struct TrafficQuery {
     #[serde(default)]
     #[param(required = false)]
     node: String,
-    /// Its id or its name.
+    /// Filter by vault ID or name.
     #[serde(default)]
     #[param(required = false)]
     vault: String,
-    /// That of a blob, or of a file of a quilt.
+    /// Filter by blob ID or quilt patch ID.
     #[serde(default)]
     #[param(required = false)]
     content: String,
-    /// The id or the name of an API key.
+    /// Filter by API key ID or name.
     #[serde(default)]
     #[param(required = false)]
     key: String,
-    /// "json", or "csv" for a table of the points.
+    /// Response format: "json", or "csv" for one row per data point.
     #[serde(default = "json")]
     #[param(required = false)]
     format: String,
@@ -81,33 +81,33 @@ pub(super) struct TrafficQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct TopQuery {
-    /// "content"; "name" for files that were asked for by theirs; "vault", "key", "region", "node"; or, from a sample of requests,
-    /// "referrer", "country", "status".
+    /// Dimension to rank: "content", "name" (files requested by name), "vault", "key", "region" or "node". The
+    /// dimensions "referrer", "country" and "status" are based on a sample of requests.
     #[serde(default)]
     #[param(required = true)]
     kind: String,
-    /// From then on; a day before `until` if it is left out.
+    /// Start of the time range, inclusive. Default: one day before `until`.
     #[param(format = DateTime)]
     from: Option<String>,
-    /// Before then; now if it is left out.
+    /// End of the time range, exclusive. Default: now.
     #[param(format = DateTime)]
     until: Option<String>,
     #[serde(default)]
     #[param(required = false)]
     region: String,
-    /// Its id or its name.
+    /// Filter by vault ID or name.
     #[serde(default)]
     #[param(required = false)]
     vault: String,
-    /// "requests" or "bytes".
+    /// Metric to rank by: "requests" or "bytes".
     #[serde(default)]
     #[param(required = false)]
     by: String,
-    /// 20 if it is left out, 1,000 at most.
+    /// Maximum number of results, up to 1,000. Default: 20.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// "json" or "csv".
+    /// Response format: "json" or "csv".
     #[serde(default = "json")]
     #[param(required = false)]
     format: String,
@@ -118,15 +118,15 @@ pub(super) struct TopQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct UsageQuery {
-    /// Such as "2026-12"; the present one if it is left out.
+    /// Month to report, such as "2026-12". Default: the current month.
     #[serde(default)]
     #[param(required = false)]
     month: String,
-    /// Of this owner alone.
+    /// Only include the vaults of this owner (tenant).
     #[serde(default)]
     #[param(required = false)]
     owner: String,
-    /// "json" or "csv".
+    /// Response format: "json" or "csv".
     #[serde(default = "json")]
     #[param(required = false)]
     format: String,
@@ -137,14 +137,15 @@ pub(super) struct UsageQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ReportQuery {
-    /// In UTC; yesterday if it is left out.
+    /// Day to report, in UTC. Default: yesterday.
     #[param(format = Date)]
     day: Option<String>,
 }
 
-/// Requests, hits, bytes and times
+/// Get traffic statistics
 ///
-/// In steps of time, and together. What edges have not told yet is missing: see `completeUntil`.
+/// Returns requests, cache hits, bytes and latency, as a time series and as totals. Data after `completeUntil` may be
+/// incomplete, because some edges have not reported it yet.
 #[utoipa::path(get, path = "/analytics/traffic", tag = "analytics", operation_id = "getTraffic",
     params(TrafficQuery),
     responses((status = 200, content((Traffic = "application/json"), (String = "text/csv")))))]
@@ -173,12 +174,14 @@ fn step(text: &str) -> Result<u64, Problem> {
         return Ok(0);
     }
     match span("step", text)? {
-        0 => Err(Refusal::invalid("step", "is 0; write 1m, 1h or 1d").into()),
+        0 => Err(Refusal::invalid("step", "is 0; use 1m, 1h or 1d").into()),
         step => Ok(step),
     }
 }
 
-/// What was asked for most
+/// List top traffic
+///
+/// Ranks content, files, vaults or another dimension by requests or bytes.
 #[utoipa::path(get, path = "/analytics/top", tag = "analytics", operation_id = "listTop",
     params(TopQuery),
     responses((status = 200, content((Page<Top> = "application/json"), (String = "text/csv")))))]
@@ -209,9 +212,9 @@ pub(super) async fn top(call: ApiCall) -> Result<Response, Problem> {
     Ok(told(is_table, "top", page, |page| Top::table(&page.items)))
 }
 
-/// What each vault took in a month
+/// Get monthly usage per vault
 ///
-/// Exact, once `completeUntil` is beyond the end of the month: invoices may rest on it.
+/// The numbers are exact, and suitable for billing, once `completeUntil` is past the end of the month.
 #[utoipa::path(get, path = "/analytics/usage", tag = "analytics", operation_id = "getUsage",
     params(UsageQuery),
     responses((status = 200, content((MonthlyUsage = "application/json"), (String = "text/csv")))))]
@@ -225,7 +228,7 @@ pub(super) async fn usage(call: ApiCall) -> Result<Response, Problem> {
     Ok(told(is_table, &name, usage, MonthlyUsage::table))
 }
 
-/// A day in a few words
+/// Get a daily traffic report
 #[utoipa::path(get, path = "/analytics/report", tag = "analytics", operation_id = "getDailyReport",
     params(ReportQuery), responses((status = 200, body = DailyReport)))]
 pub(super) async fn report(call: ApiCall) -> Result<Json<DailyReport>, Problem> {
@@ -264,9 +267,9 @@ async fn first(
     Ok(list.top.into_iter().map(Top::from).collect())
 }
 
-/// What edges do just now (server-sent events)
+/// Stream live traffic (server-sent events)
 ///
-/// An event "second" each second. The stream ends as `/live` does.
+/// Sends one "second" event per second. The stream closes under the same conditions as `/live`.
 #[utoipa::path(get, path = "/analytics/live", tag = "analytics", operation_id = "watchTraffic",
     responses((status = 200, content_type = "text/event-stream", body = String)))]
 pub(super) async fn live(call: ApiCall) -> Result<Response, Problem> {

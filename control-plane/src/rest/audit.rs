@@ -24,37 +24,37 @@ use crate::{auth::Operation, calls::audit, refusal::Refusal};
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]
 pub(super) struct AuditQuery {
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// From then on.
+    /// Start of the time range, inclusive.
     #[param(format = DateTime)]
     from: Option<String>,
-    /// Before then.
+    /// End of the time range, exclusive.
     #[param(format = DateTime)]
     until: Option<String>,
-    /// "authentication", "operation" or "system".
+    /// Filter by entry class: "authentication", "operation" or "system".
     #[serde(default)]
     #[param(required = false)]
     class: String,
-    /// Such as "purge"; with a dot at the end, all that begin so: "key.".
+    /// Filter by action, such as "purge". A value with a trailing dot, such as "key.", matches as a prefix.
     #[serde(default)]
     #[param(required = false)]
     action: String,
-    /// "done", "refused" or "failed".
+    /// Filter by outcome: "done", "refused" or "failed".
     #[serde(default)]
     #[param(required = false)]
     outcome: String,
-    /// The id or the name of a key.
+    /// Filter by API key ID or name.
     #[serde(default)]
     #[param(required = false)]
     key: String,
-    /// Of a change, a key, a node.
+    /// Filter by the target of the action, such as a change, an API key or a node.
     #[serde(default)]
     #[param(required = false)]
     target: String,
@@ -68,33 +68,33 @@ pub(super) struct AuditQuery {
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]
 pub(super) struct ExportQuery {
-    /// "jsonl" or "csv".
+    /// Export format: "jsonl" or "csv".
     #[serde(default)]
     #[param(required = false)]
     format: String,
-    /// From then on.
+    /// Start of the time range, inclusive.
     #[param(format = DateTime)]
     from: Option<String>,
-    /// Before then.
+    /// End of the time range, exclusive.
     #[param(format = DateTime)]
     until: Option<String>,
-    /// "authentication", "operation" or "system".
+    /// Filter by entry class: "authentication", "operation" or "system".
     #[serde(default)]
     #[param(required = false)]
     class: String,
-    /// Such as "purge"; with a dot at the end, all that begin so: "key.".
+    /// Filter by action, such as "purge". A value with a trailing dot, such as "key.", matches as a prefix.
     #[serde(default)]
     #[param(required = false)]
     action: String,
-    /// "done", "refused" or "failed".
+    /// Filter by outcome: "done", "refused" or "failed".
     #[serde(default)]
     #[param(required = false)]
     outcome: String,
-    /// The id or the name of a key.
+    /// Filter by API key ID or name.
     #[serde(default)]
     #[param(required = false)]
     key: String,
-    /// Of a change, a key, a node.
+    /// Filter by the target of the action, such as a change, an API key or a node.
     #[serde(default)]
     #[param(required = false)]
     target: String,
@@ -103,7 +103,9 @@ pub(super) struct ExportQuery {
     request_id: String,
 }
 
-/// Who did what, the latest first
+/// List audit log entries
+///
+/// Returns entries, newest first.
 #[utoipa::path(get, path = "/audit", tag = "audit", operation_id = "listAudit", params(AuditQuery),
     responses((status = 200, body = Page<AuditEntry>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<AuditEntry>>, Problem> {
@@ -115,10 +117,10 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<AuditEntry>>, Proble
     Ok(Json(Page::new(list.entries, list.next_page_token)))
 }
 
-/// Who did what, as a file
+/// Export the audit log
 ///
-/// The oldest entry first. As JSON Lines and without a filter it ends with the signed head of the chain, and
-/// `wcdn audit verify` checks it.
+/// Returns entries as a file, oldest first. An unfiltered JSON Lines export ends with the signed head of the hash
+/// chain, so `wcdn audit verify` can verify the file.
 #[utoipa::path(get, path = "/audit/export", tag = "audit", operation_id = "exportAudit",
     params(ExportQuery),
     responses((status = 200, content((String = "application/jsonl"), (String = "text/csv")))))]

@@ -27,7 +27,7 @@ use crate::{
     calls::{blocks, changes},
 };
 
-/// What is withheld
+/// List blocked content
 #[utoipa::path(get, path = "/blocks", tag = "blocks", operation_id = "listBlocks", params(Cursor),
     responses((status = 200, body = Page<Block>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Block>>, Problem> {
@@ -37,11 +37,11 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Block>>, Problem> {
     Ok(Json(Page::new(list.blocks, list.next_page_token)))
 }
 
-/// Withhold an id on every edge
+/// Block content on every edge
 ///
-/// It is answered with 451 from then on, and running responses are cut.
+/// Edges return 451 for the content and abort responses that are in progress.
 #[utoipa::path(put, path = "/blocks/{id}", tag = "blocks", operation_id = "block",
-    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL")),
+    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.")),
     request_body(content = Option<NewBlock>),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response, Problem> {
@@ -55,9 +55,9 @@ pub(super) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response,
     Ok(changed(done.change))
 }
 
-/// Withhold an id no longer
+/// Unblock content
 #[utoipa::path(delete, path = "/blocks/{id}", tag = "blocks", operation_id = "unblock",
-    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL")),
+    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.")),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Unblock).await?;
@@ -74,25 +74,25 @@ pub(super) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> 
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]
 pub(super) struct How {
-    /// For ids of which the list says nothing.
+    /// Reason to record for entries that have no reason in the list.
     #[serde(default)]
     #[param(required = false, max_length = 500)]
     reason: String,
-    /// Only tell what would be done.
+    /// Report the result without blocking anything.
     #[serde(default)]
     #[param(required = false)]
     dry_run: bool,
-    /// Leave damaged lines out. Without it one of them refuses the list, and nothing is done.
+    /// Skip invalid lines. By default, one invalid line rejects the whole list and nothing is blocked.
     #[serde(default)]
     #[param(required = false)]
     lenient: bool,
 }
 
-/// Withhold what a list names
+/// Import a denylist
 ///
-/// A plain list, one id or CID a line, or a compact denylist (IPIP-383). What follows an id on its line is why. Ids
-/// that are withheld already stay as they are: the same list once more changes nothing. Answered with 202 if
-/// anything was changed, one change for each 10,000 ids; with 200 if there was nothing to.
+/// Accepts a plain list with one ID or CID per line, or a compact denylist (IPIP-383). Text after an ID is recorded as
+/// the reason. IDs that are already blocked are unchanged, so importing a list twice is safe. Returns 202 with one
+/// change per 10,000 IDs, or 200 if nothing changed.
 #[utoipa::path(post, path = "/blocks/import", tag = "blocks", operation_id = "importBlocks",
     params(How),
     request_body(content = Denylist, content_type = "text/plain"),

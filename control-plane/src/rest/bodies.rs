@@ -33,7 +33,7 @@ pub(super) struct BodyShare(Arc<Mutex<Option<OwnedSemaphorePermit>>>);
 
 /// There is no room for more.
 #[derive(Debug, thiserror::Error)]
-#[error("there is no room for more bodies of requests")]
+#[error("the memory limit for request bodies has been reached")]
 pub(super) struct BudgetSpent;
 
 /// A body that is let in as far as there is room.

@@ -36,8 +36,8 @@ const WAIT: Duration = Duration::from_secs(25);
 /// What is left to answer within `limits.call_timeout`, if nothing settles.
 const ANSWER: Duration = Duration::from_secs(1);
 
-/// What is to be removed from every edge: `ids`, `all`, or the content of files, all versions of those that match
-/// everything that is said of them.
+/// Content to purge from every edge. Set `ids`, `all` or file filters. File filters purge all versions of the files
+/// that match every filter.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub(super) struct Invalidation {
@@ -45,28 +45,28 @@ pub(super) struct Invalidation {
     /// purges its whole quilt.
     #[schema(example = json!(["AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc"]))]
     ids: Option<Vec<String>>,
-    /// Everything instead.
+    /// Purge all cached content.
     all: Option<bool>,
-    /// Also what is pinned. Pins stay, and their bytes are fetched anew.
+    /// Also purge pinned content. The pins are kept, and edges fetch the content again.
     force: bool,
-    /// Files of this vault, by its id or its name.
+    /// Purge files in this vault (ID or name).
     vault: Option<String>,
-    /// Files in vaults of this owner.
+    /// Purge files in the vaults of this owner (tenant).
     owner: Option<String>,
-    /// Files that have this tag, or whose vault has it.
+    /// Purge files that have this tag, or whose vault has this tag.
     tag: Option<String>,
-    /// Files whose names begin so.
+    /// Purge files whose names start with this prefix.
     prefix: Option<String>,
-    /// Files whose names look so: "*" stands for any characters, "?" for one.
+    /// Purge files whose names match this pattern. "*" matches any characters, and "?" matches one character.
     pattern: Option<String>,
-    /// Only tell how many blobs it would be.
+    /// Count the matching blobs without purging them.
     dry_run: bool,
 }
 
-/// How much a purge would remove.
+/// The result of a purge dry run.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Matched {
-    /// Blobs.
+    /// Number of blobs that would be purged.
     matched: u64,
 }
 
@@ -75,19 +75,19 @@ pub(super) struct Matched {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Wait {
-    /// Until it is settled, at most so long, such as `2s`; 25 s at most, and a second less than
+    /// Maximum time to wait until no node is pending, such as `2s`. Limited to 25 seconds, and to one second less than
     /// `limits.call_timeout`.
     #[param(value_type = Option<String>, example = "2s")]
     pub(super) wait: Option<Span>,
 }
 
-/// Remove bytes from every edge
+/// Purge content from every edge
 ///
-/// Answered once it is in the log; the purge's receipt tells which node has applied it. A purge of many files that takes
-/// longer than 20 seconds returns `running: true` and continues in the background.
+/// Returns once the purge is written to the event log. The purge's receipt shows which nodes have applied it. A purge
+/// of many files that takes longer than 20 seconds returns `running: true` and continues in the background.
 #[utoipa::path(post, path = "/invalidate", tag = "cache", operation_id = "purge",
     request_body = Invalidation,
-    responses((status = 200, body = Matched, description = "it was only asked how many blobs it would be"),
+    responses((status = 200, body = Matched, description = "Dry run: the number of blobs that would be purged."),
         (status = 202, body = Purged, headers(("location" = String)))))]
 pub(super) async fn invalidate(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Purge).await?;
@@ -106,9 +106,9 @@ pub(super) async fn invalidate(call: ApiCall, body: Body) -> Result<Response, Pr
     purge_these(&call, &caller, request).await
 }
 
-/// Remove one blob from every edge
+/// Purge one blob from every edge
 #[utoipa::path(delete, path = "/cache/{id}", tag = "cache", operation_id = "purgeOne",
-    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL"), Force),
+    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL."), Force),
     responses((status = 202, body = Purged, headers(("location" = String)))))]
 pub(super) async fn forget(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let (caller, Force { force }) = call.admit_asking(Operation::Purge).await?;
@@ -121,7 +121,7 @@ pub(super) async fn forget(call: ApiCall, id: Id) -> Result<Response, Problem> {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Force {
-    /// Also if it is pinned.
+    /// Purge the content even if it is pinned.
     #[serde(default)]
     #[param(required = false)]
     force: bool,
@@ -148,19 +148,21 @@ pub(super) fn purged(done: admin::PurgeResponse) -> Response {
     (StatusCode::ACCEPTED, [(LOCATION, location)], Json(response)).into_response()
 }
 
-/// Which node has applied a purge
+/// Get a purge receipt
+///
+/// Shows which nodes have applied the purge.
 #[utoipa::path(get, path = "/purges/{id}", tag = "cache", operation_id = "getPurge",
-    params(("id" = String, Path, description = "of the purge"), Wait),
+    params(("id" = String, Path, description = "Purge ID."), Wait),
     responses((status = 200, body = Receipt)))]
 pub(super) async fn purge(call: ApiCall, id: Id) -> Result<Json<Receipt>, Problem> {
     receipt(call, id).await
 }
 
-/// Which node has applied a change
+/// Get a change receipt
 ///
-/// Of any kind: a purge, a block, a pin, other origins, a key.
+/// Shows which nodes have applied a change, such as a purge, block, pin, origin update or API key update.
 #[utoipa::path(get, path = "/changes/{id}", tag = "cache", operation_id = "getReceipt",
-    params(("id" = String, Path, description = "of the change"), Wait),
+    params(("id" = String, Path, description = "Change ID."), Wait),
     responses((status = 200, body = Receipt)))]
 pub(super) async fn change(call: ApiCall, id: Id) -> Result<Json<Receipt>, Problem> {
     receipt(call, id).await
@@ -201,17 +203,19 @@ pub(super) fn patience(asked: Option<Span>, call_timeout: Span) -> Duration {
     asked.map_or(Duration::ZERO, Span::duration).min(most)
 }
 
-/// What is known of a blob
+/// Get the cache status of a blob
 #[utoipa::path(get, path = "/blobs/{id}", tag = "blobs", operation_id = "getBlob",
-    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL")),
+    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.")),
     responses((status = 200, body = Blob)))]
 pub(super) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
     Ok(Json(explained(call, id).await?.into()))
 }
 
-/// What every live node holds of a blob, and why
+/// Inspect a blob on every live node
+///
+/// Shows whether each node has the blob cached, blocked or pinned.
 #[utoipa::path(get, path = "/blobs/{id}/explain", tag = "blobs", operation_id = "explain",
-    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, an IPFS CID, or a percent-encoded URL, including a named or signed URL")),
+    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.")),
     responses((status = 200, body = Explanation)))]
 pub(super) async fn explain(call: ApiCall, id: Id) -> Result<Json<Explanation>, Problem> {
     Ok(Json(explained(call, id).await?.into()))

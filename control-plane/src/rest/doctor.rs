@@ -8,12 +8,13 @@ use wcdn_proto::pb::admin::v1 as admin;
 use super::{error::Problem, read, request::ApiCall};
 use crate::{auth::Operation, calls::doctor, services::Services};
 
-/// Options for a run of the checks.
+/// Options for the deployment checks.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schema(example = json!({}))]
 pub(super) struct DiagnoseRequest {
-    /// ID of the blob to read, at most 16 MiB. Defaults to `health.known_blob`, or to the public network's test blob.
+    /// ID of the blob to use for the read check, at most 16 MiB. Defaults to `health.known_blob`, or to the public
+    /// network's test blob.
     #[serde(default)]
     blob_id: String,
 }
@@ -35,9 +36,9 @@ struct Check {
     /// The node, region or origin that was checked; null for the whole deployment.
     subject: Option<String>,
     status: CheckStatus,
-    /// What the check found.
+    /// Description of the check's result.
     message: String,
-    /// What the operator should do; null when the check passed.
+    /// Suggested fix for the operator. Null if the check passed.
     next_step: Option<String>,
 }
 

@@ -47,7 +47,7 @@ pub(crate) enum Problem {
     Packed,
 }
 
-/// Codes that only HTTP has, with their status; `docs/errors.md` lists them for callers.
+/// Codes that only HTTP has, with their status; `docs/reference/errors.md` lists them for callers.
 pub(super) const OWN: [(&str, StatusCode); 9] = [
     ("PATH_UNKNOWN", StatusCode::NOT_FOUND),
     ("METHOD_NOT_ALLOWED", StatusCode::METHOD_NOT_ALLOWED),
@@ -60,46 +60,46 @@ pub(super) const OWN: [(&str, StatusCode); 9] = [
     ("UPGRADE_REQUIRED", StatusCode::UPGRADE_REQUIRED),
 ];
 
-/// A problem as it is told (RFC 9457), with what every error of WCDN has.
+/// An error response in the problem details format (RFC 9457), extended with an `error` object.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ProblemDocument {
-    /// Where the code is explained.
+    /// URL of the documentation for the error code.
     #[serde(rename = "type")]
     #[schema(rename = "type", example = "/docs/errors#SCOPE_MISSING")]
     kind: String,
-    /// The name of the status.
+    /// Name of the HTTP status.
     title: String,
     status: u16,
-    /// What is wrong, and the remedy.
+    /// Description of the error and how to fix it.
     detail: String,
-    /// The path that was asked for.
+    /// Path of the request.
     instance: String,
     error: ErrorBody,
 }
 
-/// What every error of WCDN has.
+/// The error details that all WCDN errors share.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct ErrorBody {
-    /// Stable.
+    /// Stable, machine-readable error code.
     #[schema(example = "SCOPE_MISSING")]
     code: String,
-    /// For people.
+    /// Human-readable error message.
     message: String,
-    /// By which the request is found in logs.
+    /// Request ID, for finding the request in logs.
     request_id: String,
-    /// The fields that are wrong.
+    /// The invalid fields of the request.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     fields: Vec<FieldProblem>,
 }
 
-/// A field that is wrong.
+/// An invalid field of a request.
 #[derive(Debug, Serialize, ToSchema)]
 struct FieldProblem {
     #[schema(example = "ids[3]")]
     field: String,
-    /// The value, and the remedy.
+    /// Description of the invalid value and how to fix it.
     problem: String,
 }
 
@@ -213,24 +213,23 @@ impl Problem {
                 Refusal::Invalid { violations: told.to_vec() }.message()
             }
             Self::Refused(refusal) => refusal.message(),
-            Self::NoPath => "nothing is at this path; /docs shows what there is".into(),
-            Self::Method => "this path does not take this method; see the header Allow".into(),
+            Self::NoPath => "path not found; see /docs for the API reference".into(),
+            Self::Method => "method not allowed for this path; see the Allow header".into(),
             Self::MediaType { wanted } => {
-                format!("the body is of another kind: send content-type: {wanted}")
+                format!("unsupported content type; send content-type: {wanted}")
             }
-            Self::TooLarge { most } => format!("the body is too large; the most is {most} bytes"),
-            Self::Broken => "the body broke off".into(),
+            Self::TooLarge { most } => format!("the request body is too large; the maximum is {most} bytes"),
+            Self::Broken => "the request body was interrupted; send the request again".into(),
             Self::PreconditionMissing => {
-                "send the header If-Match with the ETag of what you read, so that \
-                nothing is overwritten unseen; \"*\" overwrites whatever is there"
+                "the If-Match header is required to prevent lost updates; send the resource's ETag, or \"*\" \
+                 to overwrite any revision"
                     .into()
             }
             Self::PreconditionFailed { message } => message.clone(),
-            Self::Overdue => "it took too long; try again".into(),
-            Self::NoSocket => "a WebSocket begins here, by HTTP/1.1; without one ask for \
-                /api/v1/live"
+            Self::Overdue => "the request timed out; try again".into(),
+            Self::NoSocket => "this path requires a WebSocket upgrade over HTTP/1.1; for server-sent events, use /api/v1/live"
                 .into(),
-            Self::Packed => "the body must not be packed: send no Content-Encoding".into(),
+            Self::Packed => "compressed request bodies are not supported; omit Content-Encoding".into(),
         }
     }
 

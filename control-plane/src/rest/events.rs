@@ -45,7 +45,7 @@ const PROTOCOL: u16 = 1_002;
 /// How long it may take to say why there are no more.
 const LAST_WORD: Duration = Duration::from_secs(1);
 
-/// An event of the log.
+/// An entry in the event log.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct LogEvent {
@@ -53,16 +53,16 @@ pub(super) struct LogEvent {
     position: Option<String>,
     #[schema(format = DateTime)]
     committed_at: Option<String>,
-    /// "purge", "block", "unblock", "pin", "unpin", "origins", "key", "certified", "names", "barrier" or "unknown"; of
-    /// a stream's first message "begin".
+    /// Event type: "purge", "block", "unblock", "pin", "unpin", "origins", "key", "certified", "names", "barrier" or
+    /// "unknown". The first message of a stream has the type "begin".
     #[schema(example = "purge")]
     kind: &'static str,
-    /// Whether it is of everything.
+    /// Whether the event applies to all content.
     all: bool,
     ids: Vec<String>,
-    /// Of the origin pool.
+    /// Revision of the origin pool, for an "origins" event.
     revision: Option<u64>,
-    /// The id of an API key.
+    /// ID of the API key, for a "key" event.
     key: Option<String>,
 }
 
@@ -71,15 +71,15 @@ pub(super) struct LogEvent {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct EventsQuery {
-    /// Those after this position, `epoch:seq`; the oldest that there are if it is left out.
+    /// Return events after this log position (`epoch:seq`). Default: start at the oldest retained event.
     #[serde(default)]
     #[param(required = false)]
     after: String,
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
@@ -90,14 +90,14 @@ pub(super) struct EventsQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct After {
-    /// Events after this position, `epoch:seq`; only those that come if it is left out. `Last-Event-ID` has
-    /// the same meaning, and comes before it.
+    /// Stream events after this log position (`epoch:seq`). Default: only new events. The `Last-Event-ID` header takes
+    /// precedence.
     #[serde(default)]
     #[param(required = false)]
     after: String,
 }
 
-/// Events of the log
+/// List events
 #[utoipa::path(get, path = "/events", tag = "events", operation_id = "listEvents",
     params(EventsQuery), responses((status = 200, body = Page<LogEvent>)))]
 pub(super) async fn page(call: ApiCall) -> Result<Json<Page<LogEvent>>, Problem> {
@@ -105,7 +105,7 @@ pub(super) async fn page(call: ApiCall) -> Result<Json<Page<LogEvent>>, Problem>
         call.admit_asking(Operation::TailEvents).await?;
     let after = match (after.is_empty(), cursor.is_empty()) {
         (false, false) => {
-            return Err(Refusal::invalid("cursor", "cannot stand beside after").into());
+            return Err(Refusal::invalid("cursor", "cannot be combined with after").into());
         }
         (false, true) => Some(parse("after", &after)?),
         (true, false) => Some(decoded(&cursor)?),
@@ -124,13 +124,13 @@ pub(super) async fn page(call: ApiCall) -> Result<Json<Page<LogEvent>>, Problem>
     Ok(Json(Page::new(events, next)))
 }
 
-/// Events as they come (server-sent events)
+/// Stream events (server-sent events)
 ///
-/// Each has its position as `id`: whoever connects again with `Last-Event-ID` misses none. The first, "begin",
-/// has the position that the others follow. The stream ends, with an event "end" that says why, when the control
-/// plane stops, the key ends, nothing is read, or a new log begins.
+/// Each event's `id` is its log position. Reconnect with `Last-Event-ID` to resume without missing events. The first
+/// event, "begin", gives the starting position. The stream closes when the control plane shuts down, the API key
+/// expires or is revoked, the client stops reading, or a new log epoch starts. A final "end" event gives the reason.
 #[utoipa::path(get, path = "/live", tag = "events", operation_id = "liveEvents",
-    params(After, ("Last-Event-ID" = Option<String>, Header, description = "the last position that is known")),
+    params(After, ("Last-Event-ID" = Option<String>, Header, description = "Log position of the last event received. The stream resumes after this position.")),
     responses((status = 200, content_type = "text/event-stream", body = String)))]
 pub(super) async fn live(call: ApiCall) -> Result<Response, Problem> {
     let (caller, after) = call.admit_asking(Operation::TailEvents).await?;
@@ -179,14 +179,15 @@ fn events(
     })
 }
 
-/// Events as they come (WebSocket)
+/// Stream events (WebSocket)
 ///
-/// Each is a text message of the same JSON that `/live` has, "begin" first. The key is sent as a header;
-/// browsers, which cannot, use `/live` with `fetch`. It is closed with a code of an error as the reason: 1001
-/// if the control plane stops, 1008 if the key has ended, 1013 if nothing is read, or else 4000 and the status
-/// of the error.
+/// Each event is a text message with the same JSON as `/live`, starting with "begin". Send the API key in a header.
+/// Browsers cannot set WebSocket headers, so they must use `/live` with `fetch`.
+///
+/// The close reason is an error code. The close code is 1001 if the control plane shuts down, 1008 if the API key is no
+/// longer valid, 1013 if the client stops reading, and otherwise 4000 plus the HTTP status of the error.
 #[utoipa::path(get, path = "/ws", tag = "events", operation_id = "socketEvents", params(After),
-    responses((status = 101, description = "a WebSocket begins")))]
+    responses((status = 101, description = "The connection was upgraded to a WebSocket.")))]
 pub(super) async fn socket(call: ApiCall) -> Result<Response, Problem> {
     let (caller, after) = call.admit_asking(Operation::TailEvents).await?;
     let mut head = call.head.clone();
@@ -282,7 +283,8 @@ fn parse(field: &str, text: &str) -> Result<Position, Problem> {
     };
     let parts = text.split_once(':').and_then(|(epoch, seq)| Some((number(epoch)?, number(seq)?)));
     let shown: String = text.chars().take(60).collect();
-    let problem = format!("is {shown:?}; a position is epoch:seq, such as 1764000000000:42");
+    let problem =
+        format!("is {shown:?}; expected a log position as epoch:seq, such as 1764000000000:42");
     let (epoch, seq) = parts.ok_or_else(|| Refusal::invalid(field, problem))?;
     Ok(Position { epoch, seq })
 }
@@ -295,7 +297,8 @@ fn decoded(cursor: &str) -> Result<Position, Problem> {
     let bytes =
         URL_SAFE_NO_PAD.decode(cursor).ok().and_then(|bytes| <[u8; 16]>::try_from(bytes).ok());
     let number = bytes.map(u128::from_be_bytes);
-    let number = number.ok_or_else(|| Refusal::invalid("cursor", "is none of this list"))?;
+    let number =
+        number.ok_or_else(|| Refusal::invalid("cursor", "is not a valid cursor for this list"))?;
     let half = |number: u128| u64::try_from(number & u128::from(u64::MAX)).unwrap_or(0);
     Ok(Position { epoch: half(number >> 64), seq: half(number) })
 }

@@ -192,7 +192,7 @@ impl Sample {
         }
         for (name, value, is_file) in &fields {
             let value = match is_file {
-                true => format!("new File([\"its bytes\"], {})", json!(value)),
+                true => format!("new File([\"file content\"], {})", json!(value)),
                 false => json!(value).to_string(),
             };
             put(&mut text, format_args!("form.append({}, {value});\n", json!(name)));

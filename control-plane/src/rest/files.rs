@@ -50,42 +50,43 @@ const TRIES: usize = 5;
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]
 pub(super) struct FilesQuery {
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// The id or the name of a vault; all that the key may touch if it is left out.
+    /// Filter by vault ID or name. Default: all vaults that the API key can access.
     #[serde(default)]
     #[param(required = false)]
     vault: String,
-    /// What names begin with.
+    /// Only return files whose names start with this prefix.
     #[serde(default)]
     #[param(required = false)]
     prefix: String,
-    /// What names have in them, in upper or lower case.
+    /// Only return files whose names contain this text (case-insensitive).
     #[serde(default)]
     #[param(required = false)]
     q: String,
     #[serde(default)]
     #[param(required = false)]
     tag: String,
-    /// What one of their versions is: the id of a blob or of a quilt's file. That of a quilt finds all that are in it.
+    /// Only return files that have a version with this blob ID or quilt patch ID. A quilt's blob ID matches all files
+    /// in that quilt.
     #[serde(default)]
     #[param(required = false)]
     blob_id: String,
-    /// Those in the trash instead.
+    /// List the files in the trash instead of the active files.
     #[serde(default)]
     #[param(required = false)]
     trashed: bool,
 }
 
-/// Files
+/// List files
 ///
-/// In the order of vaults and names.
+/// Returns files sorted by vault and name.
 #[utoipa::path(get, path = "/files", tag = "files", operation_id = "listFiles", params(FilesQuery),
     responses((status = 200, body = Page<File>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<File>>, Problem> {
@@ -105,9 +106,11 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<File>>, Problem> {
     Ok(Json(Page::new(list.files, list.next_page_token)))
 }
 
-/// One file, with where it is served from
+/// Get a file
+///
+/// Returns the file's details, current version and URLs.
 #[utoipa::path(get, path = "/files/{id}", tag = "files", operation_id = "getFile",
-    params(("id" = String, Path, description = "its id, or vault/name with %2F for each slash"), Wait),
+    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F."), Wait),
     responses((status = 200, body = File, headers(("etag" = String)))))]
 pub(super) async fn get(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let (caller, Wait { wait }) = call.admit_asking(Operation::GetFile).await?;
@@ -149,12 +152,13 @@ async fn settled(
     Ok(file)
 }
 
-/// Change a file's name, vault, tags or metadata
+/// Update a file
 ///
-/// Fields that are left out stay as they are (RFC 7396). The receipt of `change` tells which edge knows the new name.
+/// Changes the file's name, vault, tags or metadata. Omitted fields are unchanged (RFC 7396). The receipt of the
+/// returned `change` shows which edges have applied the new name.
 #[utoipa::path(patch, path = "/files/{id}", tag = "files", operation_id = "updateFile",
-    params(("id" = String, Path, description = "its id, or vault/name with %2F for each slash"),
-        ("If-Match" = String, Header, description = "the ETag of what is changed, several, or *")),
+    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F."),
+        ("If-Match" = String, Header, description = "ETag of the file, a list of ETags, or * for any revision.")),
     request_body = FilePatch,
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(super) async fn update(call: ApiCall, file: Id, body: Body) -> Result<Response, Problem> {
@@ -188,12 +192,13 @@ async fn patched(
     Ok(files::update(records, intake, view, caller, request).await?)
 }
 
-/// Delete a file with all its versions, for good
+/// Delete a file permanently
 ///
-/// What nothing else refers to is removed from every edge; the receipt tells which node has done so.
+/// Deletes all versions of the file. Content that nothing else references is purged from every edge, and the receipt
+/// shows which nodes have applied the purge.
 #[utoipa::path(delete, path = "/files/{id}", tag = "files", operation_id = "deleteFile",
-    params(("id" = String, Path, description = "its id, or vault/name with %2F for each slash"),
-        ("If-Match" = Option<String>, Header, description = "the ETag of what is deleted, several, or *")),
+    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F."),
+        ("If-Match" = Option<String>, Header, description = "ETag of the file, a list of ETags, or * for any revision.")),
     responses((status = 202, body = Purged, headers(("location" = String)))))]
 pub(super) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::DeleteFiles).await?;
@@ -207,9 +212,11 @@ pub(super) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem>
     Ok(purged(admin::PurgeResponse { change: Some(change), matched: 0 }))
 }
 
-/// What a file was, the latest first
+/// List the versions of a file
+///
+/// Returns versions, newest first.
 #[utoipa::path(get, path = "/files/{id}/versions", tag = "files", operation_id = "listVersions",
-    params(("id" = String, Path, description = "its id, or vault/name with %2F for each slash"), Cursor),
+    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F."), Cursor),
     responses((status = 200, body = Page<Version>)))]
 pub(super) async fn versions(call: ApiCall, file: Id) -> Result<Json<Page<Version>>, Problem> {
     let (caller, Cursor { cursor, limit }) = call.admit_asking(Operation::ListVersions).await?;
@@ -220,9 +227,11 @@ pub(super) async fn versions(call: ApiCall, file: Id) -> Result<Json<Page<Versio
     Ok(Json(Page::new(list.versions, list.next_page_token)))
 }
 
-/// Make a version the one that the file is
+/// Set the current version of a file
+///
+/// Rolls the file back, or forward, to one of its existing versions.
 #[utoipa::path(put, path = "/files/{id}/current", tag = "files", operation_id = "useVersion",
-    params(("id" = String, Path, description = "its id, or vault/name with %2F for each slash")),
+    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F.")),
     request_body = VersionChoice,
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(super) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<Response, Problem> {
@@ -235,11 +244,11 @@ pub(super) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
     Ok(changed(file.unwrap_or_default(), change))
 }
 
-/// Put a file into the trash
+/// Move a file to the trash
 ///
-/// It can be restored until it is deleted: after 30 days it is.
+/// The file can be restored for 30 days, and is then deleted permanently.
 #[utoipa::path(post, path = "/files/{id}/trash", tag = "files", operation_id = "trashFile",
-    params(("id" = String, Path, description = "its id, or vault/name with %2F for each slash")),
+    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F.")),
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(super) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::TrashFiles).await?;
@@ -249,9 +258,9 @@ pub(super) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> 
     moved(&call, &caller, file, done.results, done.change).await
 }
 
-/// Take a file out of the trash
+/// Restore a file from the trash
 #[utoipa::path(post, path = "/files/{id}/restore", tag = "files", operation_id = "restoreFile",
-    params(("id" = String, Path, description = "its id")),
+    params(("id" = String, Path, description = "File ID.")),
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(super) async fn restore(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::RestoreFiles).await?;
@@ -261,7 +270,9 @@ pub(super) async fn restore(call: ApiCall, file: Id) -> Result<Response, Problem
     moved(&call, &caller, file, done.results, done.change).await
 }
 
-/// Put files into the trash, each if it can be
+/// Move multiple files to the trash
+///
+/// Each file succeeds or fails independently.
 #[utoipa::path(post, path = "/files/trash", tag = "files", operation_id = "trashFiles",
     request_body = FileList, responses((status = 200, body = FileResults)))]
 pub(super) async fn trash_many(call: ApiCall, body: Body) -> Result<Json<FileResults>, Problem> {
@@ -271,7 +282,9 @@ pub(super) async fn trash_many(call: ApiCall, body: Body) -> Result<Json<FileRes
     Ok(Json(files::trash(&call.services.records, &caller, request).await?.into()))
 }
 
-/// Take files out of the trash, each if it can be
+/// Restore multiple files from the trash
+///
+/// Each file succeeds or fails independently.
 #[utoipa::path(post, path = "/files/restore", tag = "files", operation_id = "restoreFiles",
     request_body = FileList, responses((status = 200, body = FileResults)))]
 pub(super) async fn restore_many(call: ApiCall, body: Body) -> Result<Json<FileResults>, Problem> {
@@ -281,9 +294,9 @@ pub(super) async fn restore_many(call: ApiCall, body: Body) -> Result<Json<FileR
     Ok(Json(files::restore(&call.services.records, &caller, request).await?.into()))
 }
 
-/// Delete files with all their versions, for good
+/// Delete multiple files permanently
 ///
-/// Answered with 202 if any was deleted, and with 200 if there was none of them.
+/// Deletes all versions of the files. Returns 202 if any file was deleted, and 200 otherwise.
 #[utoipa::path(post, path = "/files/delete", tag = "files", operation_id = "deleteFiles",
     request_body = FileList,
     responses((status = 200, body = DeletedFiles),

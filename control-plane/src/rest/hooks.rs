@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{auth::Operation, calls::hooks};
 
-/// Every hook
+/// List purge hooks
 #[utoipa::path(get, path = "/hooks", tag = "hooks", operation_id = "listHooks",
     responses((status = 200, body = Page<Hook>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Hook>>, Problem> {
@@ -29,10 +29,11 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Hook>>, Problem> {
     Ok(Json(Page::new(list.hooks, String::new())))
 }
 
-/// Make a hook
+/// Create a purge hook
 ///
-/// Whoever knows its path and its secret may purge, and nothing else: `POST` there what `/invalidate` takes,
-/// signed as Standard Webhooks have it. Both are in the answer, and nowhere else.
+/// A purge hook is a URL that lets another system purge content without an API key. To purge, `POST` the same body as
+/// for `/invalidate` to the hook's path, with a Standard Webhooks signature. The path and the signing secret are only
+/// returned in this response.
 #[utoipa::path(post, path = "/hooks", tag = "hooks", operation_id = "createHook",
     request_body = NewHook,
     responses((status = 201, body = MadeHook)))]
@@ -47,9 +48,9 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     Ok((StatusCode::CREATED, Json(response)).into_response())
 }
 
-/// End a hook
+/// Delete a purge hook
 #[utoipa::path(delete, path = "/hooks/{id}", tag = "hooks", operation_id = "deleteHook",
-    params(("id" = String, Path, description = "its id or its name")),
+    params(("id" = String, Path, description = "Purge hook ID or name.")),
     responses((status = 204)))]
 pub(super) async fn delete(call: ApiCall, id: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteHook).await?;

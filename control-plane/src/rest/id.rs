@@ -31,7 +31,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Id {
             context.names_one();
         }
         let read = Path::<String>::from_request_parts(head, state).await;
-        let wrong = |_| Refusal::invalid("id", "is no UTF-8 where it is percent-encoded").into();
+        let wrong = |_| Refusal::invalid("id", "is not valid percent-encoded UTF-8").into();
         Ok(Self(read.map(|Path(id)| id).map_err(wrong)))
     }
 }

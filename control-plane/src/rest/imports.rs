@@ -28,23 +28,23 @@ use crate::{auth::Operation, calls::imports, refusal::Refusal};
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ImportFilesQuery {
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// Only those that are "left", "linked", "copied", "known" or "failed".
+    /// Filter by import result: "left", "linked", "copied", "known" or "failed".
     #[serde(default)]
     #[param(required = false)]
     result: String,
 }
 
-/// Imports of accounts
+/// List account imports
 ///
-/// The latest of each account, the one first that began last.
+/// Returns the latest import of each account, newest first.
 #[utoipa::path(get, path = "/imports", tag = "imports", operation_id = "listImports",
     responses((status = 200, body = Page<Import>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Import>>, Problem> {
@@ -53,10 +53,10 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Import>>, Problem> {
     Ok(Json(Page::new(list.imports, String::new())))
 }
 
-/// Import an account
+/// Start an account import
 ///
-/// Its vaults, folders and files come over in the background. If an import of the account is under way, it is that one. What came
-/// before comes no second time.
+/// Imports the account's vaults, folders and files in the background. If an import of the account is already running,
+/// returns that import. Files that were imported earlier are skipped.
 #[utoipa::path(post, path = "/imports", tag = "imports", operation_id = "beginImport",
     request_body = NewImport,
     responses((status = 202, body = Import, headers(("location" = String)))))]
@@ -70,9 +70,9 @@ pub(super) async fn begin(call: ApiCall, body: Body) -> Result<Response, Problem
     Ok((StatusCode::ACCEPTED, location, Json(import)).into_response())
 }
 
-/// How far an import is
+/// Get the progress of an import
 #[utoipa::path(get, path = "/imports/{id}", tag = "imports", operation_id = "getImport",
-    params(("id" = String, Path, description = "the id of the import")),
+    params(("id" = String, Path, description = "Import ID.")),
     responses((status = 200, body = Import)))]
 pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Import>, Problem> {
     let caller = call.admit(Operation::GetImport).await?;
@@ -83,9 +83,9 @@ pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Import>, Problem> 
 
 /// Stop an import
 ///
-/// What came stays. Another import goes on where this one was.
+/// Files that were already imported are kept. A new import resumes where this one stopped.
 #[utoipa::path(delete, path = "/imports/{id}", tag = "imports", operation_id = "stopImport",
-    params(("id" = String, Path, description = "the id of the import")),
+    params(("id" = String, Path, description = "Import ID.")),
     responses((status = 200, body = Import)))]
 pub(super) async fn stop(call: ApiCall, id: Id) -> Result<Json<Import>, Problem> {
     let caller = call.admit(Operation::StopImport).await?;
@@ -94,9 +94,11 @@ pub(super) async fn stop(call: ApiCall, id: Id) -> Result<Json<Import>, Problem>
     Ok(Json(told.import.unwrap_or_default().into()))
 }
 
-/// What becomes of each file of an account
+/// List the files of an import
+///
+/// Returns the import result of each file in the account.
 #[utoipa::path(get, path = "/imports/{id}/files", tag = "imports", operation_id = "listImportFiles",
-    params(("id" = String, Path, description = "the id of the import"), ImportFilesQuery),
+    params(("id" = String, Path, description = "Import ID."), ImportFilesQuery),
     responses((status = 200, body = Page<ImportFile>)))]
 pub(super) async fn files(call: ApiCall, id: Id) -> Result<Json<Page<ImportFile>>, Problem> {
     let (caller, query) = call.admit_asking::<ImportFilesQuery>(Operation::ListImportFiles).await?;
@@ -107,7 +109,7 @@ pub(super) async fn files(call: ApiCall, id: Id) -> Result<Json<Page<ImportFile>
             .filter(|it| *it != ImportOutcome::Unspecified)
             .ok_or_else(|| {
                 let shown: String = query.result.chars().take(40).collect();
-                let problem = format!("is {shown:?}; it is left, linked, copied, known or failed");
+                let problem = format!("is {shown:?}; use left, linked, copied, known or failed");
                 Refusal::invalid("result", problem)
             })?,
     };
@@ -121,9 +123,10 @@ pub(super) async fn files(call: ApiCall, id: Id) -> Result<Json<Page<ImportFile>
     Ok(Json(Page::new(list.files, list.next_page_token)))
 }
 
-/// Add files that Walrus has
+/// Import files that are already on Walrus
 ///
-/// None of their bytes is moved. A name that is there gets another version.
+/// Adds existing blobs to a vault without copying their content. If a file name already exists, the file gets a new
+/// version.
 #[utoipa::path(post, path = "/imports/files", tag = "imports", operation_id = "importFiles",
     request_body = LinkList,
     responses((status = 200, body = ListedResults)))]

@@ -41,21 +41,21 @@ const TRIES: usize = 5;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct KeysQuery {
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// Also those that are revoked or have expired.
+    /// Include revoked and expired API keys.
     #[serde(default)]
     #[param(required = false)]
     ended: bool,
 }
 
-/// Every key
+/// List API keys
 #[utoipa::path(get, path = "/keys", tag = "keys", operation_id = "listKeys", params(KeysQuery),
     responses((status = 200, body = Page<Key>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Key>>, Problem> {
@@ -66,9 +66,9 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Key>>, Problem> {
     Ok(Json(Page::new(list.keys, list.next_page_token)))
 }
 
-/// Make a key
+/// Create an API key
 ///
-/// Its text is in the answer, and nowhere else.
+/// The key's secret is only returned in this response.
 #[utoipa::path(post, path = "/keys", tag = "keys", operation_id = "createKey",
     request_body = NewKey,
     responses((status = 201, body = MadeKey, headers(("location" = String), ("etag" = String)))))]
@@ -88,10 +88,10 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     Ok((StatusCode::CREATED, [(LOCATION, location), (ETAG, tag)], Json(response)).into_response())
 }
 
-/// One key
+/// Get an API key
 #[utoipa::path(get, path = "/keys/{id}", tag = "keys", operation_id = "getKey",
-    params(("id" = String, Path, description = "its id or its name"),
-        ("If-None-Match" = Option<String>, Header, description = "the ETag of what is known already")),
+    params(("id" = String, Path, description = "API key ID or name."),
+        ("If-None-Match" = Option<String>, Header, description = "ETag from an earlier response. Returns 304 if the API key is unchanged.")),
     responses((status = 200, body = Key, headers(("etag" = String)))))]
 pub(super) async fn get(call: ApiCall, key: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetKey).await?;
@@ -107,12 +107,12 @@ pub(super) async fn get(call: ApiCall, key: Id) -> Result<Response, Problem> {
     Ok(tags::unless_known(&call.head.headers, key.revision, Json(key)))
 }
 
-/// Change what a key may do
+/// Update an API key
 ///
-/// Fields that are left out stay as they are (RFC 7396).
+/// Omitted fields are unchanged (RFC 7396).
 #[utoipa::path(patch, path = "/keys/{id}", tag = "keys", operation_id = "updateKey",
-    params(("id" = String, Path, description = "its id or its name"),
-        ("If-Match" = String, Header, description = "the ETag of what is changed, several, or *")),
+    params(("id" = String, Path, description = "API key ID or name."),
+        ("If-Match" = String, Header, description = "ETag of the API key, a list of ETags, or * for any revision.")),
     request_body = KeyPatch,
     responses((status = 200, body = Key, headers(("etag" = String)))))]
 pub(super) async fn update(call: ApiCall, key: Id, body: Body) -> Result<Response, Problem> {
@@ -156,12 +156,13 @@ async fn patched(
     Ok(response.key.unwrap_or_default())
 }
 
-/// End a key, everywhere and for good
+/// Revoke an API key
 ///
-/// Its hooks end with it. Keys that it made go on, and so do alert channels that lead where it said; both are named.
+/// Permanently disables the key and its purge hooks on all nodes. API keys that this key created stay valid, and alert
+/// channels whose destination it set stay active. The response lists both.
 #[utoipa::path(delete, path = "/keys/{id}", tag = "keys", operation_id = "revokeKey",
-    params(("id" = String, Path, description = "its id or its name"), Reason,
-        ("If-Match" = Option<String>, Header, description = "the ETag of what is changed, several, or *")),
+    params(("id" = String, Path, description = "API key ID or name."), Reason,
+        ("If-Match" = Option<String>, Header, description = "ETag of the API key, a list of ETags, or * for any revision.")),
     responses((status = 202, body = Revoked, headers(("location" = String)))))]
 pub(super) async fn revoke(call: ApiCall, key: Id) -> Result<Response, Problem> {
     let (caller, Reason { reason }) = call.admit_asking(Operation::RevokeKey).await?;
@@ -185,18 +186,18 @@ pub(super) async fn revoke(call: ApiCall, key: Id) -> Result<Response, Problem> 
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Reason {
-    /// For people who read the audit log.
+    /// Reason for the revocation, recorded in the audit log.
     #[serde(default)]
     #[param(required = false)]
     reason: String,
 }
 
-/// Give a key another text
+/// Rotate an API key
 ///
-/// The one before is good for some time more. The new one is in the answer, and nowhere else.
+/// Issues a new secret, which is only returned in this response. The previous secret stays valid for a grace period.
 #[utoipa::path(post, path = "/keys/{id}/rotate", tag = "keys", operation_id = "rotateKey",
-    params(("id" = String, Path, description = "its id or its name"),
-        ("If-Match" = Option<String>, Header, description = "the ETag of what is changed, several, or *")),
+    params(("id" = String, Path, description = "API key ID or name."),
+        ("If-Match" = Option<String>, Header, description = "ETag of the API key, a list of ETags, or * for any revision.")),
     request_body(content = Option<Rotation>),
     responses((status = 200, body = MadeKey, headers(("etag" = String)))))]
 pub(super) async fn rotate(call: ApiCall, key: Id, body: Body) -> Result<Response, Problem> {
@@ -215,7 +216,9 @@ pub(super) async fn rotate(call: ApiCall, key: Id, body: Body) -> Result<Respons
     Ok(([(ETAG, tag)], Json(MadeKey { id, key: made.text, about })).into_response())
 }
 
-/// The key that this request carries
+/// Get the current API key
+///
+/// Returns the API key that authenticated this request.
 #[utoipa::path(get, path = "/me", tag = "keys", operation_id = "getCaller",
     responses((status = 200, body = Me)))]
 pub(super) async fn me(call: ApiCall) -> Result<Json<Me>, Problem> {
@@ -225,7 +228,8 @@ pub(super) async fn me(call: ApiCall) -> Result<Json<Me>, Problem> {
 
 /// Sign in
 ///
-/// The dashboard asks so when somebody gives it a key, and the audit log has it as `key.sign_in`. Other calls need the key as ever.
+/// Verifies the API key and records `key.sign_in` in the audit log. The dashboard calls this endpoint when a user
+/// enters a key. No session is created: later requests must still send the key.
 #[utoipa::path(post, path = "/sign-in", tag = "keys", operation_id = "signIn",
     responses((status = 200, body = Me)))]
 pub(super) async fn sign_in(call: ApiCall) -> Result<Json<Me>, Problem> {

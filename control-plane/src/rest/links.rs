@@ -18,10 +18,13 @@ use super::{
 };
 use crate::{auth::Operation, calls::links, services::Services};
 
-/// Make a link to a file or a folder
+/// Create a signed URL
 ///
-/// Whoever has it gets what it names from any edge, without a key, until it ends. It is kept nowhere: it ends at its time, or when the
-/// vault's links are withdrawn. Who may not withdraw them makes links for a day at most, and for no longer than they may read the vault.
+/// Anyone with the URL can download the file or folder from any edge, without an API key. The URL is not stored, and is
+/// valid until it expires or the vault's signed URLs are revoked.
+///
+/// An API key that cannot revoke signed URLs can only create URLs that expire within 24 hours, and no later than its
+/// own access to the vault.
 #[utoipa::path(post, path = "/links", tag = "links", operation_id = "createLink",
     request_body = NewLink,
     responses((status = 200, body = Link)))]
@@ -33,11 +36,12 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Json<Link>, Prob
     Ok(Json(made.into()))
 }
 
-/// The secret by which programs sign links of a vault
+/// Get a vault's URL signing secret
 ///
-/// Whoever has it makes links to everything in the vault, until these are withdrawn.
+/// Use the secret to create signed URLs in your own code. Anyone with the secret can sign URLs for every file in the
+/// vault, until the vault's signed URLs are revoked.
 #[utoipa::path(get, path = "/vaults/{id}/link-secret", tag = "links", operation_id = "getLinkSecret",
-    params(("id" = String, Path, description = "the id or the name of the vault")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     responses((status = 200, body = LinkSecret)))]
 pub(super) async fn secret(call: ApiCall, vault: Id) -> Result<Json<LinkSecret>, Problem> {
     let caller = call.admit(Operation::GetLinkSecret).await?;
@@ -46,11 +50,12 @@ pub(super) async fn secret(call: ApiCall, vault: Id) -> Result<Json<LinkSecret>,
     Ok(Json(links::secret(records, access, &caller, request).await?.into()))
 }
 
-/// Withdraw the links of a vault
+/// Revoke a vault's signed URLs
 ///
-/// Those to come are signed under another key, by another secret. Those that there are end at once, or after a while.
+/// Rotates the vault's signing secret. Existing signed URLs stop working immediately, or after an optional grace
+/// period.
 #[utoipa::path(post, path = "/vaults/{id}/link-key/rotate", tag = "links", operation_id = "rotateLinkKey",
-    params(("id" = String, Path, description = "the id or the name of the vault")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     request_body(content = Option<LinkRotation>),
     responses((status = 202, body = RotatedLinks, headers(("location" = String)))))]
 pub(super) async fn rotate(call: ApiCall, vault: Id, body: Body) -> Result<Response, Problem> {

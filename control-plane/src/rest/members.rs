@@ -25,9 +25,9 @@ use super::{
 };
 use crate::{auth::Operation, calls::members};
 
-/// Whom a vault is shared with
+/// List vault members
 #[utoipa::path(get, path = "/vaults/{id}/members", tag = "vaults", operation_id = "listMembers",
-    params(("id" = String, Path, description = "the id or the name of the vault")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     responses((status = 200, body = Page<Member>)))]
 pub(super) async fn list(call: ApiCall, vault: Id) -> Result<Json<Page<Member>>, Problem> {
     let caller = call.admit(Operation::ListMembers).await?;
@@ -36,11 +36,11 @@ pub(super) async fn list(call: ApiCall, vault: Id) -> Result<Json<Page<Member>>,
     Ok(Json(Page::new(list.members, String::new())))
 }
 
-/// Share a vault with a key
+/// Add or update a vault member
 ///
-/// Or change as what, if it is a member already.
+/// Shares the vault with an API key. If the key is already a member, updates its role.
 #[utoipa::path(post, path = "/vaults/{id}/members", tag = "vaults", operation_id = "setMember",
-    params(("id" = String, Path, description = "the id or the name of the vault")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     request_body = NewMember,
     responses((status = 200, body = Member)))]
 pub(super) async fn set(call: ApiCall, vault: Id, body: Body) -> Result<Json<Member>, Problem> {
@@ -56,19 +56,20 @@ pub(super) async fn set(call: ApiCall, vault: Id, body: Body) -> Result<Json<Mem
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct MemberQuery {
-    /// The id or the name of the key.
+    /// ID or name of the member's API key.
     #[serde(default)]
     key: String,
 }
 
-/// Share a vault no longer with a key
+/// Remove a vault member
 ///
-/// It counts at once, and ends invitations that the key made or accepted. What the member has got until then it has; of an encrypted
-/// vault the keys, too: give that new ones.
+/// Takes effect immediately, and cancels the invitations that the member created or accepted. The member keeps anything
+/// already downloaded, including the keys of an encrypted vault, so rotate those keys afterwards.
 ///
-/// A member of any role can leave by naming its own key, which only requires `files:read`. Removing another key requires `files:write`.
+/// A member of any role can leave by specifying its own API key, which only requires `files:read`. Removing another
+/// member requires `files:write`.
 #[utoipa::path(delete, path = "/vaults/{id}/members", tag = "vaults", operation_id = "removeMember",
-    params(("id" = String, Path, description = "the id or the name of the vault"), MemberQuery),
+    params(("id" = String, Path, description = "Vault ID or name."), MemberQuery),
     responses((status = 204)))]
 pub(super) async fn remove(call: ApiCall, vault: Id) -> Result<StatusCode, Problem> {
     let (caller, MemberQuery { key }) = call.admit_asking(Operation::RemoveMember).await?;
@@ -77,9 +78,9 @@ pub(super) async fn remove(call: ApiCall, vault: Id) -> Result<StatusCode, Probl
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Invitations to a vault that can be accepted
+/// List a vault's open invitations
 #[utoipa::path(get, path = "/vaults/{id}/invitations", tag = "vaults", operation_id = "listInvitations",
-    params(("id" = String, Path, description = "the id or the name of the vault")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     responses((status = 200, body = Page<Invitation>)))]
 pub(super) async fn invitations(
     call: ApiCall,
@@ -91,11 +92,12 @@ pub(super) async fn invitations(
     Ok(Json(Page::new(list.invitations, String::new())))
 }
 
-/// Invite others to a vault
+/// Create a vault invitation
 ///
-/// A key that accepts the code becomes a member. The code is in the answer, and nowhere else.
+/// An API key that accepts the invitation code becomes a member of the vault. The code is only returned in this
+/// response.
 #[utoipa::path(post, path = "/vaults/{id}/invitations", tag = "vaults", operation_id = "createInvitation",
-    params(("id" = String, Path, description = "the id or the name of the vault")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     request_body = NewInvitation,
     responses((status = 201, body = MadeInvitation)))]
 pub(super) async fn invite(call: ApiCall, vault: Id, body: Body) -> Result<Response, Problem> {
@@ -111,14 +113,14 @@ pub(super) async fn invite(call: ApiCall, vault: Id, body: Body) -> Result<Respo
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct InvitationQuery {
-    /// Its id.
+    /// Invitation ID.
     #[serde(default)]
     invitation: String,
 }
 
-/// Take an invitation back
+/// Revoke a vault invitation
 #[utoipa::path(delete, path = "/vaults/{id}/invitations", tag = "vaults", operation_id = "deleteInvitation",
-    params(("id" = String, Path, description = "the id or the name of the vault"), InvitationQuery),
+    params(("id" = String, Path, description = "Vault ID or name."), InvitationQuery),
     responses((status = 204)))]
 pub(super) async fn uninvite(call: ApiCall, vault: Id) -> Result<StatusCode, Problem> {
     let (caller, InvitationQuery { invitation }) =
@@ -128,11 +130,11 @@ pub(super) async fn uninvite(call: ApiCall, vault: Id) -> Result<StatusCode, Pro
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Accept an invitation
+/// Accept a vault invitation
 ///
-/// To accept the same again changes nothing.
+/// Accepting the same invitation again has no effect.
 #[utoipa::path(post, path = "/invitations/{id}", tag = "vaults", operation_id = "acceptInvitation",
-    params(("id" = String, Path, description = "its code")),
+    params(("id" = String, Path, description = "Invitation code.")),
     request_body(content = Option<Acceptance>),
     responses((status = 200, body = Joined)))]
 pub(super) async fn accept(call: ApiCall, code: Id, body: Body) -> Result<Json<Joined>, Problem> {
@@ -148,18 +150,18 @@ pub(super) async fn accept(call: ApiCall, code: Id, body: Body) -> Result<Json<J
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct SecretsQuery {
-    /// The public key that they are sealed to.
+    /// Return the copies of the private keys that are encrypted to this public key.
     #[serde(default)]
     #[param(required = false)]
     recipient: String,
 }
 
-/// Keys of an encrypted vault
+/// List a vault's encryption keys
 ///
-/// The latest first: files are encrypted to that one. None, if the vault is not encrypted. A key without `files:read` is told the
-/// public halves of the latest, and nothing else.
+/// Returns key pairs, newest first. New files are encrypted to the newest key. The list is empty if the vault is not
+/// encrypted. An API key without `files:read` only receives the public keys of the newest entry.
 #[utoipa::path(get, path = "/vaults/{id}/secrets", tag = "vaults", operation_id = "listVaultSecrets",
-    params(("id" = String, Path, description = "the id or the name of the vault"), SecretsQuery),
+    params(("id" = String, Path, description = "Vault ID or name."), SecretsQuery),
     responses((status = 200, body = Page<Secret>)))]
 pub(super) async fn secrets(call: ApiCall, vault: Id) -> Result<Json<Page<Secret>>, Problem> {
     let (caller, SecretsQuery { recipient }) =
@@ -169,11 +171,11 @@ pub(super) async fn secrets(call: ApiCall, vault: Id) -> Result<Json<Page<Secret
     Ok(Json(Page::new(list.secrets, String::new())))
 }
 
-/// Give an encrypted vault new keys
+/// Add an encryption key to a vault
 ///
-/// Files that are there stay as they are, with the keys that they were encrypted to.
+/// Existing files are not re-encrypted, and still use their original keys.
 #[utoipa::path(post, path = "/vaults/{id}/secrets", tag = "vaults", operation_id = "addVaultSecret",
-    params(("id" = String, Path, description = "the id or the name of the vault")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     request_body = NewSecret,
     responses((status = 201, body = Secret)))]
 pub(super) async fn add_secret(call: ApiCall, vault: Id, body: Body) -> Result<Response, Problem> {
@@ -185,11 +187,12 @@ pub(super) async fn add_secret(call: ApiCall, vault: Id, body: Body) -> Result<R
     Ok((StatusCode::CREATED, Json(secret)).into_response())
 }
 
-/// Seal keys of a vault to others
+/// Share a vault's encryption keys
 ///
-/// An owner with `files:write` may replace copies that there are. Any other member adds those for its own public key.
+/// Stores copies of the vault's private keys, each encrypted to a recipient's public key. An owner with `files:write`
+/// can replace existing copies. Other members can only add copies for their own public key.
 #[utoipa::path(put, path = "/vaults/{id}/secrets", tag = "vaults", operation_id = "sealVaultSecrets",
-    params(("id" = String, Path, description = "the id or the name of the vault")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     request_body = Copies,
     responses((status = 204)))]
 pub(super) async fn seal_secrets(

@@ -22,11 +22,11 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use wcdn_proto::{Position, pb::event::v1 as event};
 
-/// A page of a list.
+/// One page of a paginated list.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Page<T> {
     pub(super) items: Vec<T>,
-    /// What to send as `cursor` for the next page; null on the last one.
+    /// Value to send as `cursor` to get the next page. Null on the last page.
     pub(super) next: Option<String>,
 }
 

@@ -142,11 +142,13 @@ impl Form {
         while let Next::Bytes(bytes) = self.next().await? {
             text.extend_from_slice(&bytes);
             if text.len() > MAX_TEXT {
-                let problem = format!("has more than {MAX_TEXT} bytes; a file needs a file name");
+                let problem = format!(
+                    "is larger than {MAX_TEXT} bytes; to send it as a file, give the part a filename"
+                );
                 return Err(Refusal::invalid(name, problem));
             }
         }
-        String::from_utf8(text).map_err(|_| Refusal::invalid(name, "is no UTF-8"))
+        String::from_utf8(text).map_err(|_| Refusal::invalid(name, "is not valid UTF-8"))
     }
 
     /// Whatever comes next but [`Next::More`].
@@ -252,17 +254,20 @@ impl Parser {
                 Ok(Some(Place::Head))
             }
             None if self.held.len() <= MAX_HEAD => Ok(None),
-            _ => Err(Malformed("is no form: a line break is missing behind a boundary")),
+            _ => Err(Malformed(
+                "is not a valid multipart form: a line break is missing after a boundary",
+            )),
         }
     }
 }
 
-const LONG_HEAD: Malformed = Malformed("has a part whose head is too long");
+const LONG_HEAD: Malformed = Malformed("has a part whose headers are too long");
 
 /// What the head of a part says.
 fn part(head: &[u8]) -> Result<FormPart, Malformed> {
-    let head = std::str::from_utf8(head)
-        .map_err(|_| Malformed("has a part whose head is no UTF-8, as names of files must be"))?;
+    let head = std::str::from_utf8(head).map_err(|_| {
+        Malformed("has a part whose headers are not valid UTF-8; file names must be UTF-8")
+    })?;
     let value = |wanted: &str| {
         head.split("\r\n").find_map(|line| {
             let (name, value) = line.split_once(':')?;

@@ -35,24 +35,24 @@ pub(super) const FOR_EVERYBODY: [&str; 1] = ["health"];
 
 /// What a status means, where nothing else is said.
 const MEANINGS: [(&str, &str); 18] = [
-    ("304", "it is what If-None-Match names"),
-    ("400", "the request makes no sense; each wrong field is named"),
-    ("401", "there is no key, or it is not good"),
-    ("403", "the key may not do this"),
-    ("404", "there is nothing of this name"),
-    ("409", "it cannot be done as things are"),
-    ("410", "it is no longer kept: the log begins later, or the time of the upload is over"),
-    ("412", "it is another revision by now"),
-    ("413", "the body is too large"),
-    ("415", "the body is of another kind, or packed"),
-    ("422", "the virus scanner found malware, or could not scan the file"),
-    ("423", "another request writes to the upload"),
-    ("426", "no WebSocket is asked for"),
-    ("428", "If-Match is missing"),
-    ("429", "more than the minute's requests; see Retry-After"),
-    ("503", "it cannot be done now; see Retry-After"),
-    ("504", "it took too long"),
-    ("507", "there is no room for more uploads"),
+    ("304", "The resource still matches If-None-Match."),
+    ("400", "The request is invalid. The response lists each invalid field."),
+    ("401", "The API key is missing or invalid."),
+    ("403", "The API key does not have permission for this operation."),
+    ("404", "The resource was not found."),
+    ("409", "The request conflicts with the current state of the resource."),
+    ("410", "The events are no longer in the event log, or the upload has expired."),
+    ("412", "The resource was modified and no longer matches If-Match."),
+    ("413", "The request body is too large."),
+    ("415", "The request body has an unsupported content type or is compressed."),
+    ("422", "The virus scanner found malware, or could not scan the file."),
+    ("423", "Another request is writing to the upload."),
+    ("426", "The request is not a WebSocket upgrade."),
+    ("428", "The If-Match header is missing."),
+    ("429", "The rate limit was exceeded. See the Retry-After header."),
+    ("503", "The service is temporarily unavailable. See the Retry-After header."),
+    ("504", "The request timed out."),
+    ("507", "The disk queue for pending uploads is full."),
 ];
 
 /// What every call may be answered, and what every call with a key.
@@ -150,12 +150,12 @@ pub(super) fn about() -> OpenApi {
         .title("WCDN control plane")
         .version(env!("CARGO_PKG_VERSION"))
         .description(Some(
-            "What must be true on every edge: what is removed, withheld and kept ready; where blobs come \
-             from; which files there are; who may say so.\n\nEvery call but `/health` needs an API key, as \
-             `X-API-Key` or as `Authorization: Bearer …`. Times are RFC 3339, positions of the log `epoch:seq`. \
-             Lists come in pages: send `next` as `cursor`. A change under an `Idempotency-Key` is made once, \
-             however often it is sent. Errors are `application/problem+json`; `/docs/errors` explains every \
-             code.",
+            "Manage a WCDN network: upload files, purge, block and pin content, and configure origins and API \
+             keys.\n\nEvery endpoint except `/health` requires an API key, sent as `X-API-Key` or as \
+             `Authorization: Bearer …`. Timestamps use RFC 3339, and event log positions have the form \
+             `epoch:seq`. Lists are paginated: send a response's `next` value as `cursor` to get the next \
+             page. Retrying a change with the same `Idempotency-Key` applies it only once. Errors use \
+             `application/problem+json`, and `/docs/errors` explains every error code.",
         ))
         .contact(Some(ContactBuilder::new().name(Some("WCDN")).build()))
         .build();
@@ -233,12 +233,9 @@ fn statuses(id: &str, is_open: bool, has_body: bool) -> Vec<&'static str> {
 /// A response needs words.
 fn describe(response: &mut Value) {
     if response["description"].as_str().is_none_or(str::is_empty) {
-        response["description"] = json!("as it should be");
+        response["description"] = json!("The request succeeded.");
     }
 }
-
-/// What ids look like: of a blob, 43 digits of base64url in canonical form; of a file of a quilt, 50.
-const CONTENT: &str = "^[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048](B[A-Za-z0-9_-]{5}[AQgw])?$";
 
 /// Parameters that have one of a few words. The audit filters are not among them: an unknown value matches no entry.
 const WORDS: [(&str, &[&str]); 4] = [
@@ -269,11 +266,6 @@ fn tell_patterns(call: &mut Value) {
     let id = call["operationId"].clone();
     let parameters = call.get_mut("parameters").and_then(Value::as_array_mut);
     for parameter in parameters.into_iter().flatten() {
-        let is_content =
-            parameter["description"].as_str().is_some_and(|text| text.starts_with("a blob id"));
-        if is_content {
-            parameter["schema"]["pattern"] = json!(CONTENT);
-        }
         let own = WORDS_OF.iter().find(|(of, name, _)| id == *of && parameter["name"] == *name);
         let shared = || WORDS.iter().find(|(name, _)| parameter["name"] == *name);
         let words = own.map(|(_, _, words)| words).or_else(|| shared().map(|(_, words)| words));
@@ -297,7 +289,7 @@ fn tell_scopes(id: &str, call: &mut Value) {
         return;
     }
     let before = call["description"].as_str().unwrap_or_default();
-    let needs = format!("Needs the scope {}.", scopes.join(" or "));
+    let needs = format!("Requires the scope {}.", scopes.join(" or "));
     let description = if before.is_empty() { needs } else { format!("{before}\n\n{needs}") };
     call["description"] = json!(description);
     call["x-scopes"] = json!(operation.scopes().iter().map(|it| it.as_str()).collect::<Vec<_>>());
@@ -322,7 +314,7 @@ fn is_changing(method: &str, id: &str) -> bool {
 fn add_idempotency_key(call: &mut Value) {
     let parameter = json!({
         "name": "Idempotency-Key", "in": "header", "required": false,
-        "description": "the same request under the same key is one change",
+        "description": "Unique value that makes retries safe. Requests with the same value are applied only once.",
         "schema": {"type": "string", "maxLength": 128},
     });
     match call.get_mut("parameters").and_then(Value::as_array_mut) {

@@ -26,9 +26,11 @@ use crate::{
     refusal::Refusal,
 };
 
-/// The origins of every edge
+/// Get the origin pool
+///
+/// Returns the origins that all edges fetch content from.
 #[utoipa::path(get, path = "/origins", tag = "origins", operation_id = "getOrigins",
-    params(("If-None-Match" = Option<String>, Header, description = "the ETag of what is known already")),
+    params(("If-None-Match" = Option<String>, Header, description = "ETag from an earlier response. Returns 304 if the origin pool is unchanged.")),
     responses((status = 200, body = Pool, headers(("etag" = String)))))]
 pub(super) async fn get(call: ApiCall) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetOrigins).await?;
@@ -37,9 +39,9 @@ pub(super) async fn get(call: ApiCall) -> Result<Response, Problem> {
     Ok(tags::unless_known(&call.head.headers, pool.revision, Json(pool)))
 }
 
-/// Replace the origins of every edge
+/// Replace the origin pool
 #[utoipa::path(put, path = "/origins", tag = "origins", operation_id = "setOrigins",
-    params(("If-Match" = String, Header, description = "the ETag of what is replaced, several, or *")),
+    params(("If-Match" = String, Header, description = "ETag of the origin pool, a list of ETags, or * for any revision.")),
     request_body = NewPool,
     responses((status = 200, body = SetPool, headers(("etag" = String)))))]
 pub(super) async fn set(call: ApiCall, body: Body) -> Result<Response, Problem> {
@@ -65,29 +67,29 @@ pub(super) async fn set(call: ApiCall, body: Body) -> Result<Response, Problem> 
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct HealthQuery {
-    /// Of this name; of all if it is left out.
+    /// Only return the origin with this name. Default: all origins.
     #[serde(default)]
     #[param(required = false)]
     name: String,
-    /// "aggregator" or "publisher"; both if it is left out.
+    /// Filter by origin type: "aggregator" or "publisher". Default: both.
     #[serde(default)]
     #[param(required = false)]
     kind: String,
-    /// Only the healthy.
+    /// Only return healthy origins.
     #[serde(default)]
     #[param(required = false)]
     healthy: bool,
-    /// So many, those with the highest score first; 0 for all.
+    /// Return only this many origins, highest health score first. 0 returns all origins.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     best: Limit,
-    /// Without probes, strip, regions and changes.
+    /// Omit the probe results, 24-hour history, per-region data and state changes.
     #[serde(default)]
     #[param(required = false)]
     brief: bool,
 }
 
-/// How origins and publishers are doing, and why
+/// Get the health of origins and publishers
 #[utoipa::path(get, path = "/origins/health", tag = "origins", operation_id = "getOriginHealth",
     params(HealthQuery), responses((status = 200, body = OriginsHealth)))]
 pub(super) async fn health(call: ApiCall) -> Result<Json<OriginsHealth>, Problem> {
@@ -110,7 +112,7 @@ pub(super) async fn health(call: ApiCall) -> Result<Json<OriginsHealth>, Problem
     ))
 }
 
-/// Ask origins now
+/// Probe origins now
 #[utoipa::path(post, path = "/origins/probe", tag = "origins", operation_id = "probeOrigins",
     request_body(content = Option<ProbeRequest>),
     responses((status = 200, body = Probed)))]
@@ -132,7 +134,7 @@ pub(super) async fn probe(call: ApiCall, body: Body) -> Result<Json<Probed>, Pro
     Ok(Json(Probed { items }))
 }
 
-/// Bring the origins up to date with the list of public operators
+/// Refresh the origin pool from the public operator list
 #[utoipa::path(post, path = "/origins/refresh", tag = "origins", operation_id = "refreshOrigins",
     request_body = RefreshRequest,
     responses((status = 200, body = Refreshed)))]

@@ -27,21 +27,21 @@ use crate::{
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct PinsQuery {
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// Only those that are "requested", "filling", "held", "degraded" or "over_budget".
+    /// Filter by pin state: "requested", "filling", "held", "degraded" or "over_budget".
     #[serde(default)]
     #[param(required = false)]
     state: String,
 }
 
-/// What is pinned, and how far it is
+/// List pins
 #[utoipa::path(get, path = "/pins", tag = "pins", operation_id = "listPins", params(PinsQuery),
     responses((status = 200, body = Page<Pin>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Pin>>, Problem> {
@@ -53,9 +53,8 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Pin>>, Problem> {
             .filter(|it| *it != PinState::Unspecified)
             .ok_or_else(|| {
                 let shown: String = query.state.chars().take(40).collect();
-                let problem = format!(
-                    "is {shown:?}; it is requested, filling, held, degraded or over_budget"
-                );
+                let problem =
+                    format!("is {shown:?}; use requested, filling, held, degraded or over_budget");
                 Refusal::invalid("state", problem)
             })?,
     };
@@ -68,9 +67,11 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Pin>>, Problem> {
     Ok(Json(Page::new(list.pins, list.next_page_token)))
 }
 
-/// Keep a blob ready in every region
+/// Pin a blob
+///
+/// Keeps the blob cached in every region.
 #[utoipa::path(put, path = "/pins/{id}", tag = "pins", operation_id = "pin",
-    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL")),
+    params(("id" = String, Path, description = "Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL.")),
     request_body(content = Option<NewPin>),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, Problem> {
@@ -83,9 +84,9 @@ pub(super) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, P
     Ok(changed(done.change))
 }
 
-/// How far a pin is
+/// Get the status of a pin
 #[utoipa::path(get, path = "/pins/{id}", tag = "pins", operation_id = "getPin",
-    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL")),
+    params(("id" = String, Path, description = "Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL.")),
     responses((status = 200, body = Pin)))]
 pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Pin>, Problem> {
     let caller = call.admit(Operation::ListPins).await?;
@@ -94,9 +95,11 @@ pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Pin>, Problem> {
     Ok(Json(pin.into()))
 }
 
-/// Keep a blob no longer than others
+/// Unpin a blob
+///
+/// The blob can then be evicted like any other cached content.
 #[utoipa::path(delete, path = "/pins/{id}", tag = "pins", operation_id = "unpin",
-    params(("id" = String, Path, description = "a blob ID, a quilt patch ID, or a percent-encoded URL, including a named or signed URL")),
+    params(("id" = String, Path, description = "Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL.")),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn unpin(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Unpin).await?;

@@ -18,10 +18,10 @@ use super::{
 };
 use crate::{auth::Operation, calls::preloads};
 
-/// Have blobs fetched before anybody asks
+/// Preload blobs into the cache
 ///
-/// By one node of each region, from which the others get them. Kept by this control plane alone, for an
-/// hour.
+/// One node in each region fetches the blobs, and the other nodes get them from that node. The preload's status is kept
+/// for an hour, only on the control plane that received the request.
 #[utoipa::path(post, path = "/preload", tag = "cache", operation_id = "preload",
     request_body = NewPreload,
     responses((status = 202, body = Preload, headers(("location" = String)))))]
@@ -40,9 +40,9 @@ pub(super) async fn begin(call: ApiCall, body: Body) -> Result<Response, Problem
     Ok((StatusCode::ACCEPTED, [(LOCATION, location)], Json(Preload::from(job))).into_response())
 }
 
-/// How far a preload is
+/// Get the progress of a preload
 #[utoipa::path(get, path = "/preload/{id}", tag = "cache", operation_id = "getPreload",
-    params(("id" = String, Path, description = "of the preload")),
+    params(("id" = String, Path, description = "Preload ID.")),
     responses((status = 200, body = Preload)))]
 pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Preload>, Problem> {
     call.admit(Operation::WatchPreload).await?;

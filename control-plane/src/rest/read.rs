@@ -42,11 +42,11 @@ pub(super) struct Limit(pub(super) u32);
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Cursor {
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     pub(super) cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     pub(super) limit: Limit,
@@ -58,7 +58,7 @@ impl TryFrom<u32> for Limit {
     fn try_from(count: u32) -> Result<Self, String> {
         match count {
             0..=1_000 => Ok(Self(count)),
-            _ => Err(format!("{count} is too many; the most is 1000")),
+            _ => Err(format!("{count} is too large; the maximum is 1000")),
         }
     }
 }
@@ -144,7 +144,7 @@ pub(super) async fn bytes(mut body: Body, most: usize) -> Result<Bytes, Problem>
 
 fn broken(error: &axum::Error) -> Problem {
     match error.source().is_some_and(|cause| cause.is::<BudgetSpent>()) {
-        true => Refusal::Full { what: "bodies of requests" }.into(),
+        true => Refusal::Full { what: "request bodies in progress" }.into(),
         false => Problem::Broken,
     }
 }
@@ -162,7 +162,7 @@ fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
         // Of what no field is known, the text tells which.
         let is_named = path != "." && !path.ends_with('?') && !names_field(&cause);
         if is_named {
-            Problem::from(Refusal::invalid(path, format!("is wrong: {cause}")))
+            Problem::from(Refusal::invalid(path, format!("is invalid: {cause}")))
         } else {
             wrong(&cause, "body")
         }
@@ -204,7 +204,7 @@ fn media_type(headers: &HeaderMap) -> Option<&str> {
 pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<String, Problem> {
     let Some(value) = headers.get("idempotency-key") else { return Ok(String::new()) };
     let text = value.to_str().ok().filter(|text| !text.is_empty());
-    let invalid = || Refusal::invalid("Idempotency-Key", "must be some visible characters");
+    let invalid = || Refusal::invalid("Idempotency-Key", "must be non-empty printable ASCII");
     // As the draft has it: a string in quotes; as most have it: without.
     let text = text.ok_or_else(invalid)?;
     let bare = text.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(text);

@@ -22,7 +22,7 @@ pub(super) struct ReservedName {
     #[schema(example = "photos")]
     name: String,
     owner: String,
-    /// The vault that last had the name.
+    /// ID of the vault that last had the name.
     #[schema(example = "vlt_01jd8m5x2q9v7k3w4r6t8y0z")]
     vault_id: String,
     #[schema(format = DateTime)]
@@ -34,15 +34,15 @@ pub(super) struct ReservedName {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ReservedNamesQuery {
-    /// `next` of the previous page.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Page size: 100 by default, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// Only names that are reserved for this owner.
+    /// Only return names that are reserved for this owner.
     #[serde(default)]
     #[param(required = false)]
     owner: String,
@@ -50,7 +50,8 @@ pub(super) struct ReservedNamesQuery {
 
 /// List reserved vault names
 ///
-/// Returns the former names of renamed and deleted vaults, in name order. Requires a key that is not bound to vaults or owners.
+/// Returns the former names of renamed and deleted vaults, sorted by name. Requires an API key that is not restricted
+/// to specific vaults or owners.
 #[utoipa::path(get, path = "/reserved-names", tag = "vaults", operation_id = "listReservedNames",
     params(ReservedNamesQuery),
     responses((status = 200, body = Page<ReservedName>)))]
@@ -64,9 +65,10 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<ReservedName>>, Prob
 
 /// Release a reserved vault name
 ///
-/// Any owner can then take the name and serve files at its URLs. Requires a key that is not bound to vaults or owners.
+/// Any owner can then use the name and serve files at its URLs. Requires an API key that is not restricted to specific
+/// vaults or owners.
 #[utoipa::path(delete, path = "/reserved-names/{id}", tag = "vaults", operation_id = "releaseReservedName",
-    params(("id" = String, Path, description = "the reserved name")),
+    params(("id" = String, Path, description = "Reserved vault name.")),
     responses((status = 204)))]
 pub(super) async fn release(call: ApiCall, name: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::ReleaseReservedName).await?;

@@ -14,15 +14,16 @@ use crate::{
 /// The result of retrying the failed uploads of a vault.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct RetriedUploads {
-    /// The number of uploads that were queued. Identical bytes count once.
+    /// Number of uploads that were queued. Files with identical content count once.
     queued: u64,
 }
 
 /// Retry a failed upload
 ///
-/// Queues every failed version of the file again, from the bytes that the control plane has retained. Storing them costs as usual.
+/// Queues every failed version of the file again, using the content that the control plane has retained. Normal storage
+/// costs apply.
 #[utoipa::path(post, path = "/files/{id}/retry", tag = "files", operation_id = "retryFile",
-    params(("id" = String, Path, description = "the file's ID, or vault/name with %2F for each slash")),
+    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F.")),
     responses((status = 200, body = File)))]
 pub(super) async fn file(call: ApiCall, file: Id) -> Result<Json<File>, Problem> {
     let caller = call.admit(Operation::RetryUploads).await?;
@@ -35,9 +36,9 @@ pub(super) async fn file(call: ApiCall, file: Id) -> Result<Json<File>, Problem>
 
 /// Retry all failed uploads in a vault
 ///
-/// Files in the trash are skipped. Storing the others costs as usual.
+/// Files in the trash are skipped. Normal storage costs apply.
 #[utoipa::path(post, path = "/vaults/{id}/retry", tag = "vaults", operation_id = "retryUploads",
-    params(("id" = String, Path, description = "the vault's ID or name")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     responses((status = 200, body = RetriedUploads)))]
 pub(super) async fn vault(call: ApiCall, vault: Id) -> Result<Json<RetriedUploads>, Problem> {
     let caller = call.admit(Operation::RetryUploads).await?;

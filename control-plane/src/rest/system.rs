@@ -24,7 +24,7 @@ use crate::{
 
 /// List nodes
 ///
-/// Includes lost nodes. Omits nodes that stopped cleanly or were forgotten.
+/// Includes lost (unreachable) nodes. Omits nodes that shut down cleanly or were removed.
 #[utoipa::path(get, path = "/nodes", tag = "system", operation_id = "listNodes",
     responses((status = 200, body = Nodes)))]
 pub(super) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
@@ -42,11 +42,11 @@ pub(super) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
     ))
 }
 
-/// Forget a node
+/// Remove a node
 ///
 /// Removes a lost or stopped node from the node list, receipts and alerts, until it connects again.
 #[utoipa::path(delete, path = "/nodes/{id}", tag = "system", operation_id = "forgetNode",
-    params(("id" = String, Path, description = "The node's name")),
+    params(("id" = String, Path, description = "Node name.")),
     responses((status = 204)))]
 pub(super) async fn forget_node(call: ApiCall, node: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::ForgetNode).await?;
@@ -55,7 +55,7 @@ pub(super) async fn forget_node(call: ApiCall, node: Id) -> Result<StatusCode, P
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// The control plane itself
+/// Get the control plane status
 #[utoipa::path(get, path = "/status", tag = "system", operation_id = "getStatus",
     responses((status = 200, body = Status)))]
 pub(super) async fn status(call: ApiCall) -> Result<Json<Status>, Problem> {
@@ -73,9 +73,9 @@ pub(super) async fn status(call: ApiCall) -> Result<Json<Status>, Problem> {
     ))
 }
 
-/// Prove that every node hears
+/// Test event delivery to all nodes
 ///
-/// Writes an event that changes nothing; its receipt names every node that has heard.
+/// Writes a no-op event to the event log. The event's receipt shows which nodes received it.
 #[utoipa::path(post, path = "/barrier", tag = "system", operation_id = "barrier",
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn barrier(call: ApiCall) -> Result<Response, Problem> {
@@ -84,11 +84,11 @@ pub(super) async fn barrier(call: ApiCall) -> Result<Response, Problem> {
     Ok(changed(done.change))
 }
 
-/// Whether the control plane serves
+/// Check the control plane's health
 ///
-/// For everybody, without a key, as often as they like.
+/// Requires no API key and is not rate limited.
 #[utoipa::path(get, path = "/health", tag = "system", operation_id = "health", security(()),
-    responses((status = 200, body = Health), (status = 503, body = Health, description = "it stops")))]
+    responses((status = 200, body = Health), (status = 503, body = Health, description = "The control plane is shutting down.")))]
 pub(super) async fn health(call: ApiCall) -> Result<Response, Problem> {
     let Nothing {} = read::query(&call.head.uri)?;
     let (code, status) = match call.services.lifecycle.leaving.is_cancelled() {

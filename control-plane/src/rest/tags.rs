@@ -57,7 +57,7 @@ fn allowed(headers: &HeaderMap) -> Result<Replaces, Problem> {
     }
     let Some(tags) = listed(&text) else {
         let shown: String = text.chars().take(60).collect();
-        let problem = format!("is {shown:?}; send an ETag with its quotes, several, or *");
+        let problem = format!("is {shown:?}; expected a quoted ETag, a list of ETags, or *");
         return Err(Refusal::invalid("If-Match", problem).into());
     };
     let revision = |(is_weak, inner): &Listed<'_>| {
@@ -69,7 +69,9 @@ fn allowed(headers: &HeaderMap) -> Result<Replaces, Problem> {
     // A tag of something else fits nothing.
     match revisions.is_empty() {
         true => Err(Problem::PreconditionFailed {
-            message: "If-Match names none of these; read it, and change it again".to_owned(),
+            message:
+                "If-Match does not match the resource's ETag; fetch the resource again and retry"
+                    .to_owned(),
         }),
         false => Ok(Replaces::OneOf(revisions)),
     }

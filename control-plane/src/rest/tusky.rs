@@ -130,7 +130,7 @@ async fn send(
     tokio::select! {
         biased;
         answer = sending => answer.map_err(|error| {
-            tracing::debug!(error = &error as &dyn std::error::Error, "a Tusky endpoint does not answer");
+            tracing::debug!(error = &error as &dyn std::error::Error, "request to a Tusky endpoint failed");
             Problem::from(Refusal::TuskyFailed)
         }),
         () = waiting => Err(Problem::Overdue),

@@ -34,20 +34,20 @@ use crate::{
     services::Services,
 };
 
-/// Files to store. Their fields come first: what a file is to be must be known before its bytes.
+/// A multipart form with the files to upload. Send all other fields before the first file.
 #[derive(ToSchema)]
 #[expect(dead_code, reason = "it is read as it comes; this describes it")]
 struct FileForm {
-    /// The id or the name of the vault.
+    /// ID or name of the destination vault.
     #[schema(example = "photos")]
     vault: String,
-    /// Up to 50, one in each field.
+    /// Tag to add to the files. Repeat the field for up to 50 tags.
     #[schema(required = false, example = "summer")]
     tag: String,
-    /// For how many epochs Walrus keeps them, if it is not what the vault has.
+    /// Number of Walrus epochs to store the files for. Default: the vault's setting.
     #[schema(required = false, example = 5)]
     epochs: u32,
-    /// One or more, each with its name; "/" stands between folders.
+    /// One or more files, each with a filename. Use "/" in the filename to separate folders.
     #[schema(format = Binary, example = "cat.jpg")]
     file: String,
 }
@@ -63,19 +63,19 @@ struct UploadWait {
     wait: Option<Span>,
 }
 
-/// An upload that comes in parts, and what it became.
+/// The status of a resumable upload.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Upload {
     id: String,
-    /// Bytes that are there for good.
+    /// Number of bytes received and saved to disk.
     received: u64,
-    /// Null while it is not known.
+    /// Total size of the upload in bytes. Null if not yet known.
     length: Option<u64>,
-    /// Until when it can go on.
+    /// Time after which the upload can no longer be resumed.
     #[schema(format = DateTime)]
     expires_at: Option<String>,
-    /// Null until all of it is there.
+    /// The uploaded file. Null until the upload is complete.
     file: Option<File>,
 }
 
@@ -89,11 +89,10 @@ pub(super) fn are_brought_by(head: &Parts) -> bool {
         || head.method == Method::POST && (under == "/files" || path == "/upload/file")
 }
 
-/// Store files
+/// Upload files
 ///
-/// A name that is there already gets a new version. Each file is on the disk of the control plane when this is
-/// answered, and has the id that it will have on Walrus for ever. If one of several is refused, those before it are
-/// stored all the same.
+/// Uploading to an existing file name creates a new version. When the response arrives, each file is saved on the
+/// control plane's disk and has its permanent Walrus ID. If one file is rejected, the files before it are still stored.
 #[utoipa::path(post, path = "/files", tag = "files", operation_id = "uploadFiles", params(UploadWait),
     request_body(content = FileForm, content_type = "multipart/form-data"),
     responses((status = 201, body = UploadedFiles)))]
@@ -124,7 +123,7 @@ async fn received(
     while let Some(FormPart { name, file_name, media_type }) = form.part().await? {
         if name == "file" {
             if said.vault.is_empty() {
-                return Err(Refusal::invalid("vault", "is missing; name it before the first file"));
+                return Err(Refusal::invalid("vault", "is missing; send it before the first file"));
             }
             let name = file_name.ok_or_else(|| Refusal::invalid("file", "has no file name"))?;
             let said = admin::UploadHead { name, media_type, ..said.clone() };
@@ -135,12 +134,18 @@ async fn received(
             continue;
         }
         if !files.is_empty() {
-            return Err(Refusal::invalid(name, "comes after a file; send all fields before files"));
+            return Err(Refusal::invalid(
+                name,
+                "was sent after a file; send all other fields before the first file",
+            ));
         }
         let text = form.text(&name).await?;
         match name.as_str() {
             "vault" if !said.vault.is_empty() => {
-                return Err(Refusal::invalid("vault", "comes twice; all files go to one vault"));
+                return Err(Refusal::invalid(
+                    "vault",
+                    "was sent twice; all files in a request go to one vault",
+                ));
             }
             "vault" => said.vault = text,
             "tag" => {
@@ -148,24 +153,24 @@ async fn received(
                 parse::tag_count(said.tags.len(), 0)?;
             }
             "epochs" => {
-                let wrong = |_| Refusal::invalid("epochs", "is no number of epochs");
+                let wrong = |_| Refusal::invalid("epochs", "must be a whole number");
                 said.epochs = text.trim().parse().map_err(wrong)?;
             }
             _ => {
-                let problem = "is unknown; there are vault, tag, epochs and file";
+                let problem = "is an unknown field; use vault, tag, epochs or file";
                 return Err(Refusal::invalid(name, problem));
             }
         }
     }
     match files.is_empty() {
-        true => Err(Refusal::invalid("file", "is missing: send at least one")),
+        true => Err(Refusal::invalid("file", "is missing; send at least one file")),
         false => Ok(files),
     }
 }
 
-/// How far an upload is that comes in parts
+/// Get the progress of a resumable upload
 #[utoipa::path(get, path = "/uploads/{id}", tag = "files", operation_id = "getUpload",
-    params(("id" = String, Path, description = "the last part of its URL")),
+    params(("id" = String, Path, description = "Upload ID: the last path segment of the upload's URL.")),
     responses((status = 200, body = Upload)))]
 pub(super) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Problem> {
     let caller = call.admit(Operation::GetUpload).await?;

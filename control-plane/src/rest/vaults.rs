@@ -41,15 +41,15 @@ const TRIES: usize = 5;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct VaultsQuery {
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// What names have in them, in upper or lower case.
+    /// Only return vaults whose names contain this text (case-insensitive).
     #[serde(default)]
     #[param(required = false)]
     q: String,
@@ -61,9 +61,9 @@ pub(super) struct VaultsQuery {
     tag: String,
 }
 
-/// Every vault that the key may touch
+/// List vaults
 ///
-/// In the order of their names.
+/// Returns the vaults that the API key can access, sorted by name.
 #[utoipa::path(get, path = "/vaults", tag = "vaults", operation_id = "listVaults", params(VaultsQuery),
     responses((status = 200, body = Page<Vault>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Vault>>, Problem> {
@@ -79,7 +79,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Vault>>, Problem> {
     Ok(Json(Page::new(list.vaults, list.next_page_token)))
 }
 
-/// Make a vault
+/// Create a vault
 #[utoipa::path(post, path = "/vaults", tag = "vaults", operation_id = "createVault",
     request_body = NewVault,
     responses((status = 201, body = Vault, headers(("location" = String), ("etag" = String)))))]
@@ -93,21 +93,22 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     Ok((StatusCode::CREATED, location, tagged(vault)).into_response())
 }
 
-/// One vault
+/// Get a vault
 #[utoipa::path(get, path = "/vaults/{id}", tag = "vaults", operation_id = "getVault",
-    params(("id" = String, Path, description = "its id or its name")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     responses((status = 200, body = Vault, headers(("etag" = String)))))]
 pub(super) async fn get(call: ApiCall, vault: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetVault).await?;
     Ok(tagged(present(&call, &caller, vault.read()?, &Replaces::Any).await?))
 }
 
-/// Change a vault
+/// Update a vault
 ///
-/// Fields that are left out stay as they are (RFC 7396). The receipt of `change` tells which edge knows.
+/// Omitted fields are unchanged (RFC 7396). The receipt of the returned `change` shows which edges have applied the
+/// update.
 #[utoipa::path(patch, path = "/vaults/{id}", tag = "vaults", operation_id = "updateVault",
-    params(("id" = String, Path, description = "its id or its name"),
-        ("If-Match" = String, Header, description = "the ETag of what is changed, several, or *")),
+    params(("id" = String, Path, description = "Vault ID or name."),
+        ("If-Match" = String, Header, description = "ETag of the vault, a list of ETags, or * for any revision.")),
     request_body = VaultPatch,
     responses((status = 200, body = ChangedVault, headers(("etag" = String)))))]
 pub(super) async fn update(call: ApiCall, vault: Id, body: Body) -> Result<Response, Problem> {
@@ -148,7 +149,7 @@ async fn patched(
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct WithFiles {
-    /// Delete them with it, for good. Without it a vault with files stays.
+    /// Also delete the vault's files permanently. By default, a vault that contains files cannot be deleted.
     #[serde(default)]
     #[param(required = false)]
     files: bool,
@@ -156,10 +157,10 @@ pub(super) struct WithFiles {
 
 /// Delete a vault
 ///
-/// Answered with 202 if there were files in it, and with 200 if it was empty.
+/// Returns 202 if the vault contained files, and 200 if it was empty.
 #[utoipa::path(delete, path = "/vaults/{id}", tag = "vaults", operation_id = "deleteVault",
-    params(("id" = String, Path, description = "its id or its name"), WithFiles,
-        ("If-Match" = Option<String>, Header, description = "the ETag of what is deleted, several, or *")),
+    params(("id" = String, Path, description = "Vault ID or name."), WithFiles,
+        ("If-Match" = Option<String>, Header, description = "ETag of the vault, a list of ETags, or * for any revision.")),
     responses((status = 200, body = Emptied),
         (status = 202, body = Emptied, headers(("location" = String)))))]
 pub(super) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem> {
@@ -172,11 +173,11 @@ pub(super) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem
     Ok(emptied(done.files, done.changes))
 }
 
-/// Delete every file of a vault
+/// Delete all files in a vault
 ///
-/// For good. Answered with 202 if there were any, and with 200 if there was none.
+/// Deletes the files permanently. Returns 202 if the vault contained files, and 200 if it was empty.
 #[utoipa::path(post, path = "/vaults/{id}/empty", tag = "vaults", operation_id = "emptyVault",
-    params(("id" = String, Path, description = "its id or its name")),
+    params(("id" = String, Path, description = "Vault ID or name.")),
     responses((status = 200, body = Emptied),
         (status = 202, body = Emptied, headers(("location" = String)))))]
 pub(super) async fn empty(call: ApiCall, vault: Id) -> Result<Response, Problem> {

@@ -26,7 +26,7 @@ use super::{
 };
 use crate::{auth::Operation, calls::webhooks, refusal::Refusal, services::Services};
 
-/// Every webhook
+/// List webhooks
 #[utoipa::path(get, path = "/webhooks", tag = "webhooks", operation_id = "listWebhooks",
     responses((status = 200, body = Page<Webhook>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Webhook>>, Problem> {
@@ -36,9 +36,10 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Webhook>>, Problem> 
     Ok(Json(Page::new(list.webhooks, String::new())))
 }
 
-/// Make a webhook
+/// Create a webhook
 ///
-/// Events are posted to it, signed as Standard Webhooks have it. Its secret is in the answer, and nowhere else.
+/// Events are sent to the webhook's URL as POST requests with a Standard Webhooks signature. The signing secret is only
+/// returned in this response.
 #[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "createWebhook",
     request_body = NewWebhook,
     responses((status = 201, body = MadeWebhook, headers(("location" = String)))))]
@@ -52,9 +53,9 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     Ok((StatusCode::CREATED, location, Json(made)).into_response())
 }
 
-/// One webhook
+/// Get a webhook
 #[utoipa::path(get, path = "/webhooks/{id}", tag = "webhooks", operation_id = "getWebhook",
-    params(("id" = String, Path, description = "its id or its name")),
+    params(("id" = String, Path, description = "Webhook ID or name.")),
     responses((status = 200, body = Webhook)))]
 pub(super) async fn get(call: ApiCall, webhook: Id) -> Result<Json<Webhook>, Problem> {
     let caller = call.admit(Operation::GetWebhook).await?;
@@ -63,11 +64,11 @@ pub(super) async fn get(call: ApiCall, webhook: Id) -> Result<Json<Webhook>, Pro
     Ok(Json(found.webhook.unwrap_or_default().into()))
 }
 
-/// Change a webhook
+/// Update a webhook
 ///
-/// Fields that are left out stay as they are (RFC 7396). One that was disabled goes on with what waited for it.
+/// Omitted fields are unchanged (RFC 7396). Enabling a disabled webhook resumes its pending deliveries.
 #[utoipa::path(patch, path = "/webhooks/{id}", tag = "webhooks", operation_id = "updateWebhook",
-    params(("id" = String, Path, description = "its id or its name")),
+    params(("id" = String, Path, description = "Webhook ID or name.")),
     request_body = WebhookPatch,
     responses((status = 200, body = Webhook)))]
 pub(super) async fn update(
@@ -83,9 +84,9 @@ pub(super) async fn update(
     Ok(Json(changed.webhook.unwrap_or_default().into()))
 }
 
-/// End a webhook
+/// Delete a webhook
 #[utoipa::path(delete, path = "/webhooks/{id}", tag = "webhooks", operation_id = "deleteWebhook",
-    params(("id" = String, Path, description = "its id or its name")),
+    params(("id" = String, Path, description = "Webhook ID or name.")),
     responses((status = 204)))]
 pub(super) async fn delete(call: ApiCall, webhook: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteWebhook).await?;
@@ -94,12 +95,13 @@ pub(super) async fn delete(call: ApiCall, webhook: Id) -> Result<StatusCode, Pro
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Give a webhook another secret
+/// Rotate a webhook's signing secret
 ///
-/// The one before signs, too, for some time more. The new one is in the answer, and nowhere else.
+/// The new secret is only returned in this response. During a grace period, deliveries are signed with both the old and
+/// the new secret.
 #[utoipa::path(post, path = "/webhooks/{id}/rotate", tag = "webhooks",
     operation_id = "rotateWebhookSecret",
-    params(("id" = String, Path, description = "its id or its name")),
+    params(("id" = String, Path, description = "Webhook ID or name.")),
     request_body(content = Option<SecretRotation>),
     responses((status = 200, body = WebhookSecret)))]
 pub(super) async fn rotate(
@@ -115,11 +117,11 @@ pub(super) async fn rotate(
     Ok(Json(webhooks::rotate(records, sending, &caller, request).await?.into()))
 }
 
-/// Try a webhook
+/// Test a webhook
 ///
-/// Sends it an event of the type "test" now, and answers with what came back.
+/// Sends a "test" event to the webhook and returns the result.
 #[utoipa::path(post, path = "/webhooks/{id}/test", tag = "webhooks", operation_id = "testWebhook",
-    params(("id" = String, Path, description = "its id or its name")),
+    params(("id" = String, Path, description = "Webhook ID or name.")),
     responses((status = 200, body = Delivery)))]
 pub(super) async fn test(call: ApiCall, webhook: Id) -> Result<Json<Delivery>, Problem> {
     let caller = call.admit(Operation::TestWebhook).await?;
@@ -134,26 +136,26 @@ pub(super) async fn test(call: ApiCall, webhook: Id) -> Result<Json<Delivery>, P
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct DeliveriesQuery {
-    /// `next` of the page before.
+    /// Pagination cursor: the `next` value of the previous page.
     #[serde(default)]
     #[param(required = false)]
     cursor: String,
-    /// Items of a page: 100 if it is left out, 1,000 at most.
+    /// Maximum number of items per page, up to 1,000. Default: 100.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// "waiting", "delivered" or "failed"; all if it is left out.
+    /// Filter by delivery state: "waiting", "delivered" or "failed". Default: all states.
     #[serde(default)]
     #[param(required = false)]
     progress: String,
 }
 
-/// What a webhook was sent
+/// List webhook deliveries
 ///
-/// The latest first. It is kept for 30 days.
+/// Returns deliveries, newest first. Deliveries are kept for 30 days.
 #[utoipa::path(get, path = "/webhooks/{id}/deliveries", tag = "webhooks",
     operation_id = "listDeliveries",
-    params(("id" = String, Path, description = "its id or its name"), DeliveriesQuery),
+    params(("id" = String, Path, description = "Webhook ID or name."), DeliveriesQuery),
     responses((status = 200, body = Page<Delivery>)))]
 pub(super) async fn deliveries(
     call: ApiCall,
@@ -166,7 +168,7 @@ pub(super) async fn deliveries(
         "delivered" => DeliveryState::Delivered,
         "failed" => DeliveryState::Failed,
         _ => {
-            let problem = "is none; say waiting, delivered or failed";
+            let problem = "is invalid; use waiting, delivered or failed";
             return Err(Refusal::invalid("progress", problem).into());
         }
     };
@@ -180,12 +182,13 @@ pub(super) async fn deliveries(
     Ok(Json(Page::new(list.deliveries, list.next_page_token)))
 }
 
-/// Send a message again
+/// Resend a webhook delivery
 ///
-/// Under the same id, so that whoever got it knows it again. It is sent in a moment: see what came of it in the list.
+/// Queues the delivery again with the same ID, so the receiver can detect duplicates. List the webhook's deliveries to
+/// see the result.
 #[utoipa::path(post, path = "/deliveries/{id}/resend", tag = "webhooks",
     operation_id = "resendDelivery",
-    params(("id" = String, Path, description = "the id of the delivery")),
+    params(("id" = String, Path, description = "Delivery ID.")),
     responses((status = 202, body = Delivery)))]
 pub(super) async fn resend(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::ResendDelivery).await?;
@@ -195,7 +198,7 @@ pub(super) async fn resend(call: ApiCall, id: Id) -> Result<Response, Problem> {
     Ok((StatusCode::ACCEPTED, Json(delivery)).into_response())
 }
 
-/// Tell webhooks of something of your own
+/// Send a custom event to webhooks
 #[utoipa::path(post, path = "/custom-events", tag = "webhooks", operation_id = "sendEvent",
     request_body = NewEvent,
     responses((status = 202, body = SentEvent)))]

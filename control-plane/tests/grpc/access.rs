@@ -97,8 +97,8 @@ async fn while_the_clusters_key_is_changed_both_tokens_are_good() {
     std::fs::copy(&stage.config.cluster.key_file, &copy).unwrap();
     stage.config.cluster.previous_key_file = Some(copy);
     let told = Secrets::check(&stage.config).unwrap_err().to_string();
-    assert!(told.contains("cluster.previous_key_file is of no use"), "{told}");
-    assert!(told.contains("holds the key that is in use"), "{told}");
+    assert!(told.contains("cluster.previous_key_file cannot be used"), "{told}");
+    assert!(told.contains("contains the current key"), "{told}");
 }
 
 #[tokio::test]
@@ -160,7 +160,7 @@ async fn requests_that_make_no_sense_are_told_each_field_and_value() {
     let many = vec![blob(1); 10_001];
     let many = stage.keyed(BlockRequest { ids: many, ..Default::default() });
     let refused = stage.admin.block(many).await.unwrap_err();
-    assert!(refused.message().contains("10001 entries; the most is 10000"), "{refused:?}");
+    assert!(refused.message().contains("10001 entries; the maximum is 10000"), "{refused:?}");
 }
 
 #[tokio::test]

@@ -89,7 +89,7 @@ async fn every_live_edge_is_asked_what_it_holds_and_the_silent_are_named() {
     let nodes = explained.unwrap().into_inner().nodes;
     assert_eq!(nodes[0].holding.as_ref().unwrap().tier, "memory");
     assert!(nodes[1].holding.is_none());
-    assert_eq!(nodes[1].unanswered, "it did not answer in time");
+    assert_eq!(nodes[1].unanswered, "the request to the edge timed out");
 }
 
 #[tokio::test]
@@ -216,7 +216,10 @@ async fn edges_are_told_of_the_storage_nodes_of_a_file_and_operators_what_is_wro
             break known.problem;
         }
     };
-    assert!(problem.contains("committee.json (walrus.committee_file): is not what"), "{problem}");
+    assert!(
+        problem.contains("committee.json (walrus.committee_file): is not valid output"),
+        "{problem}"
+    );
 }
 
 #[tokio::test]

@@ -352,7 +352,7 @@ async fn one_key_has_some_of_the_streams_and_the_others_are_for_others() {
     let request = with_key(&text, TailEventsRequest { after: None, follow: true });
     let refused = stage.admin.clone().tail_events(request).await.unwrap_err();
     assert_eq!(reason(&refused), "OVERLOADED");
-    assert!(refused.message().contains("streams of this key"), "{refused:?}");
+    assert!(refused.message().contains("open streams for this API key"), "{refused:?}");
     tail(&stage, &stage.key).await;
     drop(held);
 }

@@ -100,7 +100,7 @@ async fn private_addresses_are_not_asked_unless_they_may_be_and_that_is_held_aga
     let answer = stage.admin.get_origin_health(stage.keyed(request)).await.unwrap();
     let health = answer.into_inner().origins.remove(0);
     assert_eq!((health.state(), health.score), (OriginState::Healthy, 100));
-    assert!(health.probes[0].reason.contains("is not in the public internet"), "{health:?}");
+    assert!(health.probes[0].reason.contains("is not a public internet host"), "{health:?}");
 }
 
 #[tokio::test]
@@ -109,7 +109,7 @@ async fn what_makes_no_sense_is_refused() {
     let unknown = ProbeOriginsRequest { names: vec!["z".into()], ..Default::default() };
     let told = stage.admin.probe_origins(stage.keyed(unknown)).await.unwrap_err();
     assert_eq!(told.code(), Code::InvalidArgument);
-    assert!(told.message().contains("names[0] is \"z\", which is no origin"), "{told}");
+    assert!(told.message().contains("names[0] is \"z\", which is not a known origin"), "{told}");
     let refresh = async |stage: &mut Stage, source| {
         let request = RefreshOriginsRequest { source, ..Default::default() };
         let told = stage.admin.refresh_origins(stage.keyed(request)).await.unwrap_err();
@@ -134,6 +134,6 @@ async fn a_report_of_too_many_origins_or_lies_is_refused() {
         let mut edge = stage.edge_named("a", None).await;
         edge.up.send(SessionRequest { kind: Some(Up::Report(report)) }).await.unwrap();
         let refused = edge.next().await.unwrap_err();
-        assert!(refused.message().contains("; the most is "), "{refused:?}");
+        assert!(refused.message().contains("; the maximum is "), "{refused:?}");
     }
 }

@@ -80,7 +80,7 @@ async fn a_preload_that_nobody_could_do_or_that_is_unknown_is_refused() {
     let elsewhere = PreloadRequest { regions: vec!["mars".to_owned()], ..request.clone() };
     let refused = stage.admin.preload(stage.keyed(elsewhere)).await.unwrap_err();
     assert!(refused.message().contains("region mars"), "{refused:?}");
-    assert!(refused.message().ends_with("there are eu-west"), "{refused:?}");
+    assert!(refused.message().ends_with("connected regions: eu-west"), "{refused:?}");
     let wrong = PreloadRequest { regions: vec!["No Name".to_owned()], ..request };
     let refused = stage.admin.preload(stage.keyed(wrong)).await.unwrap_err();
     assert!(refused.message().contains("regions[0]"), "{refused:?}");

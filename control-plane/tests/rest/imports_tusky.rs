@@ -206,7 +206,10 @@ async fn what_walrus_has_comes_with_its_end_and_into_no_encrypted_vault() {
     assert_eq!(files(&refused), [0, 0, 0, 3, 0], "{refused}");
     let id = refused["id"].as_str().unwrap();
     let list = scene.get(&format!("/imports/{id}/files")).await;
-    assert!(list["items"][0]["problem"].as_str().unwrap().contains("is encrypted"), "{list}");
+    assert!(
+        list["items"][0]["problem"].as_str().unwrap().contains("only accepts encrypted files"),
+        "{list}"
+    );
     assert_eq!(files(&scene.import(json!({})).await), [3, 0, 0, 0, 0]);
     let list = scene.get("/files?vault=letters").await;
     assert_eq!((&list["items"][0]["endEpoch"], scene.weather.lock().asked), (&json!(60), 0));
@@ -252,7 +255,7 @@ async fn what_is_gone_there_is_told_with_its_cause() {
     let id = import["id"].as_str().unwrap();
     let list = scene.get(&format!("/imports/{id}/files?result=failed&limit=2")).await;
     assert_eq!(list["items"].as_array().unwrap().len(), 2);
-    assert!(list["items"][0]["problem"].as_str().unwrap().contains("no such thing"), "{list}");
+    assert!(list["items"][0]["problem"].as_str().unwrap().contains("could not find"), "{list}");
     assert!(list["next"].is_string());
 }
 

@@ -80,7 +80,7 @@ async fn a_key_stays_with_its_vault_whoever_has_the_name_later() {
     assert_eq!(left["items"], json!([]));
     let none = patch("/keys/web", json!({"vaults": ["fotos"]})).await;
     assert_eq!((none.status.as_u16(), none.code()), (400, "INVALID_REQUEST".into()));
-    assert!(none.json()["detail"].as_str().unwrap().contains("\"fotos\", which is no vault"));
+    assert!(none.json()["detail"].as_str().unwrap().contains("\"fotos\", which is not a vault"));
 }
 
 #[tokio::test]
@@ -176,8 +176,8 @@ async fn a_key_is_made_changed_rotated_and_revoked() {
     );
     assert_eq!(stage.ask("GET", "/nodes").header("x-api-key", &key).send().await.status, 200);
     for (wrong, problem) in [
-        (json!({"grace": "91d"}), "grace is 91d; the most is 90d"),
-        (json!({"at": "2020-01-01"}), "at must be a time from now to a year ahead"),
+        (json!({"grace": "91d"}), "grace is 91d; the maximum is 90d"),
+        (json!({"at": "2020-01-01"}), "at must be between now and one year from now"),
     ] {
         let refused = stage.ask("POST", "/keys/ci/rotate").json(&wrong).send().await;
         assert_eq!(refused.json()["detail"], problem);

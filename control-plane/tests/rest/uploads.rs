@@ -115,14 +115,14 @@ async fn what_has_no_sense_is_refused_and_nothing_is_kept() {
     late.truncate(late.len() - "--part--\r\n".len());
     late.extend_from_slice(&form(&[("tag", "late")], &[]));
     for (asked, status, told) in [
-        (form(&[], &[file]), 400, "vault is missing; name it before the first file"),
-        (form(&[("vault", "a"), ("vault", "b")], &[file]), 400, "vault comes twice"),
+        (form(&[], &[file]), 400, "vault is missing; send it before the first file"),
+        (form(&[("vault", "a"), ("vault", "b")], &[file]), 400, "vault was sent twice"),
         (form(&[("vault", "a")], &[]), 400, "file is missing"),
-        (form(&[("vault", "a"), ("colour", "red")], &[file]), 400, "colour is unknown"),
+        (form(&[("vault", "a"), ("colour", "red")], &[file]), 400, "colour is an unknown field"),
         (form(&[("vault", "a"), ("epochs", "54")], &[file]), 400, "epochs is 54"),
-        (form(&[("vault", "none")], &[file]), 404, "there is no vault \"none\""),
-        (form(&[("vault", "a")], &[("a.txt", &noise(9 << 20))]), 413, "the most is 1 MiB"),
-        (b"no form".to_vec(), 400, "broke off"),
+        (form(&[("vault", "none")], &[file]), 404, "vault \"none\" does not exist"),
+        (form(&[("vault", "a")], &[("a.txt", &noise(9 << 20))]), 413, "the maximum is 1 MiB"),
+        (b"no form".to_vec(), 400, "was interrupted"),
     ] {
         let answer = stage.ask("POST", "/files").body(asked, FORM).send().await;
         let detail = answer.json()["detail"].as_str().unwrap().to_owned();
@@ -131,7 +131,10 @@ async fn what_has_no_sense_is_refused_and_nothing_is_kept() {
     }
     until(&spool, <[u64]>::is_empty).await;
     let late = stage.ask("POST", "/files").body(late, FORM).send().await;
-    assert!(late.json()["detail"].as_str().unwrap().contains("tag comes after a file"), "{late:?}");
+    assert!(
+        late.json()["detail"].as_str().unwrap().contains("tag was sent after a file"),
+        "{late:?}"
+    );
     let json = stage.ask("POST", "/files").json(&json!({})).send().await;
     assert_eq!((json.status.as_u16(), json.code()), (415, "MEDIA_TYPE_UNSUPPORTED".into()));
     let short = stage.bare("POST", "/upload/file").header("x-api-key", &stage.key);

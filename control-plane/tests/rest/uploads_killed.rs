@@ -48,7 +48,7 @@ impl Process {
             .unwrap();
         let key = home.join("wcdn-data/first.key");
         let last =
-            if key.exists() { "control plane serves" } else { "the first API key is in this" };
+            if key.exists() { "control plane started" } else { "the first API key is in this" };
         let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
         let serving = async {
             let mut said = String::new();

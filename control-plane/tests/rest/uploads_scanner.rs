@@ -77,7 +77,10 @@ async fn what_the_scanner_finds_is_refused_and_the_rest_is_taken() {
     // It has not looked at all of it, and never will.
     let large = send(&stage, "c.bin", &noise(MOST + 1)).await;
     assert_eq!((large.status.as_u16(), large.code()), (413, "FILE_TOO_LARGE".into()));
-    assert!(large.json()["detail"].as_str().unwrap().ends_with("the most is 2 MiB"), "{large:?}");
+    assert!(
+        large.json()["detail"].as_str().unwrap().ends_with("the maximum is 2 MiB"),
+        "{large:?}"
+    );
     until(&spool, |lengths| lengths.len() == 2).await;
 }
 

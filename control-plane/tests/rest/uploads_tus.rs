@@ -150,10 +150,10 @@ async fn more_bytes_than_were_said_are_refused_and_what_came_before_is_kept() {
     assert_eq!(patch(&stage, &upload, 0, b"wo").await.status, 204);
     let refused = patch(&stage, &upload, 2, b"rds, and more").await;
     assert_eq!((refused.status.as_u16(), refused.code()), (400, "INVALID_REQUEST".into()));
-    assert_eq!(refused.json()["detail"], "Upload-Length is 5, and more bytes came");
+    assert_eq!(refused.json()["detail"], "Upload-Length is 5, but more bytes than that were sent");
     let asking = ask(&stage, "PATCH", &upload).header("upload-offset", "2");
     let other = asking.header("upload-length", "6").body("rds", BYTES).send().await;
-    assert_eq!(other.json()["detail"], "Upload-Length is 6, and was 5 before");
+    assert_eq!(other.json()["detail"], "Upload-Length is 6, but an earlier request declared 5");
     let at = offset(&stage, &upload).await;
     assert_eq!(at, 2);
     assert_eq!(patch(&stage, &upload, at, &b"words"[at..]).await.status, 204);

@@ -217,7 +217,7 @@ async fn a_dead_receiver_holds_up_nobody_and_one_that_is_gone_is_disabled() {
     assert_eq!(events[1].1["name"], "gone");
     let shown = stage.ask("GET", "/webhooks/gone").send().await.json();
     assert_eq!((&shown["enabled"], &shown["waiting"]), (&json!(false), &json!(0)), "{shown}");
-    assert_eq!(shown["disabledReason"], "it answered 410 Gone");
+    assert_eq!(shown["disabledReason"], "the endpoint returned 410 Gone");
     let enabling = stage.ask("PATCH", "/webhooks/gone").json(&json!({"enabled": true}));
     assert_eq!(enabling.send().await.json()["disabledReason"], Value::Null);
 }

@@ -34,11 +34,11 @@ pub(crate) async fn set(
     let (kind, least) = (asked.kind(), asked.least());
     let admin::AlertChannel { name, settings, enabled, .. } = asked;
     if !is_name(&name) {
-        let problem = "must be 1 to 60 of a-z, 0-9 and \"-\"";
+        let problem = "must be 1 to 60 characters from a-z, 0-9 and \"-\"";
         return Err(Refusal::invalid("channel.name", problem));
     }
     if kind == ChannelKind::Unspecified {
-        let problem = "is missing: slack, discord, email, sms, pagerduty or webhook";
+        let problem = "is missing; use slack, discord, email, sms, pagerduty or webhook";
         return Err(Refusal::invalid("channel.kind", problem));
     }
     let known = find(records, &name).await?.filter(|known| known.kind == kind);

@@ -60,14 +60,13 @@ impl Range {
     ) -> Result<Self, Refusal> {
         let steps = [Step::Minute, Step::Hour, Step::Day];
         if step_ms > 0 && !steps.iter().any(|step| step.millis() == step_ms) {
-            let problem =
-                format!("is {}; say 1m, 1h or 1d, or leave it out", Span::millis(step_ms));
+            let problem = format!("is {}; use 1m, 1h or 1d, or omit it", Span::millis(step_ms));
             return Err(Refusal::invalid("step_ms", problem));
         }
         let until_ms = if until_ms == 0 { past.now_ms } else { until_ms.min(past.now_ms) };
         let from_ms = if from_ms == 0 { until_ms.saturating_sub(BACK_MS) } else { from_ms };
         if from_ms >= until_ms {
-            let problem = "is not before the end, or lies ahead";
+            let problem = "must be in the past and before the end of the time range";
             return Err(Refusal::invalid("from_ms", problem));
         }
         let most = if step_ms == 0 { SHOWN } else { MOST };
@@ -82,7 +81,7 @@ impl Range {
         if (until_ms - from_ms) / step.millis() > MOST {
             return Err(Refusal::invalid(
                 "from_ms",
-                format!("is more than {MOST} days before the end"),
+                format!("is more than {MOST} days before the end of the time range"),
             ));
         }
         Ok(Self::around(from_ms, until_ms, step))
@@ -128,7 +127,7 @@ impl Of {
             [&region, &node, &vault, &content, &key].into_iter().filter(|it| !it.is_empty());
         if given.count() > 1 {
             let problem =
-                "names several things; name a region, a node, a vault, a content or a key";
+                "has more than one filter; use only one of region, node, vault, content and key";
             return Err(Refusal::invalid("filter", problem));
         }
         let is_bound = caller.key.settings.is_bound();
@@ -189,10 +188,10 @@ impl Of {
         if subject == Subject::Node {
             return Err(Refusal::NoNode { node: name });
         }
-        let mut problem = format!("is {name:?}, and no node is there, or was");
+        let mut problem = format!("is {name:?}, but no node has ever been in that region");
         if !here.is_empty() {
             let here: Vec<String> = here.into_iter().collect();
-            problem = format!("{problem}; regions are {}", here.join(", "));
+            problem = format!("{problem}; known regions: {}", here.join(", "));
         }
         Err(Refusal::invalid("filter.region", problem))
     }

@@ -46,24 +46,26 @@ pub(crate) async fn take(
     let node = told.node.clone();
     let series = records.store.add_traffic(told, now_ms).await?;
     if series.went_off {
-        tracing::warn!(%node, "a node's clock is off: what it tells counts as of now");
+        tracing::warn!(%node, "node clock is skewed; recording its traffic at the current time");
     }
     Ok(edge::ReportTrafficResponse { number: series.number })
 }
 
 fn told(request: edge::ReportTrafficRequest, now_ms: u64) -> Result<Told, Refusal> {
     let node = request.node.parse::<NodeId>();
-    let node = node.map_err(|error| Refusal::invalid("node", format!("is wrong: {error}")))?;
+    let node = node.map_err(|error| Refusal::invalid("node", format!("is invalid: {error}")))?;
     let region = request.region.parse::<Region>();
     let region =
-        region.map_err(|error| Refusal::invalid("region", format!("is wrong: {error}")))?;
+        region.map_err(|error| Refusal::invalid("region", format!("is invalid: {error}")))?;
     bounded("records", request.records.len(), MAX_RECORDS)?;
     let (mut records, mut last) = (Vec::with_capacity(request.records.len()), 0);
     for (n, traffic) in request.records.into_iter().enumerate() {
         let field = format!("records[{n}]");
         if traffic.number <= last {
-            let problem =
-                format!("is {}, after {last}; numbers begin with 1 and grow", traffic.number);
+            let problem = format!(
+                "is {}, after {last}; record numbers must start at 1 and increase",
+                traffic.number
+            );
             return Err(Refusal::invalid(format!("{field}.number"), problem));
         }
         last = traffic.number;
@@ -88,7 +90,7 @@ fn record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Record, Re
     let possible = |name: &str, counts: &[u64]| match counts.iter().find(|it| **it > MAX_COUNT) {
         None => Ok(()),
         Some(count) => {
-            let problem = format!("counts {count}; no node does more than {MAX_COUNT} at a time");
+            let problem = format!("has a count of {count}; the maximum per record is {MAX_COUNT}");
             Err(Refusal::invalid(format!("{field}.{name}"), problem))
         }
     };
@@ -109,7 +111,7 @@ fn record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Record, Re
         {
             return Err(Refusal::invalid(
                 format!("{field}.contents"),
-                format!("has something else: {error}"),
+                format!("has an invalid ID: {error}"),
             ));
         }
         contents.push(Taken {
@@ -123,7 +125,7 @@ fn record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Record, Re
     for edge::NameTraffic { file, requests, bytes } in traffic.names {
         possible("names", &[requests, bytes])?;
         if file.parse::<FileId>().is_err() {
-            let problem = format!("has {file:?}, which is no id of a file");
+            let problem = format!("has {file:?}, which is not a file ID");
             return Err(Refusal::invalid(format!("{field}.names"), problem));
         }
         names.push(Taken { content: file.into_bytes(), requests, bytes, vault: String::new() });
@@ -213,6 +215,8 @@ fn samples(traffic: &edge::Traffic) -> Vec<Sample> {
 fn bounded(field: &str, count: usize, most: usize) -> Result<(), Refusal> {
     match count <= most {
         true => Ok(()),
-        false => Err(Refusal::invalid(field, format!("has {count} entries; the most is {most}"))),
+        false => {
+            Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {most}")))
+        }
     }
 }

@@ -84,7 +84,7 @@ pub(crate) async fn list(
 fn subject(kind: TopKind, of: &Of, caller: &Caller) -> Result<Subject, Refusal> {
     let subject = match (kind, of.subject) {
         (TopKind::Unspecified, _) => {
-            let problem = format!("is missing, or unknown; there are {}", kinds());
+            let problem = format!("is missing or unknown; use one of {}", kinds());
             return Err(Refusal::invalid("kind", problem));
         }
         (TopKind::Content, Subject::Region) => Subject::RegionContents,
@@ -100,8 +100,8 @@ fn subject(kind: TopKind, of: &Of, caller: &Caller) -> Result<Subject, Refusal> 
         (TopKind::Node, Subject::Region) => Subject::Node,
         (kind, Subject::Region) if is_sampled(kind) || kind == TopKind::Region => Subject::Region,
         _ => {
-            let problem = "leaves nothing of this kind; contents and names are told by region and by vault, \
-                nodes and what is sampled by region";
+            let problem = "is not supported for this kind; content and name can be filtered by region or vault, and node \
+                and the sampled kinds by region";
             return Err(Refusal::invalid("filter", problem));
         }
     };

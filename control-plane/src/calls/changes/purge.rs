@@ -90,7 +90,7 @@ pub(crate) fn named(
     let fields = ["vault", "owner", "tag", "prefix", "pattern"];
     let empty = fields.iter().zip(&of_files).find(|(_, text)| text.as_deref() == Some(""));
     if let Some((field, _)) = empty.filter(|_| ids.is_empty() && !all) {
-        let problem = "is empty: leave it out, or say what it is to be";
+        let problem = "is empty; set a value or omit the field";
         return Err(Refusal::invalid(*field, problem));
     }
     let [vault, owner, tag, prefix, pattern] = of_files.map(Option::unwrap_or_default);
@@ -161,7 +161,7 @@ async fn of_files(
 ) -> Result<admin::PurgeResponse, Refusal> {
     for (field, is_given) in [("all", request.all), ("ids", !request.ids.is_empty())] {
         if is_given {
-            let problem = "cannot stand beside a vault, owner, tag, prefix or pattern: choose one";
+            let problem = "cannot be combined with vault, owner, tag, prefix or pattern";
             return Err(Refusal::invalid(field, problem));
         }
     }

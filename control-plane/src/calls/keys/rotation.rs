@@ -23,11 +23,11 @@ pub(super) fn applied(
     let former = before.map(|before| before.rotation).unwrap_or_default();
     let every_days = given.rotate_every_days.unwrap_or(former.every_days);
     if every_days > MAX_DAYS {
-        let problem = format!("is {every_days}; the most is {MAX_DAYS} days");
+        let problem = format!("is {every_days}; the maximum is {MAX_DAYS} days");
         return Err(Refusal::invalid("rotate_every_days", problem));
     }
     if every_days == 0 && given.ends_if_not_rotated == Some(true) {
-        let problem = "is true; say after how many days it is to be rotated (rotate_every_days)";
+        let problem = "requires a rotation interval (rotate_every_days)";
         return Err(Refusal::invalid("ends_if_not_rotated", problem));
     }
     let ends = every_days > 0 && given.ends_if_not_rotated.unwrap_or(former.ends);

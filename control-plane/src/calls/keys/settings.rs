@@ -29,15 +29,16 @@ pub(super) fn parse(given: Option<admin::KeySettings>) -> Result<Settings, Refus
         scopes.add(name).map_err(wrong)?;
     }
     if scopes.is_empty() {
-        let problem = "is empty: name at least one scope, such as cache:purge, or * for all";
+        let problem =
+            "is empty; specify at least one scope, such as cache:purge, or * for all scopes";
         return Err(Refusal::invalid("scopes", problem));
     }
     if given.per_minute > MAX_PER_MINUTE {
-        let problem = format!("is {}; the most is {MAX_PER_MINUTE}", given.per_minute);
+        let problem = format!("is {}; the maximum is {MAX_PER_MINUTE}", given.per_minute);
         return Err(Refusal::invalid("per_minute", problem));
     }
     if given.expires_at_ms > 0 && given.expires_at_ms <= now_ms() {
-        return Err(Refusal::invalid("expires_at_ms", "is a time which is past"));
+        return Err(Refusal::invalid("expires_at_ms", "is in the past"));
     }
     Ok(Settings {
         scopes,
@@ -61,7 +62,7 @@ fn names(list: &str, one: &str, names: Vec<String>) -> Result<Vec<String>, Refus
         let field = format!("{list}[{n}]");
         let name = text(&field, name)?;
         if name.is_empty() {
-            return Err(Refusal::invalid(field, format!("is empty: name a {one}")));
+            return Err(Refusal::invalid(field, format!("is empty; specify the {one}")));
         }
         once.insert(name);
     }
@@ -78,7 +79,9 @@ fn networks(texts: &[String]) -> Result<Vec<IpNet>, Refusal> {
 pub(in crate::calls) fn network(field: &str, text: &str) -> Result<IpNet, Refusal> {
     let text = text.trim();
     let shown: String = text.chars().take(60).collect();
-    let problem = format!("is {shown:?}; write 10.0.0.0/8, 2001:db8::/32 or one address");
+    let problem = format!(
+        "is {shown:?}; expected an IP address or a CIDR range such as 10.0.0.0/8 or 2001:db8::/32"
+    );
     let parsed = text.parse::<IpNet>().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
     let network = parsed.map_err(|_| Refusal::invalid(field, problem))?;
     // Callers have their plain address.
@@ -89,7 +92,7 @@ fn at_most(field: &str, count: usize, most: usize) -> Result<(), Refusal> {
     if count <= most {
         return Ok(());
     }
-    Err(Refusal::invalid(field, format!("has {count} entries; the most is {most}")))
+    Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {most}")))
 }
 
 #[cfg(test)]
@@ -117,7 +120,7 @@ mod tests {
         let network = wrong(admin::KeySettings { networks, ..given() });
         assert!(network.starts_with("networks[0] is \"10.0.0.0/33\""), "{network}");
         let past = wrong(admin::KeySettings { expires_at_ms: 1, ..given() });
-        assert!(past.contains("which is past"), "{past}");
+        assert!(past.contains("is in the past"), "{past}");
     }
 
     #[test]

@@ -27,7 +27,8 @@ pub(super) async fn by_id(
             Some((id, _)) => Ok(id.clone()),
             None => {
                 let problem = format!(
-                    "has {text:?}, which is no vault; `wcdn vaults` lists them, and `wcdn vaults create` makes one"
+                    "has {text:?}, which is not a vault; list vaults with `wcdn vaults`, or create one with \
+                     `wcdn vaults create`"
                 );
                 Err(Refusal::invalid("vaults", problem))
             }
@@ -47,7 +48,7 @@ pub(super) async fn name(records: &Records, keys: &mut [admin::ApiKey]) {
             Err(error) => {
                 tracing::warn!(
                     error = &error as &dyn std::error::Error,
-                    "names of vaults are not known; keys are told with ids"
+                    "cannot look up vault names; listing API keys with vault IDs instead"
                 );
                 return;
             }

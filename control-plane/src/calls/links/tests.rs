@@ -91,7 +91,7 @@ fn a_link_ends_within_ten_years_and_within_a_day_if_its_maker_cannot_withdraw_it
             let Err(Refusal::Invalid { violations }) = end(now, wrong, own_end) else {
                 panic!("{wrong}")
             };
-            assert_eq!(violations[0].problem, "must be a time within the next ten years");
+            assert_eq!(violations[0].problem, "must be within the next ten years");
         }
     }
     assert!(end(now, now + 3_652 * day, None).is_ok());

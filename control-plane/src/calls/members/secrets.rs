@@ -65,7 +65,7 @@ pub(crate) async fn add_secret(
         copies.into_iter().map(|copy| SealedCopy { number: secret.number, ..copy }).collect();
     // Without it, whoever loses their own key loses every file.
     if !copies.iter().any(|copy| copy.recipient == secret.recovery) {
-        return Err(Refusal::invalid("copies", "has none for the recovery key"));
+        return Err(Refusal::invalid("copies", "must include a copy for the recovery key"));
     }
     let by = caller.author();
     let adding = records.store.add_secret(&vault.id, &secret, &copies, &by);
@@ -105,7 +105,7 @@ async fn encrypted(records: &Records, caller: &Caller, vault: &str) -> Result<Va
     let vault = find(records, caller, vault).await?;
     match vault.settings.is_encrypted {
         true => Ok(vault),
-        false => Err(Refusal::invalid("vault", "is not encrypted, so it has no keys")),
+        false => Err(Refusal::invalid("vault", "is not encrypted, so it has no encryption keys")),
     }
 }
 
@@ -116,7 +116,7 @@ fn recipient(field: &str, text: String) -> Result<String, Refusal> {
         return Ok(text);
     }
     // A private key that was given by mistake is told to nobody.
-    let problem = "is no public key: it begins with age1, and has 62 letters and digits; `wcdn identity` shows yours";
+    let problem = "is not an age public key (62 letters and digits, starting with age1); `wcdn identity` shows yours";
     Err(Refusal::invalid(field, problem))
 }
 
@@ -127,13 +127,13 @@ pub(super) fn recipient_or_none(text: String) -> Result<String, Refusal> {
 
 fn copies(given: Vec<admin::SealedCopy>) -> Result<Vec<SealedCopy>, Refusal> {
     if given.is_empty() || given.len() > MAX_COPIES {
-        let problem = format!("has {} entries; give 1 to {MAX_COPIES}", given.len());
+        let problem = format!("has {} entries; expected 1 to {MAX_COPIES}", given.len());
         return Err(Refusal::invalid("copies", problem));
     }
     let copy = |(n, copy): (usize, admin::SealedCopy)| {
         let sealed = copy.sealed;
         if sealed.len() > MAX_SEALED || !is_sealed(&sealed) {
-            let problem = format!("is no age file of {MAX_SEALED} bytes at most");
+            let problem = format!("must be an age file of at most {MAX_SEALED} bytes");
             return Err(Refusal::invalid(format!("copies[{n}]"), problem));
         }
         let recipient = recipient(&format!("copies[{n}]"), copy.recipient)?;

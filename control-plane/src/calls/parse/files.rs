@@ -33,7 +33,7 @@ pub(crate) const MAX_EPOCHS: u32 = 53;
 /// Checks the number of tags. A file that already has more than the limit (`existing`) may keep that many.
 pub(crate) fn tag_count(count: usize, existing: usize) -> Result<(), Refusal> {
     if count > MAX_TAGS.max(existing) {
-        let problem = format!("has {count} entries; the most is {MAX_TAGS}");
+        let problem = format!("has {count} entries; the maximum is {MAX_TAGS}");
         return Err(Refusal::invalid("tags", problem));
     }
     Ok(())
@@ -53,7 +53,7 @@ pub(crate) fn replaced_tags(given: Vec<String>, existing: usize) -> Result<Vec<S
         let fits = (1..=MAX_TAG).contains(&tag.chars().count()) && !tag.contains(char::is_control);
         if !fits {
             let shown: String = tag.chars().take(MAX_TAG).collect();
-            let problem = format!("is {shown:?}; use 1 to {MAX_TAG} characters of one line");
+            let problem = format!("is {shown:?}; use 1 to {MAX_TAG} characters on a single line");
             return Err(Refusal::invalid(format!("tags[{n}]"), problem));
         }
         if !tags.contains(&tag) {
@@ -77,7 +77,7 @@ pub(crate) fn replaced_metadata(
 ) -> Result<BTreeMap<String, String>, Refusal> {
     let metadata: BTreeMap<String, String> = given.into_iter().collect();
     if metadata.len() > MAX_FIELDS.max(existing) {
-        let problem = format!("has {} fields; the most is {MAX_FIELDS}", metadata.len());
+        let problem = format!("has {} fields; the maximum is {MAX_FIELDS}", metadata.len());
         return Err(Refusal::invalid("metadata", problem));
     }
     for (name, value) in &metadata {
@@ -86,7 +86,8 @@ pub(crate) fn replaced_metadata(
         if !is_named || has_nul || value.chars().count() > MAX_VALUE {
             let shown: String = name.chars().take(MAX_FIELD).collect();
             let problem = format!(
-                "has the field {shown:?}; names have 1 to {MAX_FIELD} characters, values at most {MAX_VALUE}"
+                "has an invalid field {shown:?}; names must be 1 to {MAX_FIELD} characters, and values at \
+                 most {MAX_VALUE}"
             );
             return Err(Refusal::invalid("metadata", problem));
         }
@@ -101,7 +102,7 @@ pub(crate) fn epochs(count: u32) -> Result<u32, Refusal> {
     }
     Err(Refusal::invalid(
         "epochs",
-        format!("is {count}; Walrus takes files for {MAX_EPOCHS} at most"),
+        format!("is {count}; Walrus stores files for at most {MAX_EPOCHS} epochs"),
     ))
 }
 
@@ -116,7 +117,7 @@ pub(crate) fn named(field: &str, name: String) -> Result<String, Refusal> {
         return Ok(name);
     }
     let shown: String = name.chars().take(MAX_NAME).collect();
-    Err(Refusal::invalid(field, format!("is {shown:?}; use 1 to {MAX_NAME} visible characters")))
+    Err(Refusal::invalid(field, format!("is {shown:?}; use 1 to {MAX_NAME} printable characters")))
 }
 
 /// What is searched for.
@@ -125,10 +126,10 @@ pub(crate) fn searched<'a>(
 ) -> Result<(), Refusal> {
     for (field, text) in words {
         if text.contains('\0') {
-            return Err(Refusal::invalid(field, "has a NUL character"));
+            return Err(Refusal::invalid(field, "contains a NUL character"));
         }
         if text.len() > MAX_SEARCHED {
-            let problem = format!("has {} bytes; the most is {MAX_SEARCHED}", text.len());
+            let problem = format!("has {} bytes; the maximum is {MAX_SEARCHED}", text.len());
             return Err(Refusal::invalid(field, problem));
         }
     }
@@ -156,7 +157,7 @@ pub(crate) fn selector(given: admin::FileSelector, reach: Reach) -> Result<Selec
         ("pattern", pattern),
     ];
     if said.iter().all(|(_, text)| text.is_empty()) {
-        let problem = "says nothing: name a vault, an owner, a tag, a prefix or a pattern";
+        let problem = "has no filter; specify a vault, owner, tag, prefix or pattern";
         return Err(Refusal::invalid("files", problem));
     }
     searched(said)?;

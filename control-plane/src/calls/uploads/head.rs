@@ -21,7 +21,7 @@ pub(crate) async fn read(
     said: admin::UploadHead,
 ) -> Result<Head, Refusal> {
     if said.vault.is_empty() {
-        return Err(Refusal::invalid("vault", "is missing; name its id or its name"));
+        return Err(Refusal::invalid("vault", "is missing; specify a vault ID or name"));
     }
     let (name, tags) = (parse::file_name(&said.name)?, parse::tags(said.tags)?);
     let (metadata, epochs) = (parse::metadata(said.metadata)?, parse::epochs(said.epochs)?);

@@ -112,7 +112,7 @@ pub(crate) async fn join(
     for (n, id) in ids.iter().enumerate() {
         let part = intake.upload(id, caller.key.id.as_str()).await?;
         if part.kind != Kind::Part || part.length != Some(part.received) {
-            let problem = format!("names part {} of {}, which is not whole", n + 1, ids.len());
+            let problem = format!("refers to part {} of {}, which is incomplete", n + 1, ids.len());
             return Err(Refusal::invalid("Upload-Concat", problem));
         }
         length = length.saturating_add(part.received);

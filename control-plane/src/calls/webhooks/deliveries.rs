@@ -50,7 +50,10 @@ pub(crate) async fn test(
     let delivery = Delivery { state, tries: 1, last, ..delivery };
     // It was sent: that this is noted is not worth an error.
     if let Err(error) = records.store.in_time(records.store.note_delivery(&delivery)).await {
-        tracing::warn!(error = &error as &dyn std::error::Error, "test of a webhook is not noted");
+        tracing::warn!(
+            error = &error as &dyn std::error::Error,
+            "cannot record a webhook test delivery"
+        );
     }
     Ok(admin::TestWebhookResponse { delivery: Some(delivery.to_wire()) })
 }
@@ -65,7 +68,7 @@ pub(crate) async fn list(
         return Err(invalid_token());
     }
     let wrong =
-        || Refusal::invalid("state", "is none; say 1 (waiting), 2 (delivered) or 3 (failed)");
+        || Refusal::invalid("state", "is invalid; use 1 (waiting), 2 (delivered) or 3 (failed)");
     let state = match request.state {
         0 => None,
         number => Some(DeliveryState::of(number.into()).ok_or_else(wrong)?),

@@ -60,135 +60,137 @@ words! {
     Way, admin::ChannelKind, Slack, Discord, Email, Sms, Pagerduty, Webhook
 }
 
-/// Something is wrong, or was.
+/// A firing or resolved alert.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Alert {
     #[schema(example = "alr_01jd8m5x2q9v7k3w4r6t8y0z")]
     id: String,
     rule: String,
-    /// What it is of, such as a node or a region; null for all.
+    /// The resource that the alert is about, such as a node or a region. Null if the alert covers the whole network.
     subject: Option<String>,
-    /// "notice", "warning" or "critical".
+    /// Alert severity: "notice", "warning" or "critical".
     #[schema(value_type = String, example = "warning")]
     severity: Weight,
     summary: String,
     value: f64,
     #[schema(format = DateTime)]
     began_at: Option<String>,
-    /// Null while it goes on.
+    /// Time when the alert resolved. Null while it is firing.
     #[schema(format = DateTime)]
     ended_at: Option<String>,
-    /// Channels that were told.
+    /// Names of the channels that were notified.
     told: Vec<String>,
     silenced: bool,
 }
 
-/// When something is wrong.
+/// A rule that defines when an alert fires.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct AlertRule {
     #[schema(example = "errors-of-regions")]
     name: String,
-    /// "threshold", "anomaly", "trend" or "pattern".
+    /// Rule type: "threshold", "anomaly", "trend" or "pattern".
     #[schema(value_type = String, example = "threshold")]
     kind: Look,
-    /// One of those that the list of rules names; of a pattern, an action of the audit log.
+    /// Metric to watch, from the list that `GET /alert-rules` returns. For a pattern rule, an audit log action.
     #[schema(example = "error_rate")]
     figure: String,
-    /// For each "region" or "node" by itself, say; empty for all together.
+    /// Dimension to group by, such as "region" or "node". Each group is evaluated separately. Empty for no grouping.
     #[serde(default)]
     #[schema(example = "region")]
     by: String,
-    /// Whether what is below the bound is wrong.
+    /// Whether the rule fires when the metric is below the threshold (`bound`) instead of above it.
     #[serde(default)]
     below: bool,
     #[schema(example = 5.0)]
     bound: f64,
-    /// For how long it must be so; of a pattern, within which time there are so many; of a trend, how soon it would be.
+    /// How long the condition must hold before the alert fires. For a pattern rule, the time window in which actions
+    /// are counted. For a trend rule, how far ahead the metric is projected.
     #[serde(default, rename = "for")]
     #[schema(example = "2m")]
     time: Option<String>,
-    /// "notice", "warning" or "critical".
+    /// Severity of the rule's alerts: "notice", "warning" or "critical".
     #[serde(default = "warning")]
     #[schema(value_type = String, example = "warning")]
     severity: Weight,
-    /// Names of channels; none for all.
+    /// Names of the channels to notify. Empty for all channels.
     #[serde(default)]
     #[schema(example = json!([]))]
     channels: Vec<String>,
     #[serde(default = "yes")]
     #[schema(example = true)]
     enabled: bool,
-    /// Whether it is as it came with the program.
+    /// Whether this is an unmodified built-in rule.
     #[serde(default)]
     #[schema(read_only)]
     built_in: bool,
-    /// What to do about it.
+    /// Advice on how to respond when the alert fires.
     #[serde(default)]
     note: String,
 }
 
-/// Every rule, and what rules may be on.
+/// All alert rules, and the metrics that rules can watch.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct AlertRules {
     items: Vec<AlertRule>,
     figures: Vec<Figure>,
 }
 
-/// What rules may be on.
+/// A metric that alert rules can watch.
 #[derive(Debug, Serialize, ToSchema)]
 struct Figure {
     name: String,
-    /// Such as "%" or "ms"; empty for a count.
+    /// Unit of the metric, such as "%" or "ms". Empty for a count.
     unit: String,
-    /// By what it can be taken apart.
+    /// Dimensions that the metric can be grouped by.
     by: Vec<String>,
     note: String,
 }
 
-/// Where alerts go.
+/// A destination for alert notifications.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct AlertChannel {
     #[schema(example = "ops")]
     name: String,
-    /// "slack", "discord", "email", "sms", "pagerduty" or "webhook".
+    /// Channel type: "slack", "discord", "email", "sms", "pagerduty" or "webhook".
     #[schema(value_type = String, example = "slack")]
     kind: Way,
-    /// By what it needs (`/docs/alerts`). "…" stands for a secret, and leaves it as it is.
+    /// Settings for the channel type (see `/docs/alerts`). Secrets are returned as "…". Send "…" to keep a stored
+    /// secret.
     #[schema(example = json!({"url": "https://hooks.example.com/services/T0/B0/x"}))]
     settings: BTreeMap<String, String>,
-    /// It hears of alerts as severe as this.
+    /// Minimum severity of the alerts that the channel receives.
     #[serde(default)]
     #[schema(value_type = String, example = "notice")]
     least: Weight,
     #[serde(default = "yes")]
     #[schema(example = true)]
     enabled: bool,
-    /// Why nothing arrives there; null if it does.
+    /// Reason why notifications to the channel are failing. Null if they are being delivered.
     #[serde(default)]
     #[schema(read_only)]
     problem: Option<String>,
 }
 
-/// What came of a try.
+/// The result of an alert channel test.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct TriedChannel {
     delivered: bool,
-    /// Why not, or what was answered.
+    /// The destination's response, or the reason why delivery failed.
     answer: String,
 }
 
-/// Nobody is told of what it matches.
+/// A silence, which suppresses notifications for matching alerts.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Silence {
     #[schema(example = "sil_01jd8m5x2q9v7k3w4r6t8y0z")]
     id: String,
-    /// Null for all.
+    /// Name of the silenced rule. Null for all rules.
     rule: Option<String>,
-    /// Null for all.
+    /// The silenced resource, such as a node or a region. Null for all resources.
     subject: Option<String>,
     #[schema(format = DateTime)]
     until: Option<String>,
@@ -196,34 +198,34 @@ pub(in crate::rest) struct Silence {
     created_by: String,
 }
 
-/// Of what nobody is to be told.
+/// Settings for a new silence.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct NewSilence {
-    /// Left out for all.
+    /// Name of the rule to silence. Default: all rules.
     #[serde(default)]
     rule: String,
-    /// A node or a region, say; left out for all.
+    /// Resource to silence, such as a node or a region. Default: all resources.
     #[serde(default)]
     #[schema(example = "eu-west-1")]
     subject: String,
-    /// For how long, such as "2h".
+    /// Duration of the silence, such as "2h".
     #[serde(default, rename = "for")]
     #[schema(example = "2h")]
     time: Option<String>,
-    /// Until when, instead.
+    /// Time when the silence expires. Cannot be combined with `for`.
     #[serde(default)]
     #[schema(format = DateTime)]
     until: Option<String>,
-    #[schema(example = "new disks")]
+    #[schema(example = "disk replacement")]
     reason: String,
 }
 
-/// Why a node takes viewers, or none.
+/// The reason for cordoning or uncordoning a node.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(in crate::rest) struct CordonReason {
-    #[schema(example = "new disks")]
+    #[schema(example = "disk replacement")]
     pub(in crate::rest) reason: String,
 }
 
@@ -356,7 +358,7 @@ impl NewSilence {
             (None, until) => moment("until", until)?,
             (Some(text), None) => now_ms().saturating_add(span("for", &text)?),
             (Some(_), Some(_)) => {
-                let problem = "cannot stand beside \"for\": choose one";
+                let problem = "cannot be combined with \"for\"";
                 return Err(Refusal::invalid("until", problem).into());
             }
         };

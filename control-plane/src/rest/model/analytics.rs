@@ -12,7 +12,7 @@ use crate::calls::audit::field;
 
 macro_rules! figures {
     ($($(#[$doc:meta])* $name:ident,)*) => {
-        /// What happened in a stretch of time.
+        /// Traffic metrics for a time period.
         #[derive(Debug, Serialize, ToSchema)]
         #[serde(rename_all = "camelCase")]
         pub(in crate::rest) struct Figures { $($(#[$doc])* $name: u64,)* }
@@ -37,51 +37,51 @@ macro_rules! figures {
 }
 
 figures! {
-    /// Responses begun.
+    /// Number of requests for which a response was started.
     requests,
-    /// Of these, by where the bytes were: in memory, in the region's Redis.
+    /// Number of requests served from an edge's memory cache.
     memory_hits,
     redis_hits,
-    /// Those whose bytes came from another node or an origin.
+    /// Number of requests whose content was fetched from another node or an origin.
     misses,
     redirects,
     client_errors,
     server_errors,
-    /// Sent to viewers.
+    /// Bytes sent to viewers.
     bytes,
-    /// Fetched from origins.
+    /// Bytes fetched from origins.
     origin_bytes,
-    /// From request to response head, in microseconds: half of the requests took no longer.
+    /// Median time from request to response headers (TTFB), in microseconds.
     p50_us,
     p95_us,
     p99_us,
     uploads,
     upload_bytes,
-    /// Calls to the control plane.
+    /// Number of API requests to the control plane.
     api_calls,
-    /// Distinct client networks, roughly; 0 where that is not known.
+    /// Approximate number of distinct client networks. 0 if unknown.
     viewers,
 }
 
-/// What viewers took.
+/// Traffic statistics for a time range.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Traffic {
     total: Figures,
-    /// Of as long a time just before.
+    /// Totals for the preceding time range of the same length.
     before: Figures,
     points: Vec<TrafficPoint>,
-    /// Between two points, in seconds.
+    /// Interval between data points, in seconds.
     step_s: u64,
-    /// Up to when all edges that live have told.
+    /// Time up to which all live edges have reported their traffic.
     #[schema(format = DateTime)]
     complete_until: Option<String>,
 }
 
-/// A stretch of time.
+/// Traffic metrics for one interval of a time series.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct TrafficPoint {
-    /// When it begins.
+    /// Start of the interval.
     #[schema(format = DateTime)]
     at: Option<String>,
     figures: Figures,
@@ -89,31 +89,31 @@ pub(in crate::rest) struct TrafficPoint {
     at_ms: u64,
 }
 
-/// One of those that were asked for most.
+/// One entry in a traffic ranking.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Top {
-    /// Such as an id, "vault/path", a vault, a host, "DE", "404".
+    /// The ranked item, such as a blob ID, "vault/path", a vault, a host, "DE" or "404".
     name: String,
     requests: u64,
-    /// 0 if requests alone are known.
+    /// Bytes sent. 0 if only the request count is known.
     bytes: u64,
-    /// Of a content: a file that has it, as "vault/path".
+    /// For a content entry, a file with that content, as "vault/path".
     file: Option<String>,
 }
 
-/// What each vault took in a month.
+/// Usage per vault for one month.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct MonthlyUsage {
     #[schema(example = "2026-12")]
     pub(in crate::rest) month: String,
     usages: Vec<Usage>,
-    /// Up to when all edges that live have told: what is later may still come.
+    /// Time up to which all live edges have reported their traffic. Later usage may be incomplete.
     #[schema(format = DateTime)]
     complete_until: Option<String>,
 }
 
-/// What a vault took.
+/// The usage of one vault.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Usage {
@@ -123,30 +123,30 @@ pub(in crate::rest) struct Usage {
     bytes: u64,
     uploads: u64,
     upload_bytes: u64,
-    /// What storing cost, in FROST (10⁻⁹ WAL).
+    /// Storage cost in FROST (10⁻⁹ WAL).
     cost_frost: u64,
     /// The part of `costFrost` that is an estimate. Omitted if 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     estimated_cost_frost: Option<u64>,
-    /// Of all versions, at the end of the month or now.
+    /// Total size of all file versions at the end of the month, or now for the current month.
     stored_bytes: u64,
 }
 
-/// A day in a few words.
+/// A summary of one day's traffic.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct DailyReport {
     #[schema(example = "2026-12-21")]
     pub(in crate::rest) day: String,
     pub(in crate::rest) total: Figures,
-    /// Of the day before.
+    /// Totals for the previous day.
     pub(in crate::rest) before: Figures,
-    /// What was asked for most.
+    /// The most requested content.
     pub(in crate::rest) contents: Vec<Top>,
     pub(in crate::rest) vaults: Vec<Top>,
 }
 
-/// What edges did in a second.
+/// One second of traffic on the edges.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct LiveTraffic {
     #[schema(format = DateTime)]
@@ -155,7 +155,7 @@ pub(in crate::rest) struct LiveTraffic {
     nodes: Vec<LiveNode>,
 }
 
-/// What one of them did, and how its machine is.
+/// One edge's traffic and resource usage.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct LiveNode {
     node: String,
@@ -164,23 +164,23 @@ pub(in crate::rest) struct LiveNode {
     load: NodeLoad,
 }
 
-/// How a machine is.
+/// The resource usage of a node.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct NodeLoad {
-    /// Thousandths of all its cores, by the edge.
+    /// CPU usage of the edge process, in thousandths of all cores.
     cpu: u32,
-    /// Resident, and what there is for it.
+    /// Resident memory of the edge process, in bytes.
     memory_bytes: u64,
     memory_limit_bytes: u64,
-    /// Of the file system with its state.
+    /// Size of the file system that holds the edge's state, in bytes.
     disk_bytes: u64,
     disk_free_bytes: u64,
-    /// Held in the cache, and what it may hold.
+    /// Size of the cached content, in bytes.
     cache_bytes: u64,
     cache_limit_bytes: u64,
     connections: u64,
-    /// Since the edge started, in seconds.
+    /// Seconds since the edge started.
     uptime_s: u64,
 }
 

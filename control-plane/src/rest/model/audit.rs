@@ -7,38 +7,38 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{hex, some, time};
 
-/// Who did what.
+/// An audit log entry.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct AuditEntry {
-    /// From 1, without gaps.
+    /// Sequence number of the entry. Numbers start at 1 and have no gaps.
     seq: u64,
     #[schema(format = DateTime)]
     at: Option<String>,
-    /// "authentication", "operation" or "system".
+    /// Entry class: "authentication", "operation" or "system".
     #[schema(example = "operation")]
     class: String,
-    /// Such as "purge" or "key.rotate".
+    /// The recorded action, such as "purge" or "key.rotate".
     #[schema(example = "purge")]
     action: String,
-    /// "done", "refused" or "failed".
+    /// Outcome of the action: "done", "refused" or "failed".
     #[schema(example = "done")]
     outcome: String,
     key_id: Option<String>,
     key_name: Option<String>,
-    /// From where; null if it was the program itself.
+    /// IP address of the client. Null for actions of the control plane itself.
     address: Option<String>,
     request_id: Option<String>,
-    /// What it was done to.
+    /// The resource that the action applied to.
     target: Option<String>,
-    /// How many such things the entry stands for.
+    /// Number of occurrences that this entry represents.
     count: u64,
-    /// More: what it was before and after, why it was refused.
+    /// Additional details, such as old and new values or the reason for a rejection.
     #[schema(value_type = Object)]
     detail: Value,
-    /// The hash of the entry before.
+    /// Hash of the previous entry.
     previous: String,
-    /// BLAKE3 of that and of all of the above.
+    /// BLAKE3 hash of this entry's other fields, including `previous`.
     hash: String,
 }
 

@@ -12,53 +12,54 @@ use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
 use super::{position, time, word};
 use crate::rest::HOME;
 
-/// A change in the log.
+/// A change recorded in the event log, such as a purge, block or pin.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Change {
-    /// By which its receipt is found.
+    /// Change ID. Use it to get the change's receipt.
     #[schema(example = "chg_01jd8m5x2q9v7k3w4r6t8y0z1a")]
     id: String,
-    /// What was asked for.
+    /// Type of the change, such as "purge".
     #[schema(example = "purge")]
     kind: String,
-    /// Its first event.
+    /// Log position of the change's first event.
     #[schema(example = "1764000000000:41")]
     first: Option<String>,
-    /// Its last event.
+    /// Log position of the change's last event.
     #[schema(example = "1764000000000:42")]
     last: Option<String>,
     #[schema(format = DateTime)]
     committed_at: Option<String>,
-    /// Ids that it names; 0 for everything.
+    /// Number of IDs in the change. 0 if the change applies to all content.
     ids: u64,
-    /// The name of the API key.
+    /// Name of the API key that requested the change.
     by: String,
 }
 
-/// A change that was made.
+/// The change that a request created.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Changed {
     pub(in crate::rest) change: Change,
 }
 
-/// A key that was revoked.
+/// The result of revoking an API key.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Revoked {
     pub(in crate::rest) change: Change,
-    /// Names of keys that it made, and those of them: they are still good.
+    /// Names of the API keys that the revoked key created, directly or indirectly. These keys are still valid.
     pub(in crate::rest) made: Vec<String>,
-    /// Names of alert channels that lead where it said, or one of those: they go on. Left out if there are none.
+    /// Names of the alert channels whose destination was set by the revoked key or by a key in `made`. These channels
+    /// stay active. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     pub(in crate::rest) channels: Vec<String>,
 }
 
-/// A purge that was made.
+/// The result of a purge.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Purged {
     pub(in crate::rest) purge: Change,
-    /// Blobs that were removed, where files were named and not ids.
+    /// Number of blobs purged. Only present for a purge by file filters.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(required = false)]
     pub(in crate::rest) matched: Option<u64>,
@@ -68,47 +69,48 @@ pub(in crate::rest) struct Purged {
     pub(in crate::rest) running: bool,
 }
 
-/// Who has applied a change.
+/// A receipt, which shows which nodes have applied a change.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Receipt {
     change: Option<Change>,
     nodes: Vec<NodeReceipt>,
-    /// Whether no node is pending.
+    /// Whether no node is still in the "pending" state.
     settled: bool,
-    /// Whether every node applied it.
+    /// Whether every node has applied the change.
     complete: bool,
 }
 
-/// What a node has done with a change.
+/// The status of a change on one node.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct NodeReceipt {
     node: String,
     region: String,
-    /// "pending", "applied", "unconfirmed", "fenced" or "lost".
+    /// State of the change on the node: "pending", "applied", "unconfirmed", "fenced" or "lost".
     #[schema(example = "applied")]
     state: String,
-    /// From the commit to the arrival of the confirmation: an upper bound. Microseconds; null if it is not
-    /// known.
+    /// Microseconds from the commit until the node's acknowledgement arrived, which is an upper bound on the
+    /// propagation time. Null if unknown.
     applied_after_us: Option<u64>,
-    /// What it did there, once the node has told.
+    /// Effect of the change on the node. Null until the node reports it.
     outcome: Option<Outcome>,
 }
 
-/// What the events of a change did on a node.
+/// The effect of a change on one node.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Outcome {
-    /// Entries removed from memory.
+    /// Number of entries removed from the memory cache.
     memory_removed: u64,
-    /// Fills under way that may no longer be kept.
+    /// Number of cache fills in progress whose results will not be cached.
     fills_marked: u64,
-    /// "none", "removed" or "unreachable".
+    /// Result in the region's Redis cache: "none" (the node has no Redis), "removed" or "unreachable".
     redis: String,
-    /// Blobs removed from the region's Redis by this node.
+    /// Number of blobs that this node removed from the region's Redis cache.
     redis_removed: u64,
-    /// Whether memory and Redis, read again, no longer answered: "clean", "stale" or "unknown".
+    /// Result of checking memory and Redis after the purge: "clean" (the content is gone), "stale" (a copy remained,
+    /// but is not served) or "unknown".
     read_back: String,
 }
 

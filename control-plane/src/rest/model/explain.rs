@@ -6,23 +6,23 @@ use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
 
 use super::{position, some, time, word};
 
-/// What is known of a blob.
+/// The cache status of a blob.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Blob {
     id: String,
     blocked: bool,
     pinned: bool,
-    /// Bytes, as far as a node knows them.
+    /// Size in bytes, if any node knows it.
     length: Option<u64>,
     content_type: Option<String>,
-    /// "full", "attested" or "origin": the best that a node has.
+    /// Strongest verification level on any node: "full", "attested" or "origin".
     verified: Option<String>,
-    /// Regions in which a node holds it in memory or has it in Redis.
+    /// Regions where the blob is cached in memory or in Redis.
     regions: Vec<String>,
 }
 
-/// What every live node holds of an id, and why.
+/// The cache status of a blob on every live node.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Explanation {
@@ -32,46 +32,46 @@ pub(in crate::rest) struct Explanation {
     nodes: Vec<NodeHolding>,
 }
 
-/// What a node holds.
+/// One node's report on a blob.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct NodeHolding {
     node: String,
     region: String,
     holding: Option<Holding>,
-    /// Why there is none.
+    /// Reason why the node returned no cache status.
     unanswered: Option<String>,
-    /// What it does for the pin.
+    /// Status of the blob's pin on this node.
     pin: Option<PinState>,
 }
 
-/// What a node holds of an id.
+/// The cache status of a blob on one node.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Holding {
     blocked: bool,
     pinned: bool,
-    /// "memory", "redis" or "filling"; null if nothing.
+    /// Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached.
     tier: Option<String>,
     length: u64,
-    /// "full", "attested" or "origin".
+    /// Verification level of the cached content: "full", "attested" or "origin".
     verified: Option<String>,
     content_type: Option<String>,
-    /// The position that was known when the bytes were fetched.
+    /// The node's event log position at the time it fetched the content.
     token: Option<String>,
-    /// The latest removal that covers the id.
+    /// Log position of the latest purge that covers the blob.
     removed: Option<String>,
-    /// When the bytes left their origin.
+    /// Time when the content was fetched from its origin.
     #[schema(format = DateTime)]
     inserted_at: Option<String>,
-    /// How far the node has applied the log.
+    /// Latest event log position that the node has applied.
     applied: Option<String>,
 }
 
-/// What a node does for a pin.
+/// The status of a pin on one node.
 #[derive(Debug, Serialize, ToSchema)]
 struct PinState {
-    /// "filling", "held", "over_budget" or "failed".
+    /// Pin state on the node: "filling", "held", "over_budget" or "failed".
     keeping: String,
     reason: Option<String>,
 }

@@ -8,33 +8,33 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{change::Change, key::given, some, time, word};
 
-/// A file, with the version that it is.
+/// A file and its current version.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct File {
     #[schema(example = "fil_01jd8m5x2q9v7k3w4r6t8y0z")]
     id: String,
     vault_id: String,
-    /// The name of its vault.
+    /// Name of the vault that contains the file.
     #[schema(example = "photos")]
     vault: String,
-    /// "/" stands between folders. Unique in its vault.
+    /// File name, unique within the vault. "/" separates folders.
     #[schema(example = "2026/cat.jpg")]
     name: String,
     tags: Vec<String>,
     metadata: BTreeMap<String, String>,
     #[serde(flatten)]
     current: Version,
-    /// How many there are.
+    /// Number of versions of the file.
     versions: u32,
-    /// Where its name leads to it, by region, for whoever may follow it: to the version that it is, or the latest one before that
-    /// which Walrus has. None in the trash.
+    /// Named URL of the file in each region, subject to the vault's access mode. The URL serves the current version, or
+    /// the latest earlier version if the current one is not on Walrus yet. Empty for a file in the trash.
     urls_by_name: BTreeMap<String, String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
     #[schema(format = DateTime)]
     changed_at: Option<String>,
-    /// When it was put into the trash.
+    /// Time when the file was moved to the trash.
     #[schema(format = DateTime)]
     trashed_at: Option<String>,
     /// Grows with every change to it; it is the ETag.
@@ -42,84 +42,86 @@ pub(in crate::rest) struct File {
     pub(in crate::rest) revision: u64,
 }
 
-/// What a file is, or was. Its content never changes.
+/// A version of a file. The content of a version never changes.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Version {
-    /// From 1.
+    /// Version number, starting at 1.
     version: u32,
-    /// Where every edge has it: the id of a blob, or of a quilt's file. Null while a small file waits for others.
+    /// Blob ID or quilt patch ID of the content. Null while a small file waits to be batched with others.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     blob_id: Option<String>,
-    /// "received", "storing", "certified", "failed" or "expired".
+    /// Storage status: "received", "storing", "certified", "failed" or "expired".
     #[schema(example = "certified")]
     status: String,
-    /// Why it is not stored yet, or never will be.
+    /// Reason why storing the version on Walrus is delayed or has failed.
     problem: Option<String>,
-    /// When it is tried again, after `problem` kept it from being stored; null if it is not.
+    /// Time of the next attempt to store the version. Null if no retry is scheduled.
     #[schema(format = DateTime)]
     next_try_at: Option<String>,
-    /// True if that is in vain until somebody has changed something, which `problem` names. Left out where it passes by itself: a
-    /// publisher is busy, slow or away.
+    /// True if retries cannot succeed until an operator fixes the cause in `problem`. Omitted for temporary causes,
+    /// such as a busy, slow or unreachable publisher.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     needs_operator: bool,
     size: u64,
-    /// The declared type, else that of the file extension, else that of the first bytes.
+    /// Media type declared at upload. If none was declared, it is detected from the file extension, then from the
+    /// content.
     #[schema(example = "image/jpeg")]
     content_type: String,
-    /// What IPFS calls the same bytes; null if it was uploaded before that was noted, or elsewhere.
+    /// IPFS CID of the content. Null if the file was uploaded elsewhere, or before CIDs were recorded.
     #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]
     cid: Option<String>,
-    /// Where it is served from, by region.
+    /// Blob URL of the version in each region.
     urls: BTreeMap<String, String>,
-    /// Regions that have fetched it.
+    /// Regions that have fetched this version.
     served: Vec<String>,
-    /// The epoch of Walrus at whose beginning it ends.
+    /// Walrus epoch at whose start the storage expires.
     end_epoch: Option<u32>,
-    /// About when that is.
+    /// Approximate time when the storage expires.
     #[schema(format = DateTime)]
     ends_at: Option<String>,
-    /// What it cost, in FROST: 10⁻⁹ WAL. 0 if Walrus had it already.
+    /// Storage cost in FROST (10⁻⁹ WAL). 0 if the content was already on Walrus.
     cost_frost: u64,
     /// The part of `costFrost` that is an estimate, because a publisher may have paid without reporting the cost. Omitted if 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     estimated_cost_frost: Option<u64>,
-    /// Which one stored it.
+    /// Name of the publisher that stored the version.
     publisher: Option<String>,
     #[schema(format = DateTime)]
     uploaded_at: Option<String>,
     uploaded_by: String,
 }
 
-/// A file that was changed.
+/// An updated file.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct ChangedFile {
     #[serde(flatten)]
     pub(in crate::rest) file: File,
-    /// What has edges hear where its name leads; null if it leads where it did, or if they hear of it a little later.
+    /// The change that updates the file's named URL on the edges. Null if the URL is unaffected, or if edges will be
+    /// notified later.
     change: Option<Change>,
 }
 
-/// What should become of a file: fields that are left out stay, null means none.
+/// Updates to a file. Omitted fields are unchanged, and null clears a field.
 #[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct FilePatch {
     #[serde(default)]
     name: Option<String>,
-    /// The id or the name of the vault that it moves to.
+    /// ID or name of the vault to move the file to.
     #[serde(default)]
     vault: Option<String>,
     #[serde(default, with = "given")]
     #[schema(example = json!(["summer"]))]
     tags: Option<Option<Vec<String>>>,
-    /// Fields that are left out stay, and null removes one.
+    /// Metadata entries to set. Omitted entries are unchanged, and null removes an entry.
     #[serde(default, with = "given")]
     metadata: Option<Option<BTreeMap<String, Option<String>>>>,
 }
 
-/// Which version a file is to be.
+/// The version to set as a file's current version.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct VersionChoice {
@@ -127,28 +129,29 @@ pub(in crate::rest) struct VersionChoice {
     pub(in crate::rest) version: u32,
 }
 
-/// Some files.
+/// The files for a bulk operation.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct FileList {
-    /// Ids, or "vault/name"; what is in the trash has an id only. At most 1,000.
+    /// Up to 1,000 files, each as a file ID or "vault/name". Files in the trash must be specified by ID.
     #[schema(example = json!(["fil_01jd8m5x2q9v7k3w4r6t8y0z"]))]
     pub(in crate::rest) files: Vec<String>,
 }
 
-/// What became of each of some files.
+/// The result of a bulk operation for each file.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct FileResults {
     results: Vec<FileResult>,
-    /// What has edges hear where their names lead; null if they lead where they did, or if edges hear of it a little later.
+    /// The change that updates the files' named URLs on the edges. Null if the URLs are unaffected, or if edges will be
+    /// notified later.
     change: Option<Change>,
 }
 
-/// What became of some files that were to be deleted.
+/// The result of deleting multiple files.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct DeletedFiles {
     results: Vec<FileResult>,
-    /// What has edges forget them; null if none was deleted.
+    /// The purge that removes the files from the edges. Null if no file was deleted.
     purge: Option<Change>,
     /// True if the operation continues in the background. Its receipt stays pending until it has finished.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -156,23 +159,23 @@ pub(in crate::rest) struct DeletedFiles {
     running: bool,
 }
 
-/// What became of one of many files.
+/// The result of a bulk operation for one file.
 #[derive(Debug, Serialize, ToSchema)]
 struct FileResult {
-    /// As it was asked for.
+    /// The file as specified in the request.
     file: String,
     id: Option<String>,
-    /// Null if it was done.
+    /// The error for this file. Null on success.
     error: Option<FileError>,
 }
 
-/// Why something was not done with a file.
+/// The reason why an operation failed for one file.
 #[derive(Debug, Serialize, ToSchema)]
 struct FileError {
-    /// Stable.
+    /// Stable, machine-readable error code.
     #[schema(example = "FILE_UNKNOWN")]
     code: String,
-    /// For people.
+    /// Human-readable error message.
     message: String,
 }
 

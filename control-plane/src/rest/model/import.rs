@@ -6,53 +6,53 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::change::Change;
 
-/// Lines of ids, each with a reason or without.
+/// A list with one ID per line, each optionally followed by a reason.
 #[derive(Debug, ToSchema)]
 #[schema(value_type = String,
-    example = "# from the lawyers\nAGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc court order 2026/117\n")]
+    example = "# legal takedowns\nAGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc court order 2026/117\n")]
 #[expect(dead_code, reason = "it is read line by line; this describes it")]
 pub(in crate::rest) struct Denylist(String);
 
-/// What came of a list.
+/// The result of a denylist import.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Imported {
-    /// None if there was nothing to change. The receipt of the last one tells of all.
+    /// The changes that the import created. Empty if nothing changed. The last change's receipt covers all of them.
     changes: Vec<Change>,
-    /// Lines of the list.
+    /// Number of lines in the list.
     lines: u64,
-    /// Ids that are withheld by this, or would be.
+    /// Number of IDs that the import blocked, or would block in a dry run.
     blocked: u64,
-    /// Ids that are withheld already.
+    /// Number of IDs that were already blocked.
     already: u64,
-    /// Lines that take an id out of the list.
+    /// Number of allow rules: lines that exclude an ID from the list.
     allowed: u64,
-    /// Lines that name what no edge serves.
+    /// Counts of lines that refer to content that edges do not serve.
     not_served: NotServed,
-    /// Lines that make no sense, and were left out.
+    /// Number of invalid lines that were skipped.
     damaged: u64,
-    /// Some of them: 100 at most.
+    /// Up to 100 of the invalid lines.
     damaged_lines: Vec<DamagedLine>,
 }
 
-/// Lines that name what no edge serves, by what that is.
+/// Counts of denylist lines that refer to content that edges do not serve, by type.
 #[derive(Debug, Serialize, ToSchema)]
 struct NotServed {
-    /// Paths in folders of IPFS: of those only edges know where they lead.
+    /// Number of lines with a path inside an IPFS directory. The control plane cannot resolve these paths.
     ipfs: u64,
     ipns: u64,
-    /// Hashes of paths of IPFS.
+    /// Number of lines with a hashed IPFS path.
     hashed: u64,
 }
 
-/// A line that makes no sense.
+/// An invalid line in a denylist.
 #[derive(Debug, Serialize, ToSchema)]
 struct DamagedLine {
-    /// From 1.
+    /// Line number, starting at 1.
     number: u64,
-    /// How it begins.
+    /// The beginning of the line.
     text: String,
-    /// What is wrong with it.
+    /// Reason why the line is invalid.
     problem: String,
 }
 

@@ -6,31 +6,31 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{some, time, word};
 
-/// The import of an account.
+/// An import of a Tusky account.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Import {
     #[schema(example = "imp_01jd8m5x2q9v7k3w4r6t8y0z")]
     pub(in crate::rest) id: String,
-    /// The publisher by whose address and key the account is read.
+    /// Name of the publisher whose URL and API key are used to read the account.
     publisher: String,
-    /// What names of vaults begin with here.
+    /// Prefix added to the names of the imported vaults.
     vault_prefix: String,
-    /// Whether it only tells what would be done: then the counts are of what would be.
+    /// Whether this is a dry run. The counts of a dry run show what a real import would do.
     dry_run: bool,
-    /// `reading`, `moving`, `done`, `failed` or `stopped`.
+    /// State of the import: `reading`, `moving`, `done`, `failed` or `stopped`.
     state: String,
-    /// Why it failed, or what it waits for.
+    /// Reason why the import failed or is waiting.
     problem: Option<String>,
-    /// Files that Walrus has, without a byte moved.
+    /// Files that were already on Walrus and were added without copying.
     linked: ImportCount,
-    /// Files that only the account had: their bytes came over.
+    /// Files that were not on Walrus and were copied from the account.
     copied: ImportCount,
-    /// Files that came with an import before.
+    /// Files that an earlier import already added.
     known: ImportCount,
-    /// Files that did not come.
+    /// Files that could not be imported.
     failed: ImportCount,
-    /// Files that are still to come.
+    /// Files that are waiting to be imported.
     left: ImportCount,
     #[schema(format = DateTime)]
     begun_at: Option<String>,
@@ -45,49 +45,49 @@ struct ImportCount {
     bytes: u64,
 }
 
-/// An account to be imported.
+/// Settings for a new account import.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewImport {
-    /// The name of a publisher that speaks a dialect of Tusky.
+    /// Name of a publisher that is configured as a Tusky endpoint.
     #[schema(example = "tusky")]
     publisher: String,
-    /// What names of vaults are to begin with here.
+    /// Prefix to add to the names of the imported vaults.
     #[serde(default)]
     vault_prefix: String,
-    /// Only tell what would be done.
+    /// Report the result without importing anything.
     #[serde(default)]
     #[schema(example = true)]
     dry_run: bool,
 }
 
-/// What becomes of a file of an account.
+/// The import result of one file in an account.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct ImportFile {
-    /// Its id in the account.
+    /// ID of the file in the source account.
     remote_id: String,
     vault: String,
     name: String,
     size: u64,
-    /// What Walrus has it under; null if only the account has it.
+    /// Walrus ID of the content. Null if the content is only in the source account.
     blob_id: Option<String>,
-    /// `left`, `linked`, `copied`, `known` or `failed`.
+    /// Import result: `left` (waiting), `linked`, `copied`, `known` (imported earlier) or `failed`.
     result: String,
-    /// Why it did not come.
+    /// Reason why the file could not be imported.
     problem: Option<String>,
 }
 
-/// Files that Walrus has, to be added to a vault.
+/// Files that are already on Walrus, to add to a vault.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct LinkList {
-    /// Its id or its name.
+    /// ID or name of the destination vault.
     #[schema(example = "example")]
     vault: String,
-    /// At most 100.
+    /// Up to 100 files to add.
     files: Vec<ListedFile>,
-    /// Only tell what would be done.
+    /// Report the result without adding any files.
     #[serde(default)]
     #[schema(example = true)]
     dry_run: bool,
@@ -98,7 +98,7 @@ pub(in crate::rest) struct LinkList {
 struct ListedFile {
     #[schema(example = "2026/cat.jpg")]
     name: String,
-    /// A blob id or a quilt patch id.
+    /// Blob ID or quilt patch ID of the content.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     blob_id: String,
     #[serde(default)]
@@ -107,7 +107,7 @@ struct ListedFile {
     tags: Vec<String>,
 }
 
-/// What became of each.
+/// The import result of each listed file.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct ListedResults {
     results: Vec<ListedResult>,
@@ -117,16 +117,16 @@ pub(in crate::rest) struct ListedResults {
 #[serde(rename_all = "camelCase")]
 struct ListedResult {
     name: String,
-    /// The id of the file; null in a dry run, and if it is none.
+    /// ID of the added file. Null in a dry run, or if the file was not added.
     id: Option<String>,
-    /// As Walrus says; null if it is not added.
+    /// Size in bytes, as reported by Walrus. Null if the file was not added.
     size: Option<u64>,
-    /// Estimated cost in FROST of the purchase that follows the import into a vault that renews. For a file in a quilt it is the
-    /// cost of the whole quilt, which is bought once. Omitted if no purchase is due.
+    /// Estimated cost in FROST of the storage purchase that follows an import into a vault with automatic renewal. For
+    /// a file in a quilt, this is the cost of the whole quilt, which is paid once. Omitted if no purchase is needed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     renewal_cost_frost: Option<u64>,
-    /// Why it is not added: a code, and what it means.
+    /// Error code, if the file was not added.
     code: Option<String>,
     problem: Option<String>,
 }

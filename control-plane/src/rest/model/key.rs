@@ -7,40 +7,40 @@ use wcdn_proto::{Span, moment_ms, pb::admin::v1 as admin};
 use super::{some, time};
 use crate::{refusal::Refusal, rest::error::Problem};
 
-/// What is known of a key: never its text.
+/// An API key, without its secret.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Key {
-    /// Ten digits; they are in the key's text, too.
+    /// Ten-character key ID, which is also part of the key's secret.
     #[schema(example = "4f8k2m9q1r")]
     id: String,
-    /// Unique among all keys there ever were.
+    /// Key name, unique among all API keys, including revoked and expired ones.
     #[schema(example = "ci")]
     name: String,
     #[schema(example = json!(["cache:purge"]))]
     scopes: Vec<String>,
-    /// If there are any, here or in `owners`, it may touch these vaults and those of these owners, and nothing else. They have
-    /// the names that they have now; one that is gone has its id.
+    /// Vaults that the key is restricted to. If `vaults` or `owners` is not empty, the key can only access these vaults
+    /// and the vaults of those owners. Vaults are listed by current name, and deleted vaults by ID.
     vaults: Vec<String>,
     owners: Vec<String>,
     networks: Vec<String>,
-    /// Requests a minute; null for what every key may.
+    /// Rate limit in requests per minute. Null for the control plane's default.
     per_minute: Option<u32>,
     #[schema(format = DateTime)]
     expires_at: Option<String>,
-    /// Bytes of the largest file that it may upload; null for what the control plane is configured to.
+    /// Maximum size of an uploaded file, in bytes. Null for the control plane's default.
     max_file: Option<u64>,
-    /// Bytes that all versions which it uploaded may have together; null for no limit.
+    /// Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit.
     max_bytes: Option<u64>,
-    /// Bytes that they have.
+    /// Total size of all file versions uploaded with this key, in bytes.
     uploaded_bytes: u64,
-    /// Whether it may touch the vaults that are shared with it, those above, and nothing else.
+    /// Whether the key can only access vaults that are shared with it, plus those in `vaults` and `owners`.
     member_only: bool,
-    /// So many days after it was made or rotated last it is to be rotated; null for never.
+    /// Number of days after creation or the last rotation at which rotation is due. Null for no schedule.
     rotate_every_days: Option<u32>,
-    /// Whether it ends then, if it is not.
+    /// Whether the key expires if it is not rotated by the due date.
     ends_if_not_rotated: bool,
-    /// When that is.
+    /// Time when the next rotation is due.
     #[schema(format = DateTime)]
     rotate_at: Option<String>,
     #[schema(format = DateTime)]
@@ -48,7 +48,7 @@ pub(in crate::rest) struct Key {
     created_by: Option<String>,
     #[schema(format = DateTime)]
     rotated_at: Option<String>,
-    /// Until when the text before is good.
+    /// Time until which the previous secret is valid.
     #[schema(format = DateTime)]
     previous_until: Option<String>,
     #[schema(format = DateTime)]
@@ -61,70 +61,71 @@ pub(in crate::rest) struct Key {
     pub(in crate::rest) revision: u64,
 }
 
-/// A key that was made or rotated. Its text is told here, and nowhere else.
+/// A new or rotated API key. The secret is only returned in this response.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct MadeKey {
     pub(in crate::rest) id: String,
-    /// The key, for its owner.
+    /// The secret to send with API requests.
     #[schema(example = "wcdn_4f8k2m9q1r_…")]
     pub(in crate::rest) key: String,
     pub(in crate::rest) about: Option<Key>,
 }
 
-/// The key that a request carries.
+/// The API key that authenticated the request.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Me {
     pub(in crate::rest) key: Option<Key>,
-    /// From where the request came.
+    /// IP address of the client.
     pub(in crate::rest) address: Option<String>,
 }
 
-/// A key to be made.
+/// Settings for a new API key.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewKey {
     #[schema(example = "ci")]
     pub(in crate::rest) name: String,
-    /// Such as "cache:purge"; "*" stands for everything.
+    /// Scopes to grant, such as "cache:purge". "*" grants all scopes.
     #[schema(example = json!(["cache:purge"]))]
     scopes: Vec<String>,
-    /// If there are any, here or in `owners`, it may touch these vaults and those of these owners, and nothing else. Name
-    /// their ids or their names: it stays with them when they are renamed.
+    /// IDs or names of the vaults to restrict the key to. If `vaults` or `owners` is not empty, the key can only access
+    /// these vaults and the vaults of those owners. Renaming a vault does not affect access.
     #[serde(default)]
     vaults: Vec<String>,
-    /// Whose vaults it may touch.
+    /// Owners (tenants) whose vaults the key can access.
     #[serde(default)]
     owners: Vec<String>,
-    /// If there are any, it is good from these networks only, such as "192.0.2.0/24".
+    /// IP ranges that the key can be used from, such as "192.0.2.0/24". Empty for any address.
     #[serde(default)]
     networks: Vec<String>,
-    /// Requests a minute; null for what every key may.
+    /// Rate limit in requests per minute. Null for the control plane's default.
     #[serde(default)]
     per_minute: Option<u32>,
-    /// When it ends; null for never.
+    /// Time when the key expires. Null for no expiry.
     #[serde(default)]
     #[schema(format = DateTime)]
     expires_at: Option<String>,
-    /// Bytes of the largest file that it may upload; null for what the control plane is configured to.
+    /// Maximum size of an uploaded file, in bytes. Null for the control plane's default.
     #[serde(default)]
     max_file: Option<u64>,
-    /// Bytes that all versions which it uploads may have together; null for no limit.
+    /// Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit.
     #[serde(default)]
     max_bytes: Option<u64>,
-    /// Whether it may touch the vaults that are shared with it, those above, and nothing else.
+    /// Whether the key can only access vaults that are shared with it, plus those in `vaults` and `owners`.
     #[serde(default)]
     member_only: bool,
-    /// So many days after it was made or rotated last it is to be rotated, which webhooks are told before; null for never.
+    /// Number of days after creation or the last rotation at which rotation is due. Webhooks are notified in advance.
+    /// Null for no schedule.
     #[serde(default)]
     rotate_every_days: Option<u32>,
-    /// Whether it ends then, if it is not; in the place of `expiresAt`.
+    /// Whether the key expires if it is not rotated by the due date. Replaces `expiresAt`.
     #[serde(default)]
     ends_if_not_rotated: bool,
 }
 
-/// What should become of a key: fields that are left out stay, null means none.
+/// Updates to an API key. Omitted fields are unchanged, and null clears a field.
 #[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct KeyPatch {
@@ -154,15 +155,15 @@ pub(in crate::rest) struct KeyPatch {
     ends_if_not_rotated: Option<bool>,
 }
 
-/// How a key is rotated.
+/// Options for rotating an API key.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub(in crate::rest) struct Rotation {
-    /// How long the text before is good yet, such as "24h"; "0s" ends it at once. Without it, for as long as
-    /// the control plane is configured to.
+    /// How long the previous secret stays valid, such as "24h". "0s" invalidates it immediately. Default: the grace
+    /// period in the control plane's configuration.
     #[schema(example = "24h")]
     pub(in crate::rest) grace: Option<String>,
-    /// When that time begins; now if it is left out.
+    /// Start of the grace period. Default: now.
     #[schema(format = DateTime)]
     pub(in crate::rest) at: Option<String>,
 }
@@ -275,7 +276,7 @@ impl KeyPatch {
 /// What is no time.
 pub(in crate::rest) fn moment(field: &str, text: Option<String>) -> Result<u64, Problem> {
     let Some(text) = text else { return Ok(0) };
-    moment_ms(&text).map_err(|error| Refusal::invalid(field, format!("is wrong: {error}")).into())
+    moment_ms(&text).map_err(|error| Refusal::invalid(field, format!("is invalid: {error}")).into())
 }
 
 /// A length of time, in milliseconds.
@@ -283,7 +284,7 @@ pub(in crate::rest) fn moment(field: &str, text: Option<String>) -> Result<u64, 
 /// # Errors
 /// What is none.
 pub(in crate::rest) fn span(field: &str, text: &str) -> Result<u64, Problem> {
-    let wrong = |error| Refusal::invalid(field, format!("is wrong: {error}"));
+    let wrong = |error| Refusal::invalid(field, format!("is invalid: {error}"));
     let span = text.parse::<Span>().map_err(wrong)?;
     Ok(u64::try_from(span.duration().as_millis()).unwrap_or(u64::MAX))
 }

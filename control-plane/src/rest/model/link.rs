@@ -14,70 +14,70 @@ use super::{
 };
 use crate::{refusal::Refusal, rest::error::Problem, store::now_ms};
 
-/// What a link is to lead to, and for how long.
+/// The target and lifetime of a new signed URL.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewLink {
-    /// The id or the name of the vault. A link by the id outlasts the name.
+    /// Vault ID or name. A URL created with the vault ID keeps working after the vault is renamed.
     #[schema(example = "example")]
     vault: String,
-    /// A file, or a folder with "/" at its end: then all that is in it. Without it, the whole vault.
+    /// File name, or a folder name with a trailing "/" to allow all files in that folder. Default: the whole vault.
     #[serde(default)]
     #[schema(example = "2026/cat.jpg")]
     path: String,
-    /// How long it is good, such as "1h"; that is also what it is without this and `until`.
+    /// Lifetime of the URL, such as "30m". Defaults to "1h" unless `until` is set.
     #[serde(default)]
     #[schema(example = "1h")]
     expires_in: Option<String>,
-    /// When it ends, instead.
+    /// Time when the URL expires. Cannot be combined with `expiresIn`.
     #[serde(default)]
     #[schema(format = DateTime)]
     until: Option<String>,
-    /// The network that it is good from, such as "203.0.113.0/24"; null for everywhere.
+    /// IP range that the URL can be used from, such as "203.0.113.0/24". Null for any address.
     #[serde(default)]
     network: Option<String>,
-    /// Whether it tells of the file, by HEAD, and gives none of its bytes.
+    /// Whether the URL only allows HEAD requests, which return the file's headers without its content.
     #[serde(default)]
     head_only: bool,
 }
 
-/// A link. It is told here, and kept nowhere.
+/// A signed URL. It is not stored, and is only returned in this response.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Link {
-    /// On any edge.
+    /// Path of the signed URL, valid on any edge.
     #[schema(example = "/cdn/l/1798761600~1~f~2C5…/example/2026/cat.jpg")]
     path: String,
-    /// The same on an edge of each region that is there.
+    /// Full signed URL for an edge in each available region.
     urls: BTreeMap<String, String>,
-    /// When it ends.
+    /// Time when the URL expires.
     #[schema(format = DateTime)]
     until: Option<String>,
 }
 
-/// By which programs sign links themselves.
+/// The secret for creating signed URLs in your own code.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct LinkSecret {
-    /// 32 bytes, as hexadecimal digits.
+    /// The 32-byte signing secret, in hexadecimal.
     secret: String,
-    /// Of the key: links name it.
+    /// Number of the signing key. Each signed URL includes this number.
     number: u32,
 }
 
-/// How links are withdrawn.
+/// Options for revoking a vault's signed URLs.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(in crate::rest) struct LinkRotation {
-    /// How long those are good yet that there are, such as "1h". Without it they end at once.
+    /// How long existing signed URLs stay valid, such as "1h". Default: they stop working immediately.
     #[schema(example = "1h")]
     grace: Option<String>,
 }
 
-/// A vault whose links are signed under another key by now.
+/// The result of rotating a vault's URL signing key.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct RotatedLinks {
-    /// Of the key.
+    /// Number of the new signing key.
     number: u32,
-    /// What tells edges; null if they hear of it a little later, without a receipt.
+    /// The change that notifies the edges. Null if edges will be notified later, without a receipt.
     change: Option<Change>,
 }
 
@@ -91,7 +91,7 @@ impl NewLink {
             (None, until) => moment("until", until)?,
             (Some(text), None) => now_ms().saturating_add(span("expiresIn", &text)?),
             (Some(_), Some(_)) => {
-                let problem = "cannot stand beside expiresIn: choose one";
+                let problem = "cannot be combined with expiresIn";
                 return Err(Refusal::invalid("until", problem).into());
             }
         };

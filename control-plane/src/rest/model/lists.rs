@@ -6,7 +6,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{some, time, word};
 
-/// A blob that is kept ready.
+/// A pinned blob, which is kept cached in every region.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Pin {
@@ -18,32 +18,32 @@ pub(in crate::rest) struct Pin {
     standing: Option<Standing>,
 }
 
-/// How far a pin is.
+/// The status of a pin.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Standing {
-    /// "requested", "filling", "held", "degraded" or "over_budget".
+    /// Pin state: "requested", "filling", "held", "degraded" or "over_budget".
     #[schema(example = "held")]
     state: String,
-    /// Nodes that hold it, of those that are expected to.
+    /// Number of the expected nodes that have the blob cached.
     held: u32,
-    /// Two in each region, or one where there is but one.
+    /// Number of nodes that should cache the blob: two per region, or one in a single-node region.
     expected: u32,
-    /// Nodes that have no memory left for it.
+    /// Number of nodes that do not have enough memory for the blob.
     over_budget: u32,
-    /// Nodes that cannot get it.
+    /// Number of nodes that failed to fetch the blob.
     failed: u32,
-    /// What a node that does not hold it says.
+    /// Reason reported by a node that does not have the blob cached.
     reason: Option<String>,
 }
 
-/// An id that is withheld.
+/// A blocked content ID.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Block {
-    /// What edges know it by.
+    /// The ID that edges use for the blocked content.
     id: String,
-    /// What it is called, if it is of IPFS.
+    /// CID of the content, if it is IPFS content.
     #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]
     cid: Option<String>,
     reason: Option<String>,
@@ -52,38 +52,38 @@ pub(in crate::rest) struct Block {
     blocked_at: Option<String>,
 }
 
-/// What to say of a pin.
+/// Options for a new pin.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub(in crate::rest) struct NewPin {
-    /// For people who look at the list.
-    #[schema(example = "the page of today")]
+    /// Note to show in the list of pins.
+    #[schema(example = "home page image")]
     pub(in crate::rest) note: String,
 }
 
-/// What to say of a block.
+/// Options for a new block.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub(in crate::rest) struct NewBlock {
-    /// For people who look at the list.
+    /// Reason to show in the list of blocked content.
     #[schema(example = "court order 2026/117")]
     pub(in crate::rest) reason: String,
 }
 
-/// Blobs to be fetched before anybody asks.
+/// Blobs to load into the cache before viewers request them.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewPreload {
-    /// Blob ids or quilt patch ids. At most 10,000.
+    /// Up to 10,000 blob IDs or quilt patch IDs.
     #[schema(example = json!(["AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc"]))]
     pub(in crate::rest) ids: Vec<String>,
-    /// All if there is none.
+    /// Regions to preload the blobs in. Default: all regions.
     #[serde(default)]
     #[schema(example = json!(["eu-west"]))]
     pub(in crate::rest) regions: Vec<String>,
 }
 
-/// How far a preload is.
+/// The progress of a preload.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Preload {
@@ -92,13 +92,13 @@ pub(in crate::rest) struct Preload {
     #[schema(format = DateTime)]
     begun_at: Option<String>,
     regions: Vec<PreloadedRegion>,
-    /// Whether every blob is there or has failed, in every region.
+    /// Whether every blob has been cached or has failed, in every region.
     settled: bool,
-    /// Some of those that failed: 100 at most.
+    /// Up to 100 of the blobs that failed to load.
     failures: Vec<PreloadFailure>,
 }
 
-/// How far a preload is in a region.
+/// The progress of a preload in one region.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct PreloadedRegion {
@@ -117,53 +117,53 @@ struct PreloadFailure {
     reason: String,
 }
 
-/// A door for another system.
+/// A purge hook: a URL that lets another system purge content.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Hook {
     id: String,
     #[schema(example = "deploy")]
     name: String,
-    /// Whether it may purge everything.
+    /// Whether the hook can purge all cached content.
     all: bool,
-    /// Whether it may purge what is pinned.
+    /// Whether the hook can purge pinned content.
     force: bool,
     #[schema(format = DateTime)]
     created_at: Option<String>,
     created_by: String,
     #[schema(format = DateTime)]
     used_at: Option<String>,
-    /// From where it may be called, as the key that made it; from everywhere, if there are none.
+    /// IP ranges that can call the hook, inherited from the API key that created it. Empty for any address.
     networks: Vec<String>,
-    /// Calls a minute, as of that key; null for what every key may.
+    /// Rate limit in requests per minute, inherited from the API key that created the hook. Null for the default.
     per_minute: Option<u32>,
-    /// With that key; null for never.
+    /// Time when the hook expires, together with the API key that created it. Null for no expiry.
     #[schema(format = DateTime)]
     expires_at: Option<String>,
 }
 
-/// A hook to be made.
+/// Settings for a new purge hook.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewHook {
     #[schema(example = "deploy")]
     pub(in crate::rest) name: String,
-    /// Whether it may purge everything.
+    /// Whether the hook can purge all cached content.
     #[serde(default)]
     pub(in crate::rest) all: bool,
-    /// Whether it may purge what is pinned.
+    /// Whether the hook can purge pinned content.
     #[serde(default)]
     pub(in crate::rest) force: bool,
 }
 
-/// A hook that was made; its path and secret are told here, and nowhere else.
+/// A new purge hook. The path and the secret are only returned in this response.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct MadeHook {
     pub(in crate::rest) hook: Option<Hook>,
-    /// Where to POST.
+    /// Path to POST purge requests to.
     pub(in crate::rest) path: String,
-    /// What to sign with.
+    /// Secret for signing purge requests.
     #[schema(example = "whsec_…")]
     pub(in crate::rest) secret: String,
 }

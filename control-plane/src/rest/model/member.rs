@@ -17,109 +17,109 @@ enum Role {
     Owner,
 }
 
-/// A key that a vault is shared with.
+/// A vault member: an API key that the vault is shared with.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Member {
-    /// The id of the key.
+    /// ID of the member's API key.
     #[schema(example = "4f8k2m9q1r")]
     key_id: String,
-    /// Its name.
+    /// Name of the member's API key.
     key: String,
-    /// "viewer", "contributor" or "owner".
+    /// The member's role: "viewer", "contributor" or "owner".
     #[schema(value_type = String, example = "viewer")]
     role: Role,
     #[schema(format = DateTime)]
     until: Option<String>,
-    /// The public key that secrets are sealed to for this member; null if it is not known.
+    /// The member's public key, to which the vault's private keys are encrypted. Null if unknown.
     recipient: Option<String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
     created_by: String,
 }
 
-/// Whom to share a vault with.
+/// The API key to share a vault with, and its role.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewMember {
-    /// The id or the name of an API key; a key that is restricted to vaults names ids only.
+    /// ID or name of the member's API key. A caller that is restricted to specific vaults must use the ID.
     #[schema(example = "example")]
     key: String,
-    /// "viewer", "contributor" or "owner".
+    /// The member's role: "viewer", "contributor" or "owner".
     #[schema(value_type = String, example = "viewer")]
     role: Role,
-    /// When it ends; null for never.
+    /// Time when the membership expires. Null for no expiry.
     #[serde(default)]
     #[schema(format = DateTime)]
     until: Option<String>,
-    /// The member's public key (age, X25519), if it is known.
+    /// The member's public key (age, X25519), if known.
     #[serde(default)]
     recipient: Option<String>,
 }
 
-/// What lets keys become members by themselves.
+/// An invitation that lets API keys join a vault.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Invitation {
-    /// It opens nothing.
+    /// Invitation ID. Unlike the invitation code, the ID does not grant access.
     id: String,
-    /// "viewer", "contributor" or "owner".
+    /// Role that the invitation grants: "viewer", "contributor" or "owner".
     #[schema(value_type = String, example = "viewer")]
     role: Role,
-    /// When the membership ends.
+    /// Time when the granted membership expires.
     #[schema(format = DateTime)]
     until: Option<String>,
-    /// When the invitation does.
+    /// Time when the invitation expires.
     #[schema(format = DateTime)]
     expires_at: Option<String>,
-    /// How many keys may accept it yet.
+    /// Number of API keys that can still accept the invitation.
     uses: u32,
     #[schema(format = DateTime)]
     created_at: Option<String>,
     created_by: String,
 }
 
-/// An invitation that was made. Its code is told here, and nowhere else.
+/// A new invitation. The code is only returned in this response.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct MadeInvitation {
     code: String,
     invitation: Invitation,
 }
 
-/// An invitation to be made.
+/// Settings for a new invitation.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewInvitation {
-    /// "viewer", "contributor" or "owner".
+    /// Role that the invitation grants: "viewer", "contributor" or "owner".
     #[schema(value_type = String, example = "viewer")]
     role: Role,
-    /// When the membership ends; null for never.
+    /// Time when the granted membership expires. Null for no expiry.
     #[serde(default)]
     #[schema(format = DateTime)]
     until: Option<String>,
-    /// When the invitation does; null for in a week.
+    /// Time when the invitation expires. Default: in one week.
     #[serde(default)]
     #[schema(format = DateTime)]
     expires_at: Option<String>,
-    /// How many keys may accept it; null for one.
+    /// Number of API keys that can accept the invitation. Default: 1.
     #[serde(default)]
     uses: Option<u32>,
-    /// The public key (age, X25519) whose private half goes with the code, of an encrypted vault: what is sealed to it opens until the
-    /// invitation ends.
+    /// For an encrypted vault, the public key (age, X25519) whose private key is shared along with the invitation code.
+    /// Vault keys encrypted to this public key are available until the invitation expires.
     #[serde(default)]
     recipient: Option<String>,
 }
 
-/// Who accepts an invitation.
+/// Options for accepting an invitation.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(in crate::rest) struct Acceptance {
-    /// Their public key (age, X25519), for vaults that are encrypted.
+    /// The new member's public key (age, X25519), for encrypted vaults.
     #[schema(example = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudzgtsysamjnxz")]
     recipient: Option<String>,
 }
 
-/// A vault that is shared with the key by now.
+/// The vault that the API key has joined.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Joined {
@@ -128,44 +128,44 @@ pub(in crate::rest) struct Joined {
     member: Member,
 }
 
-/// A pair of keys of a vault, without the private half.
+/// An encryption key pair of a vault. The private key is never returned unencrypted.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Secret {
-    /// From 1.
+    /// Number of the key pair, starting at 1.
     number: u32,
-    /// The public half: what files are encrypted to.
+    /// Public key that files are encrypted to.
     recipient: String,
-    /// The public half of the recovery key.
+    /// Public key of the vault's recovery key pair.
     recovery: String,
-    /// The public keys that the private half is sealed to; of the latest secret only.
+    /// Public keys that have an encrypted copy of the private key. Only set for the newest key pair.
     sealed_to: Vec<String>,
-    /// The copy for the public key that was asked for: an age file, in base64.
+    /// The private key, encrypted to the requested public key, as a base64-encoded age file.
     sealed: Option<String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
     created_by: String,
 }
 
-/// The next pair of keys of a vault.
+/// A new encryption key pair for a vault.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct NewSecret {
-    /// The number of the latest one, which this follows; 0 if it is the first.
+    /// Number of the vault's newest existing key pair. 0 if the vault has none.
     #[schema(example = 1_000_000)]
     after: u32,
-    /// The public half.
+    /// Public key of the new key pair.
     #[schema(example = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudzgtsysamjnxz")]
     recipient: String,
-    /// The public half of the recovery key.
+    /// Public key of the vault's recovery key pair.
     #[schema(example = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudzgtsysamjnxz")]
     recovery: String,
-    /// The private half, sealed to each who may have it, and to the recovery key.
+    /// Copies of the private key, encrypted to each authorized recipient and to the recovery key.
     #[schema(example = json!([]))]
     copies: Vec<SealedCopy>,
 }
 
-/// Sealed copies of private halves.
+/// Encrypted copies of a vault's private keys.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct Copies {
@@ -173,15 +173,15 @@ pub(in crate::rest) struct Copies {
     copies: Vec<SealedCopy>,
 }
 
-/// A private half, sealed to one public key.
+/// A vault's private key, encrypted to one public key.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct SealedCopy {
-    /// Of the secret; of a new one it says nothing.
+    /// Number of the key pair. Ignored when adding a new key pair.
     #[serde(default)]
     number: u32,
     recipient: String,
-    /// An age file, in base64.
+    /// The encrypted private key, as a base64-encoded age file.
     sealed: String,
 }
 
@@ -327,7 +327,8 @@ impl Copies {
 
 fn sealed(copies: Vec<SealedCopy>) -> Result<Vec<admin::SealedCopy>, Problem> {
     let copy = |(n, copy): (usize, SealedCopy)| {
-        let wrong = |_| Refusal::invalid(format!("copies[{n}]"), "is no base64 in \"sealed\"");
+        let wrong =
+            |_| Refusal::invalid(format!("copies[{n}]"), "has invalid base64 in \"sealed\"");
         let sealed = STANDARD.decode(copy.sealed.as_bytes()).map_err(wrong)?.into();
         Ok(admin::SealedCopy { number: copy.number, recipient: copy.recipient, sealed })
     };

@@ -6,82 +6,83 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{analytics::NodeLoad, position, some};
 
-/// Every node that is known.
+/// All known nodes.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Nodes {
-    /// The end of the log.
+    /// Latest position in the event log.
     head: Option<String>,
     items: Vec<Node>,
 }
 
-/// A node.
+/// An edge node.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Node {
     node: String,
     region: String,
     version: String,
-    /// Where viewers reach it.
+    /// Public URL at which viewers reach the node.
     edge_url: String,
-    /// How far it has applied the log.
+    /// Latest event log position that the node has applied.
     applied: Option<String>,
-    /// "live", "unconfirmed", "fenced" or "lost".
+    /// Node state: "live", "unconfirmed", "fenced" or "lost".
     #[schema(example = "live")]
     state: String,
-    /// Since it last confirmed the head.
+    /// Milliseconds since the node last confirmed that it was up to date with the event log.
     confirmed_ago_ms: u64,
-    /// Whether it has a session with this control plane.
+    /// Whether the node is connected to this control plane.
     has_session: bool,
-    /// Whether it stops serving when it cannot confirm the head in time.
+    /// Whether the node stops serving when it cannot confirm in time that it is up to date with the event log.
     strict: bool,
-    /// Whether it is to take no more viewers.
+    /// Whether the node is cordoned, so that it receives no new traffic.
     cordoned: bool,
-    /// Why; null if it takes them.
+    /// Reason why the node is cordoned. Null if it is not cordoned.
     cordon_reason: Option<String>,
-    /// How its machine is; null if it has told nothing of it for three seconds.
+    /// Resource usage of the node. Null if the node has not reported any in the last three seconds.
     load: Option<NodeLoad>,
 }
 
-/// The control plane itself.
+/// The status of the control plane.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Status {
     version: String,
-    /// The end of the log.
+    /// Latest position in the event log.
     head: Option<String>,
-    /// The oldest event that can be replayed.
+    /// Sequence number of the oldest event that can be replayed.
     floor_seq: u64,
     nodes_live: u64,
-    /// The storage nodes that edges are told of; absent if they are told of none.
+    /// The list of Walrus storage nodes that is sent to edges. Omitted if no list is sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     committee: Option<Committee>,
-    /// Checks of blobs by the hashes of storage nodes, of edges with a session here, since they started.
+    /// Number of blobs that connected edges have verified against storage node hashes since they started.
     checks_by_proof: u64,
-    /// The same by computing the id, which takes a hundred times as long for small blobs.
+    /// Number of blobs that connected edges have verified by recomputing the blob ID, which is about 100 times slower
+    /// for small blobs.
     checks_by_id: u64,
 }
 
-/// The storage nodes of the Walrus network, by whose hashes edges check blobs.
+/// The Walrus storage nodes whose hashes edges use to verify blobs.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Committee {
-    /// Of the network; 0 if it is not known.
+    /// Current Walrus epoch. 0 if unknown.
     epoch: u32,
-    /// Those that can be asked; 0 if none was ever read.
+    /// Number of storage nodes that edges can query. 0 if the list has never been loaded.
     nodes: u64,
-    /// Those that cannot, for what is said of them makes no sense.
+    /// Number of storage nodes that were skipped because their details are invalid.
     left_out: u64,
-    /// Since they were read, or since the file was written.
+    /// Milliseconds since the storage node list was fetched, or since its file was written.
     age_ms: u64,
-    /// Why they could not be read the last time; empty if they were.
+    /// Reason why the last attempt to load the storage node list failed. Empty if it succeeded.
     problem: String,
 }
 
-/// Whether the control plane serves.
+/// The health of the control plane.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Health {
-    /// "serving" or "draining".
+    /// Health status: "serving", or "draining" during shutdown.
     #[schema(example = "serving")]
     pub(in crate::rest) status: &'static str,
     pub(in crate::rest) version: &'static str,

@@ -6,17 +6,18 @@ use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
 
 use super::{some, time, word};
 
-/// The origins of every edge.
+/// The origin pool that all edges use.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Pool {
-    /// Larger is newer; it is the ETag. 0 for those of the configuration.
+    /// Revision of the pool, also used as its ETag. Increases with each update. 0 for the pool in the configuration
+    /// file.
     pub(in crate::rest) revision: u64,
     origins: Vec<Origin>,
     publishers: Vec<Origin>,
 }
 
-/// The origins that every edge is to have.
+/// A new origin pool for all edges.
 #[derive(Debug, Deserialize, ToSchema)]
 #[schema(example = json!({"origins": [{"name": "aggregator-1", "url": "https://aggregator.example"}]}))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -26,7 +27,7 @@ pub(in crate::rest) struct NewPool {
     publishers: Vec<Origin>,
 }
 
-/// An aggregator, or a publisher.
+/// A Walrus aggregator or publisher.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 struct Origin {
@@ -34,93 +35,93 @@ struct Origin {
     name: String,
     #[schema(example = "https://aggregator.example")]
     url: String,
-    /// Whether its word alone is believed, and its bytes need no check.
+    /// Whether edges trust this origin's responses without verifying the content.
     #[serde(default)]
     trusted: bool,
-    /// Its share of blobs among others that are as fast; 0 stands for 100.
+    /// Relative share of requests among origins of similar speed. 0 means the default of 100.
     #[serde(default)]
     weight: u32,
-    /// Whether it is asked only where no other serves.
+    /// Whether the origin is ejected. An ejected origin is only used when no other origin can serve a request.
     #[serde(default)]
     ejected: bool,
-    /// Why it is ejected.
+    /// Reason why the origin is ejected.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     reason: String,
-    /// Whether the control plane ejected it, and returns it once it is well.
+    /// Whether the control plane ejected the origin automatically and will restore it when it recovers.
     #[serde(default)]
     automatic: bool,
-    /// Who runs it, if it is of a public list.
+    /// Operator of the origin, if it comes from a public operator list.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     operator: String,
-    /// How a publisher is spoken to, if it is Tusky's: "tusky-v1" or "tusky-v2".
+    /// API version of a Tusky publisher: "tusky-v1" or "tusky-v2".
     #[serde(default, skip_serializing_if = "String::is_empty")]
     dialect: String,
-    /// Where Tusky's files are read, if that is another URL.
+    /// URL for downloading Tusky files, if different from `url`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     cdn: String,
 }
 
-/// A pool that was set.
+/// The result of replacing the origin pool.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct SetPool {
     pub(in crate::rest) change: super::change::Change,
     pub(in crate::rest) pool: Pool,
 }
 
-/// How origins and publishers are doing.
+/// The health of origins and publishers.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct OriginsHealth {
-    /// Of the pool.
+    /// Revision of the origin pool.
     revision: u64,
     items: Vec<OriginHealth>,
 }
 
-/// How an origin is doing, and why.
+/// The health of one origin.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct OriginHealth {
-    /// "aggregator" or "publisher".
+    /// Origin type: "aggregator" or "publisher".
     #[schema(example = "aggregator")]
     kind: String,
     name: String,
     url: String,
-    /// "healthy", "degraded", "unhealthy" or "ejected".
+    /// Health state: "healthy", "degraded", "unhealthy" or "ejected".
     #[schema(example = "healthy")]
     state: String,
     reason: Option<String>,
     #[schema(format = DateTime)]
     since: Option<String>,
-    /// 0 to 100.
+    /// Health score from 0 to 100.
     score: u32,
     #[schema(format = DateTime)]
     probed_at: Option<String>,
-    /// The median of the last probes that were answered. Microseconds.
+    /// Median latency of the recent probes that got a response, in microseconds.
     p50_us: Option<u64>,
     success_percent: u32,
     #[schema(format = DateTime)]
     lied_at: Option<String>,
     probes: Vec<Probe>,
-    /// The last 24 hours in quarters of an hour, the oldest first.
+    /// Probe results for the last 24 hours in 15-minute intervals, oldest first.
     strip: Vec<Cell>,
     regions: Vec<RegionTraffic>,
     changes: Vec<StateChange>,
 }
 
-/// One question to an origin, and what came of it.
+/// The result of one health probe of an origin.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Probe {
     #[schema(format = DateTime)]
     at: Option<String>,
-    /// "absent", "read", "verify" or "alive".
+    /// Probe type: "absent", "read", "verify" or "alive".
     asked: String,
-    /// "ok", or the kind of failure.
+    /// Probe result: "ok", or the type of failure.
     result: String,
     reason: Option<String>,
     took_us: u64,
 }
 
-/// A quarter of an hour of probes.
+/// Probe results for a 15-minute interval.
 #[derive(Debug, Serialize, ToSchema)]
 struct Cell {
     #[schema(format = DateTime)]
@@ -129,22 +130,22 @@ struct Cell {
     bad: u32,
 }
 
-/// What edges of a region report.
+/// An origin's health as reported by the edges of one region.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct RegionTraffic {
     region: String,
     requests: u64,
-    /// Those that were not answered as they should.
+    /// Number of requests to the origin that failed.
     failures: u64,
-    /// Bodies that were not the blob.
+    /// Number of responses whose content failed verification.
     lies: u64,
     bytes: u64,
     head_p50_ms: u64,
     head_p95_ms: u64,
 }
 
-/// A change of an origin's state.
+/// A change in an origin's health state.
 #[derive(Debug, Serialize, ToSchema)]
 struct StateChange {
     #[schema(format = DateTime)]
@@ -154,22 +155,22 @@ struct StateChange {
     reason: Option<String>,
 }
 
-/// Origins to be asked now.
+/// The origins to probe.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(in crate::rest) struct ProbeRequest {
-    /// All if there is none.
+    /// Names of the origins to probe. Default: all origins.
     #[schema(example = json!(["aggregator-1"]))]
     pub(in crate::rest) names: Vec<String>,
 }
 
-/// What origins answered.
+/// The results of probing origins.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Probed {
     pub(in crate::rest) items: Vec<NamedProbe>,
 }
 
-/// What an origin answered.
+/// The result of probing one origin.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct NamedProbe {
     kind: String,
@@ -177,23 +178,23 @@ pub(in crate::rest) struct NamedProbe {
     probe: Option<Probe>,
 }
 
-/// From where the list of public operators is taken.
+/// Options for refreshing the origin pool from a public operator list.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct RefreshRequest {
-    /// The control plane asks there itself.
+    /// URL of the operator list, which the control plane fetches.
     #[schema(example = "https://docs.wal.app/operators.json")]
     pub(in crate::rest) url: String,
-    /// Only tell what would change.
+    /// Report the differences without updating the origin pool.
     #[serde(default)]
     #[schema(example = true)]
     pub(in crate::rest) dry_run: bool,
-    /// Also if more than half of the origins would leave the pool.
+    /// Update the pool even if more than half of its origins would be removed.
     #[serde(default)]
     pub(in crate::rest) force: bool,
 }
 
-/// What the list of public operators changed.
+/// The result of refreshing the origin pool from a public operator list.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Refreshed {
     change: Option<super::change::Change>,

@@ -15,42 +15,42 @@ enum Access {
     Private,
 }
 
-/// A vault: whose its files are, and what is true of all of them.
+/// A vault: a container for files, like a bucket, with an owner and shared settings.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Vault {
     #[schema(example = "vlt_01jd8m5x2q9v7k3w4r6t8y0z")]
     id: String,
-    /// Unique.
+    /// Unique name of the vault.
     #[schema(example = "photos")]
     name: String,
-    /// Whose it is: a name that keys are bound to.
+    /// Owner (tenant) of the vault. API keys can be restricted to specific owners.
     owner: String,
     tags: Vec<String>,
-    /// For how many epochs files are stored, unless an upload says something else; null for as many as the control
-    /// plane is configured to.
+    /// Number of Walrus epochs to store files for, unless an upload overrides it. Null for the control plane's default.
     epochs: Option<u32>,
-    /// Whether current versions are stored again before their end.
+    /// Whether the storage of current file versions is renewed automatically before it expires.
     renew: bool,
-    /// Bytes that all versions in it may have together; null for no limit.
+    /// Quota for the total size of all file versions, in bytes. Null for no limit.
     max_bytes: Option<u64>,
-    /// Whether small files share a blob.
+    /// Whether small files are batched into a shared blob (a quilt).
     batch: bool,
-    /// The Tusky endpoint that stores its files; null for publishers of Walrus.
+    /// Name of the Tusky endpoint that stores the vault's files. Null if they are stored through Walrus publishers.
     backend: Option<String>,
-    /// Whether its files are encrypted before they come.
+    /// Whether clients must encrypt files before uploading them.
     encrypted: bool,
-    /// Who gets its files by their names, below `/cdn/n/` of every edge: "public", "key" (who shows a key that may read them, or has
-    /// a link) or "private" (who has a link).
+    /// Access mode for the vault's named URLs (`/cdn/n/`): "public" (anyone), "key" (requires an API key with read
+    /// access, or a signed URL) or "private" (requires a signed URL).
     #[schema(example = "public")]
     access: String,
-    /// For how many seconds browsers keep what they got by a name, without asking whether it is another version.
+    /// Number of seconds that browsers can cache a response from a named URL without revalidating it.
     max_age: u32,
-    /// Whether it is a website: folders show their `index.html`, and `_redirects` and `_headers` are heeded.
+    /// Whether the vault is served as a website: folders serve their `index.html`, and `_redirects` and `_headers`
+    /// apply.
     site: bool,
-    /// Those in the trash included.
+    /// Number of files, including those in the trash.
     files: u64,
-    /// Of all versions.
+    /// Total size of all file versions, in bytes.
     bytes: u64,
     #[schema(format = DateTime)]
     created_at: Option<String>,
@@ -60,55 +60,60 @@ pub(in crate::rest) struct Vault {
     pub(in crate::rest) revision: u64,
 }
 
-/// A vault to be made.
+/// Settings for a new vault.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewVault {
-    /// 1 to 100 visible characters, none of them "/".
+    /// Vault name: 1 to 100 printable characters, without "/".
     #[schema(example = "photos")]
     name: String,
-    /// The name of the key if it is left out; a key that is bound to owners names one of them.
+    /// Owner (tenant) of the vault. Default: the name of the API key. A key that is restricted to specific owners must
+    /// use one of them.
     #[serde(default)]
     owner: Option<String>,
     #[serde(default)]
     tags: Vec<String>,
-    /// For how many epochs files are stored; null for as many as the control plane is configured to.
+    /// Number of Walrus epochs to store files for. Null for the control plane's default.
     #[serde(default)]
     epochs: Option<u32>,
-    /// Whether current versions are stored again before their end.
+    /// Whether to renew the storage of current file versions automatically before it expires.
     #[serde(default)]
     renew: bool,
-    /// Bytes that all versions in it may have together; null for no limit.
+    /// Quota for the total size of all file versions, in bytes. Null for no limit.
     #[serde(default)]
     max_bytes: Option<u64>,
-    /// Whether small files share a blob. They cost a fraction then, and have their ids a little later.
+    /// Whether to batch small files into a shared blob (a quilt). Batched files cost much less, but get their IDs
+    /// slightly later.
     #[serde(default)]
     batch: bool,
-    /// The Tusky endpoint that stores its files, without `epochs`, `renew` and `batch`: it decides those by itself.
+    /// Name of a Tusky endpoint to store the files through. Cannot be combined with `epochs`, `renew` or `batch`, which
+    /// Tusky manages.
     #[serde(default)]
     backend: Option<String>,
-    /// Takes files only that are encrypted, for good. `POST /vaults/{id}/secrets` gives it keys.
+    /// Whether the vault only accepts encrypted files. Cannot be changed later. Add encryption keys with `POST
+    /// /vaults/{id}/secrets`.
     #[serde(default)]
     encrypted: bool,
-    /// Who gets its files by their names: "public" if it is left out, "key" or "private".
+    /// Access mode for the vault's named URLs: "public", "key" or "private". Default: "public".
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "public")]
     access: Option<Access>,
-    /// For how many seconds browsers keep what they got by a name, a year at most; null to have them ask each time.
+    /// Number of seconds that browsers can cache a response from a named URL, up to one year. Null to revalidate on
+    /// every request.
     #[serde(default)]
     max_age: Option<u32>,
-    /// Whether it is a website.
+    /// Whether to serve the vault as a website.
     #[serde(default)]
     site: bool,
 }
 
-/// What should become of a vault: fields that are left out stay, null means none.
+/// Updates to a vault. Omitted fields are unchanged, and null clears a field.
 #[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct VaultPatch {
     #[serde(default)]
     name: Option<String>,
-    /// Needs a key that is bound to nothing.
+    /// New owner (tenant) of the vault. Requires an API key that is not restricted to specific vaults or owners.
     #[serde(default)]
     owner: Option<String>,
     #[serde(default, with = "given")]
@@ -122,34 +127,34 @@ pub(in crate::rest) struct VaultPatch {
     max_bytes: Option<Option<u64>>,
     #[serde(default)]
     batch: Option<bool>,
-    /// Null for publishers of Walrus. It counts for what is not stored yet, too.
+    /// Name of a Tusky endpoint to store files through, or null for Walrus publishers. Also applies to pending uploads.
     #[serde(default, with = "given")]
     backend: Option<Option<String>>,
-    /// "public", "key" or "private".
+    /// Access mode for the vault's named URLs: "public", "key" or "private".
     #[serde(default)]
     #[schema(value_type = Option<String>)]
     access: Option<Access>,
-    /// Seconds, a year at most.
+    /// Number of seconds that browsers can cache a response from a named URL, up to one year.
     #[serde(default, with = "given")]
     max_age: Option<Option<u32>>,
     #[serde(default)]
     site: Option<bool>,
 }
 
-/// A vault that was changed.
+/// An updated vault.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct ChangedVault {
     #[serde(flatten)]
     pub(in crate::rest) vault: Vault,
-    /// What has edges hear of it; null if they need not, or hear of it a little later.
+    /// The change that notifies the edges. Null if edges are unaffected, or will be notified later.
     change: Option<Change>,
 }
 
-/// Files that were deleted with all their versions, and what has edges forget them.
+/// The number of deleted files, and the changes that purge them from the edges.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Emptied {
     files: u64,
-    /// The receipt of the last change covers all files.
+    /// The changes that purge the files. The receipt of the last change covers all files.
     changes: Vec<Change>,
     /// True if the operation continues in the background. Its receipt stays pending until it has finished.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

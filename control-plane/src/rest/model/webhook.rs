@@ -11,63 +11,63 @@ use super::{
 };
 use crate::rest::error::Problem;
 
-/// Where events go.
+/// A webhook: a URL that receives events.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Webhook {
     #[schema(example = "whk_01jd8m5x2q9v7k3w4r6t8y0z")]
     pub(in crate::rest) id: String,
-    /// Unique.
+    /// Unique name of the webhook.
     #[schema(example = "cms")]
     name: String,
     #[schema(example = "https://cms.example.com/wcdn")]
     url: String,
-    /// Types of events, such as "file.certified", or classes, such as "file.*"; none for all.
+    /// Event types that the webhook receives, such as "file.certified" or "file.*". Empty for all types.
     events: Vec<String>,
-    /// Ids of vaults: only of these; none for all.
+    /// IDs of the vaults whose events the webhook receives. Empty for all vaults.
     vaults: Vec<String>,
     enabled: bool,
-    /// Why it was disabled by itself; null if it was not.
+    /// Reason why the webhook was disabled automatically. Null otherwise.
     disabled_reason: Option<String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
     created_by: String,
     #[schema(format = DateTime)]
     last_success_at: Option<String>,
-    /// Failures since then.
+    /// Number of failed attempts since the last successful delivery.
     failures: u32,
-    /// Messages that wait.
+    /// Number of pending deliveries.
     waiting: u32,
 }
 
-/// A webhook to be made.
+/// Settings for a new webhook.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewWebhook {
     #[schema(example = "cms")]
     name: String,
-    /// `https`, and in the public internet, unless the configuration has `outgoing.allow_private`.
+    /// URL that receives the events. Must be a public `https` URL, unless `outgoing.allow_private` is configured.
     #[schema(example = "https://cms.example.com/wcdn")]
     url: String,
-    /// Types of events, such as "file.certified", or classes, such as "file.*". All if there is none.
+    /// Event types to receive, such as "file.certified" or "file.*". Default: all types.
     #[serde(default)]
     #[schema(example = json!(["file.*"]))]
     events: Vec<String>,
-    /// Ids or names of vaults. All if there is none.
+    /// IDs or names of the vaults to receive events for. Default: all vaults.
     #[serde(default)]
     vaults: Vec<String>,
 }
 
-/// A webhook that was made. Its secret is told here, and nowhere else.
+/// A new webhook. The secret is only returned in this response.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct MadeWebhook {
     pub(in crate::rest) webhook: Option<Webhook>,
-    /// What messages are signed with.
+    /// Secret that deliveries are signed with.
     #[schema(example = "whsec_…")]
     secret: String,
 }
 
-/// What should become of a webhook: fields that are left out stay, null means all.
+/// Updates to a webhook. Omitted fields are unchanged. Setting a filter to null selects all events or vaults.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct WebhookPatch {
@@ -84,52 +84,53 @@ pub(in crate::rest) struct WebhookPatch {
     enabled: Option<bool>,
 }
 
-/// How the secret of a webhook is changed.
+/// Options for rotating a webhook's signing secret.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(in crate::rest) struct SecretRotation {
-    /// For how long the former one signs, too, such as "1h". A day, if it is left out.
+    /// How long deliveries are also signed with the previous secret, such as "1h". Default: 24 hours.
     #[schema(example = "24h")]
     grace: Option<String>,
 }
 
-/// The new secret of a webhook. It is told here, and nowhere else.
+/// A webhook's new signing secret, which is only returned in this response.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct WebhookSecret {
     #[schema(example = "whsec_…")]
     secret: String,
 }
 
-/// What became of an event at a webhook.
+/// The delivery of one event to a webhook.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Delivery {
-    /// The same for each try: `webhook-id`.
+    /// Delivery ID, sent in the `webhook-id` header. It is the same for every retry.
     #[schema(example = "msg_01jd8m5x2q9v7k3w4r6t8y0z")]
     id: String,
     webhook_id: String,
     #[schema(example = "file.certified")]
     event: String,
-    /// "waiting", "delivered" or "failed".
+    /// Delivery state: "waiting", "delivered" or "failed".
     #[schema(example = "delivered")]
     state: String,
     tries: u32,
     #[schema(format = DateTime)]
     created_at: Option<String>,
-    /// Null once it has left, and while an earlier one about the same file or key has not.
+    /// Time of the next attempt. Null when the delivery has finished, or while it waits for an earlier delivery about
+    /// the same file or API key.
     #[schema(format = DateTime)]
     next_try_at: Option<String>,
     #[schema(format = DateTime)]
     tried_at: Option<String>,
     took_ms: u32,
-    /// Of the last answer; null if there was none.
+    /// HTTP status of the last response. Null if there was no response.
     status: Option<u32>,
-    /// What was sent.
+    /// The request body that was sent.
     #[schema(value_type = Object)]
     body: Option<Box<RawValue>>,
-    /// How the last answer began.
+    /// The beginning of the last response body.
     answer: Option<String>,
-    /// Why the last try was none that counts.
+    /// Reason why the last attempt failed.
     problem: Option<String>,
 }
 
@@ -137,23 +138,23 @@ fn nothing() -> Box<RawValue> {
     RawValue::from_string("{}".to_owned()).expect("an object is JSON")
 }
 
-/// An event of your own.
+/// A custom event to send to webhooks.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct NewEvent {
-    /// It arrives as "custom.NAME".
+    /// Event name. Webhooks receive the event with the type "custom.NAME".
     #[schema(example = "sold")]
     name: String,
-    /// 16 KiB at most.
+    /// Event payload: a JSON object of at most 16 KiB.
     #[serde(default = "nothing")]
     #[schema(value_type = Object, required = false, example = json!({"item": 7}))]
     data: Box<RawValue>,
-    /// The id or the name of the vault that it is of.
+    /// ID or name of the vault that the event is about.
     #[serde(default)]
     vault: String,
 }
 
-/// How many webhooks hear of an event.
+/// The number of webhooks that will receive an event.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct SentEvent {
     pub(in crate::rest) webhooks: u32,

@@ -40,7 +40,8 @@ pub(super) fn wrong(text: &str, whole: &str) -> Problem {
         Some((prefix, rest)) if is_name(prefix) => (Some(prefix.to_owned()), rest),
         _ => (None, text),
     };
-    let text = if text == "invalid digit found in string" { "write a whole number" } else { text };
+    let text =
+        if text == "invalid digit found in string" { "expected a whole number" } else { text };
     let field = field.or(prefix).unwrap_or_else(|| whole.to_owned());
-    Refusal::invalid(field, format!("is wrong: {text}")).into()
+    Refusal::invalid(field, format!("is invalid: {text}")).into()
 }

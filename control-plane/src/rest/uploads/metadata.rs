@@ -45,7 +45,8 @@ pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
     let epochs = match first(&EPOCHS) {
         None => 0,
         Some(text) => {
-            let wrong = || Refusal::invalid("epochs", format!("is {text:?}; write a number"));
+            let wrong =
+                || Refusal::invalid("epochs", format!("is {text:?}; expected a whole number"));
             text.trim().parse().map_err(|_| wrong())?
         }
     };
@@ -81,10 +82,12 @@ fn pairs(header: &str) -> Result<BTreeMap<String, String>, Refusal> {
         let (name, value) = pair.split_once(' ').unwrap_or((pair, ""));
         let shown: String = name.chars().take(80).collect();
         let wrong = |problem: &str| Refusal::invalid(HEADER, format!("has {shown:?}, {problem}"));
-        let bytes = BASE64.decode(value.trim()).map_err(|_| wrong("whose value is no base 64"))?;
-        let value = String::from_utf8(bytes).map_err(|_| wrong("whose value is no UTF-8"))?;
+        let bytes =
+            BASE64.decode(value.trim()).map_err(|_| wrong("whose value is not valid base64"))?;
+        let value =
+            String::from_utf8(bytes).map_err(|_| wrong("whose value is not valid UTF-8"))?;
         if pairs.insert(name.to_owned(), value).is_some() {
-            return Err(wrong("twice"));
+            return Err(wrong("which appears twice"));
         }
     }
     Ok(pairs)

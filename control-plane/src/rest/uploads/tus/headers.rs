@@ -46,8 +46,8 @@ pub(super) fn check_version(headers: &HeaderMap) -> Result<(), Problem> {
     if headers.get(TUS_RESUMABLE) == Some(&VERSION) {
         return Ok(());
     }
-    let message = "this is tus 1.0.0: send the header Tus-Resumable: 1.0.0; \
-        POST /api/v1/files takes files without it"
+    let message = "this endpoint uses tus 1.0.0 and requires the header Tus-Resumable: 1.0.0; for a plain upload, use POST \
+        /api/v1/files"
         .to_owned();
     Err(Problem::PreconditionFailed { message })
 }
@@ -55,7 +55,7 @@ pub(super) fn check_version(headers: &HeaderMap) -> Result<(), Problem> {
 /// A header as text; empty if there is none.
 pub(super) fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<&'a str, Refusal> {
     let Some(value) = headers.get(name) else { return Ok("") };
-    value.to_str().map_err(|_| Refusal::invalid(name.as_str(), "has more than visible characters"))
+    value.to_str().map_err(|_| Refusal::invalid(name.as_str(), "must contain only printable ASCII"))
 }
 
 /// A header that is a number, if there is one.
@@ -68,7 +68,7 @@ pub(super) fn number(headers: &HeaderMap, name: &HeaderName) -> Result<Option<u6
     let number = text.parse().ok().filter(|_| is_number);
     let shown: String = text.chars().take(40).collect();
     let wrong =
-        || Refusal::invalid(name.as_str(), format!("is {shown:?}; write a number of bytes"));
+        || Refusal::invalid(name.as_str(), format!("is {shown:?}; expected a number of bytes"));
     number.map(Some).ok_or_else(wrong)
 }
 
@@ -78,7 +78,8 @@ pub(super) fn length(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
         (Some(length), "") => Ok(Some(length)),
         (None, "1") => Ok(None),
         _ => {
-            let problem = "is missing; send it, or Upload-Defer-Length: 1 if it is not known yet";
+            let problem =
+                "is missing; send it, or send Upload-Defer-Length: 1 if the size is not known yet";
             Err(Refusal::invalid("Upload-Length", problem))
         }
     }
@@ -87,8 +88,7 @@ pub(super) fn length(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
 /// What an upload that begins has to do with others.
 pub(super) fn concat(headers: &HeaderMap) -> Result<Concat, Refusal> {
     let text = text(headers, &UPLOAD_CONCAT)?;
-    let wrong =
-        || Refusal::invalid("Upload-Concat", "is neither \"partial\" nor \"final;URL URL …\"");
+    let wrong = || Refusal::invalid("Upload-Concat", "must be \"partial\" or \"final;URL URL …\"");
     match text.split_once(';') {
         None if text.is_empty() => Ok(Concat::None),
         None if text == "partial" => Ok(Concat::Partial),
@@ -113,7 +113,8 @@ pub(super) fn checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal>
         Checksum::new(algorithm, STANDARD.decode(digest.trim()).ok()?)
     });
     let wrong = || {
-        let problem = format!("is none of {}, with a value in base 64", Checksum::ALGORITHMS);
+        let problem =
+            format!("must be one of {}, followed by a base64 checksum", Checksum::ALGORITHMS);
         Refusal::invalid("Upload-Checksum", problem)
     };
     checksum.map(Some).ok_or_else(wrong)
