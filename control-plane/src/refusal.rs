@@ -31,7 +31,7 @@ macro_rules! refusals {
         }
 
         impl Refusal {
-            /// The stable reasons; `docs/errors.md` lists them for callers.
+            /// The stable reasons; `docs/reference/errors.md` lists them for callers.
             #[cfg(test)]
             pub(crate) const ALL: &[(&str, Code)] = &[$(($reason, Code::$code),)*];
 
@@ -292,11 +292,11 @@ mod tests {
 
     #[test]
     fn every_reason_is_explained_to_callers() {
-        let reference = include_str!("../../docs/errors.md");
+        let reference = include_str!("../../docs/reference/errors.md");
         for (reason, code) in Refusal::ALL {
             let code = format!("{code:?}");
             let row = format!("| `{reason}` | {code} |");
-            assert!(reference.contains(&row), "docs/errors.md lacks {row}");
+            assert!(reference.contains(&row), "docs/reference/errors.md lacks {row}");
         }
     }
 }

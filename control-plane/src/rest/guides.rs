@@ -1,6 +1,6 @@
 //! What people read beside the description of the API: the guides of the repository, as pages.
 
-use pulldown_cmark::{Options, Parser, html};
+use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html};
 
 /// A guide.
 #[derive(Debug, Clone, Copy)]
@@ -13,15 +13,31 @@ pub(super) struct Guide {
 
 /// All of them.
 pub(super) const GUIDES: [Guide; 5] = [
-    Guide { name: "alerts", title: "Alerts", markdown: include_str!("../../../docs/alerts.md") },
-    Guide { name: "errors", title: "Errors", markdown: include_str!("../../../docs/errors.md") },
-    Guide { name: "limits", title: "Limits", markdown: include_str!("../../../docs/limits.md") },
+    Guide {
+        name: "alerts",
+        title: "Alerts",
+        markdown: include_str!("../../../docs/guides/alerts.md"),
+    },
+    Guide {
+        name: "errors",
+        title: "Errors",
+        markdown: include_str!("../../../docs/reference/errors.md"),
+    },
+    Guide {
+        name: "limits",
+        title: "Limits",
+        markdown: include_str!("../../../docs/reference/limits.md"),
+    },
     Guide {
         name: "troubleshooting",
         title: "Troubleshooting",
-        markdown: include_str!("../../../docs/troubleshooting.md"),
+        markdown: include_str!("../../../docs/operations/troubleshooting.md"),
     },
-    Guide { name: "uploads", title: "Uploads", markdown: include_str!("../../../docs/uploads.md") },
+    Guide {
+        name: "uploads",
+        title: "Uploads",
+        markdown: include_str!("../../../docs/guides/uploads.md"),
+    },
 ];
 
 const STYLE: &str = "body{font:16px/1.5 system-ui;max-width:70rem;margin:2rem auto;padding:0 1rem}\
@@ -33,7 +49,7 @@ impl Guide {
     /// As a page. Rows of tables that begin with a code can be linked to by it.
     pub(super) fn page(self) -> String {
         let mut body = String::new();
-        html::push_html(&mut body, Parser::new_ext(self.markdown, Options::ENABLE_TABLES));
+        html::push_html(&mut body, with_served_links(self.markdown));
         let title = self.title;
         let others: String = GUIDES
             .iter()
@@ -48,7 +64,35 @@ impl Guide {
     }
 }
 
-/// Rows get the code that they begin with as their id, and links between guides lead to pages.
+/// Parses a page and points its links at the served guides. A link to any other page of the manual becomes plain text.
+fn with_served_links(markdown: &str) -> impl Iterator<Item = Event<'_>> {
+    let mut in_removed_link = false;
+    Parser::new_ext(markdown, Options::ENABLE_TABLES).filter_map(move |mut event| {
+        match &mut event {
+            Event::Start(Tag::Link { dest_url, .. }) if !dest_url.contains("://") => {
+                let Some(url) = served_url(dest_url) else {
+                    in_removed_link = true;
+                    return None;
+                };
+                *dest_url = url.into();
+            }
+            Event::End(TagEnd::Link) if std::mem::take(&mut in_removed_link) => return None,
+            _ => {}
+        }
+        Some(event)
+    })
+}
+
+/// Returns the URL for a relative link in the manual, if the control plane serves its target.
+fn served_url(link: &str) -> Option<String> {
+    if link.starts_with('#') {
+        return Some(link.to_owned());
+    }
+    let (name, fragment) = link.rsplit('/').next()?.split_once(".md")?;
+    GUIDES.iter().any(|guide| guide.name == name).then(|| format!("/docs/{name}{fragment}"))
+}
+
+/// Gives each table row that starts with an error code that code as its ID.
 fn linked(html: &str) -> String {
     const ROW: &str = "<tr><td><code>";
     let mut linked = String::with_capacity(html.len() + (html.len() >> 3));
@@ -64,10 +108,6 @@ fn linked(html: &str) -> String {
         rest = row;
     }
     linked.push_str(rest);
-    for guide in GUIDES {
-        let (file, page) = (format!("\"{}.md", guide.name), format!("\"/docs/{}", guide.name));
-        linked = linked.replace(&file, &page);
-    }
     linked
 }
 
@@ -83,7 +123,7 @@ mod tests {
     fn every_code_of_the_reference_can_be_linked_to() {
         let page = page("errors");
         assert!(page.contains("<tr id=\"SCOPE_MISSING\"><td><code>SCOPE_MISSING</code></td>"));
-        assert!(page.contains("<h1>Errors of the control plane</h1>"));
+        assert!(page.contains("<h1>Error codes</h1>"));
         assert_eq!(page.matches("<table>").count(), page.matches("</table>").count());
     }
 
@@ -91,6 +131,10 @@ mod tests {
     fn links_between_guides_lead_to_pages() {
         let page = page("troubleshooting");
         assert!(page.contains("<a href=\"/docs/errors\">error reference</a>"));
-        assert!(!page.contains(".md\""));
+        for guide in GUIDES {
+            let page = guide.page();
+            assert!(!page.contains(".md\"") && !page.contains(".md#"), "{}", guide.name);
+            assert_eq!(page.matches("<a ").count(), page.matches("</a>").count());
+        }
     }
 }

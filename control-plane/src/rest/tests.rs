@@ -103,17 +103,17 @@ fn what_a_page_fills_in_destroys_nothing() {
 
 #[test]
 fn the_error_reference_tells_every_status() {
-    let reference = include_str!("../../../docs/errors.md");
+    let reference = include_str!("../../../docs/reference/errors.md");
     for (reason, code) in Refusal::ALL {
         let status = error::status(reason, *code).as_u16();
         let row = format!("| `{reason}` | {code:?} | {status} |");
-        assert!(reference.contains(&row), "docs/errors.md lacks {row}");
+        assert!(reference.contains(&row), "docs/reference/errors.md lacks {row}");
     }
     for (reason, status) in error::OWN {
         let told = reference.lines().any(|line| {
             line.starts_with(&format!("| `{reason}` |"))
                 && line.contains(&format!("| {} |", status.as_u16()))
         });
-        assert!(told, "docs/errors.md lacks {reason} {status}");
+        assert!(told, "docs/reference/errors.md lacks {reason} {status}");
     }
 }

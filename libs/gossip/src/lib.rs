@@ -4,7 +4,7 @@
 //! - [`frame`]: signed frames of events, the unit that is stored and sent
 //! - [`seam`]: what a node and a control plane give to the plane: where events are applied, and how
 //!   the log is read again
-//! - [`edge_brain`], [`issuer_brain`]: what the two sides do, as pure state machines; `docs/gossip.md`
+//! - [`edge_brain`], [`issuer_brain`]: what the two sides do, as pure state machines; `docs/internals/gossip.md`
 //!   says why
 //! - [`receipts`]: who has confirmed what, and when
 //! - [`membership`]: who is there

@@ -30,7 +30,7 @@ pub struct ServeError {
 
 macro_rules! codes {
     ($($(#[$doc:meta])* $name:ident = $status:ident, $code:literal, $aip:literal;)*) => {
-        /// The stable codes of errors; `docs/errors.md` lists them for viewers.
+        /// The stable codes of errors; `docs/reference/errors.md` lists them for viewers.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Code {
             $($(#[$doc])* $name,)*

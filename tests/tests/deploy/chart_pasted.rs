@@ -49,7 +49,7 @@ const REGIONS: [&str; 3] = ["us-west", "eu-west", "asia-pacific"];
 
 /// The commands of these sections, one after the other.
 fn commands(sections: &[&str]) -> String {
-    let page = fs::read_to_string(helm::file("../docs/regions.md")).unwrap();
+    let page = fs::read_to_string(helm::file("../docs/production/regions.md")).unwrap();
     let mut script = String::new();
     for section in sections {
         let (_, text) = page.split_once(&format!("\n## {section}\n")).unwrap();
@@ -129,14 +129,17 @@ fn secrets(workload: &Value) -> impl Iterator<Item = &Value> {
 #[test]
 fn three_regions_are_installed() {
     let desk = Desk::new();
-    assert_eq!(desk.paste(&commands(&["Install three"])), "");
+    assert_eq!(desk.paste(&commands(&["Install three regions"])), "");
     desk.has_all();
 }
 
 #[test]
 fn control_planes_of_several_regions_have_the_password_of_their_database() {
     let desk = Desk::new();
-    assert_eq!(desk.paste(&commands(&["Control planes in several regions", "Install three"])), "");
+    assert_eq!(
+        desk.paste(&commands(&["Control planes in several regions", "Install three regions"])),
+        ""
+    );
     desk.has_all();
     for region in &REGIONS[..2] {
         let secret = fs::read_to_string(desk.cluster(region).join("wcdn/wcdn-postgres")).unwrap();
@@ -152,7 +155,7 @@ fn a_region_that_was_installed_alone_gives_its_keys_to_the_others() {
     let keys = ["--set=region=us-west", "--show-only=templates/keys.yaml"];
     let keys = helm::template(4, &keys).unwrap();
     fs::write(namespace.join("wcdn-keys"), &keys).unwrap();
-    assert_eq!(desk.paste(&commands(&["From one to several", "Install three"])), "");
+    assert_eq!(desk.paste(&commands(&["Expand a single region", "Install three regions"])), "");
     desk.has_all();
     let now = fs::read_to_string(namespace.join("wcdn-keys")).unwrap();
     for key in keys.lines().filter(|line| line.contains(".key: ")) {

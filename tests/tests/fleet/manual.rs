@@ -75,6 +75,7 @@ fn is_whole(command: &str) -> bool {
 /// The command as the shell above takes it.
 fn typed(command: &str, home: &Path) -> String {
     let command = command.replace("WCDN_API_KEY=…", "WCDN_API_KEY=$KEY");
+    let command = command.replace("#key=…'", "#key='$KEY");
     let command = command.replace("/tmp/", &format!("{}/", home.display()));
     match command.strip_prefix("make run") {
         Some(options) => format!("serve {}", options.replace("ARGS=", "").replace('"', "")),
@@ -92,6 +93,24 @@ fn words(line: &str) -> impl Iterator<Item = &str> {
     line.split(|it: char| " \t\",:;=()[]{}".contains(it)).filter(bare)
 }
 
+fn read_steps(page: &str) -> Vec<Step> {
+    let steps = steps(&fs::read_to_string(Path::new(ROOT).join(page)).unwrap());
+    assert!(steps.len() > 3, "{page}: {steps:?}");
+    steps
+}
+
+/// Prepends the quickstart, up to its login, unless the page starts a network itself.
+fn with_setup(steps: Vec<Step>) -> Vec<Step> {
+    if steps[0].command.starts_with("make run") {
+        return steps;
+    }
+    let mut setup = read_steps("docs/quickstart.md");
+    let login = setup.iter().position(|step| step.command.starts_with("wcdn login")).unwrap();
+    setup.truncate(login + 1);
+    setup.extend(steps);
+    setup
+}
+
 /// Follows a page from its beginning to its end.
 fn follow(page: &str) {
     if let Some(why) = lab::impossible() {
@@ -102,11 +121,10 @@ fn follow(page: &str) {
     let home = folder.path();
     let programs = program("wcdn-dev").parent().unwrap().to_owned();
     fs::create_dir(home.join("target")).unwrap();
-    symlink(&programs, home.join("target/release")).unwrap();
+    symlink(&programs, home.join("target/debug")).unwrap();
     fs::copy(Path::new(ROOT).join("README.md"), home.join("README.md")).unwrap();
     symlink(Path::new(ROOT).join("deploy"), home.join("deploy")).unwrap();
-    let steps = steps(&fs::read_to_string(Path::new(ROOT).join(page)).unwrap());
-    assert!(steps.len() > 3, "{page}: {steps:?}");
+    let steps = with_setup(read_steps(page));
     for name in ["commands", "printed", "ended"] {
         fs::create_dir(home.join(name)).unwrap();
     }
@@ -122,6 +140,7 @@ fn follow(page: &str) {
     shell.args(["--net", "--pid", "--fork", "--kill-child", "--mount-proc"]);
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
     shell.args(["bash", "-c", SHELL]).current_dir(home).env("PATH", path);
+    shell.env_remove("XDG_CONFIG_HOME");
     let output = shell.output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
     let mut wrong = Vec::new();
@@ -138,86 +157,101 @@ fn follow(page: &str) {
 }
 
 #[test]
-fn first_steps() {
+fn readme() {
     follow("README.md");
 }
 
 #[test]
-fn purges_blocks_and_pins() {
-    follow("docs/purge.md");
+fn quickstart() {
+    follow("docs/quickstart.md");
 }
 
 #[test]
-fn rest_keys_and_audit() {
-    follow("docs/api.md");
-}
-
-#[test]
-fn parts_that_are_slow_lie_or_die() {
-    follow("docs/operate.md");
-}
-
-#[test]
-fn doctor() {
-    follow("docs/doctor.md");
+fn security() {
+    follow("docs/security.md");
 }
 
 #[test]
 fn uploads() {
-    follow("docs/uploads.md");
+    follow("docs/guides/uploads.md");
 }
 
 #[test]
-fn content_of_ipfs() {
-    follow("docs/ipfs.md");
-}
-
-#[test]
-fn names() {
-    follow("docs/names.md");
+fn files() {
+    follow("docs/guides/files.md");
 }
 
 #[test]
 fn websites() {
-    follow("docs/websites.md");
+    follow("docs/guides/websites.md");
 }
 
 #[test]
-fn links_that_end() {
-    follow("docs/links.md");
+fn private_files() {
+    follow("docs/guides/private-files.md");
 }
 
 #[test]
-fn vaults_at_tusky() {
-    follow("docs/tusky.md");
+fn caching() {
+    follow("docs/guides/caching.md");
 }
 
 #[test]
-fn moving_in_and_out() {
-    follow("docs/moving.md");
+fn api() {
+    follow("docs/guides/api.md");
 }
 
 #[test]
-fn what_viewers_take() {
-    follow("docs/analytics.md");
+fn alerts() {
+    follow("docs/guides/alerts.md");
 }
 
 #[test]
-fn what_is_wrong_and_who_is_told() {
-    follow("docs/alerts.md");
+fn webhooks() {
+    follow("docs/guides/webhooks.md");
 }
 
 #[test]
-fn events_for_other_systems() {
-    follow("docs/webhooks.md");
+fn analytics() {
+    follow("docs/guides/analytics.md");
 }
 
 #[test]
-fn secrets_and_members() {
-    follow("docs/secrecy.md");
+fn ipfs() {
+    follow("docs/guides/ipfs.md");
 }
 
 #[test]
-fn weather() {
-    follow("docs/weather.md");
+fn migration() {
+    follow("docs/guides/migration.md");
+}
+
+#[test]
+fn monitoring() {
+    follow("docs/operations/monitoring.md");
+}
+
+#[test]
+fn key_rotation() {
+    follow("docs/operations/key-rotation.md");
+}
+
+#[test]
+fn signed_url_format() {
+    follow("docs/reference/http.md");
+}
+
+#[test]
+fn fault_injection() {
+    follow("docs/internals/fault-injection.md");
+}
+
+#[test]
+fn process_failures() {
+    follow("docs/internals/process-failures.md");
+}
+
+#[test]
+fn tusky() {
+    follow("docs/internals/tusky.md");
 }

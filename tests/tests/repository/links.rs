@@ -47,8 +47,12 @@ fn anchor(heading: String) -> String {
 }
 
 fn pages() -> BTreeMap<PathBuf, Page> {
-    let folders = ["", "docs", "docs/runbooks", "helm/wcdn", "tests/bench"]
-        .map(|folder| Path::new(ROOT).join(folder));
+    let sections = fs::read_dir(Path::new(ROOT).join("docs")).unwrap();
+    let sections = sections.map(|entry| entry.unwrap().path()).filter(|path| path.is_dir());
+    let others =
+        ["", "docs", "helm/wcdn", "tests/bench", "dashboard", "dashboard/client", "libs/python"];
+    let folders: Vec<_> =
+        others.iter().map(|folder| Path::new(ROOT).join(folder)).chain(sections).collect();
     let files = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
     let paths = files.map(|file| file.unwrap().path().canonicalize().unwrap());
     let pages = paths.filter(|path| path.extension().is_some_and(|it| it == "md"));
@@ -76,4 +80,29 @@ fn every_link_of_the_manual_leads_somewhere() {
         }
     }
     assert!(pages.len() > 15 && broken.is_empty(), "{broken:#?}");
+}
+
+#[test]
+fn a_search_for_a_standard_term_finds_the_page_that_answers_it() {
+    let terms = [
+        ("README.md", "getting started, custom domain, atomic deploy, compression, s3"),
+        ("quickstart.md", "quickstart"),
+        ("concepts.md", "bucket, tenant, quilt, aggregator, epoch"),
+        ("guides/uploads.md", "resume, resumable, retry"),
+        ("guides/files.md", "ttl, expire, rollback"),
+        ("guides/websites.md", "static site, custom domain, compress"),
+        ("guides/private-files.md", "signed url, presigned, revoke, encrypt, video"),
+        ("guides/caching.md", "invalidate, take down, block"),
+        ("guides/analytics.md", "bandwidth, billing"),
+        ("production/mainnet.md", "production, high availability, cost, checklist"),
+        ("production/tls.md", "custom domain, cname, self-signed, load balancer"),
+        ("reference/limits.md", "rate limit, quota, timeout"),
+    ];
+    for (page, terms) in terms {
+        let text = fs::read_to_string(Path::new(ROOT).join("docs").join(page)).unwrap();
+        let text = text.to_lowercase().replace('\n', " ");
+        for term in terms.split(", ") {
+            assert!(text.contains(term), "docs/{page} does not mention {term:?}");
+        }
+    }
 }

@@ -67,7 +67,7 @@ pub(crate) struct Pattern(String);
 
 /// A text that is no [`Pattern`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("is {text:?}, which is no event; they are {}, and custom.NAME", known().join(", "))]
+#[error("is {text:?}, which is not an event type; valid types are {}, and custom.NAME", known().join(", "))]
 pub(crate) struct InvalidPattern {
     text: String,
 }
@@ -166,11 +166,11 @@ mod tests {
 
     #[test]
     fn every_event_is_of_something_that_is_written_down_and_is_in_the_manual() {
-        let manual = include_str!("../../../../docs/webhooks.md");
+        let manual = include_str!("../../../../docs/reference/events.md");
         for (action, kinds) in TOLD {
             assert!(ACTIONS.contains(&action), "{action}");
             for kind in kinds {
-                assert!(manual.contains(&format!("`{kind}`")), "docs/webhooks.md lacks {kind}");
+                assert!(manual.contains(&format!("`{kind}`")), "docs/reference/events.md lacks {kind}");
             }
         }
         assert!(of_action("key.used").is_empty());

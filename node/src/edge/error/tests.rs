@@ -4,10 +4,10 @@ use super::*;
 
 #[test]
 fn the_error_reference_lists_every_code_with_its_status() {
-    let reference = include_str!("../../../../docs/errors.md");
+    let reference = include_str!("../../../../docs/reference/errors.md");
     for code in Code::ALL {
         let row = format!("| `{}` | {} |", code.as_str(), code.status().as_u16());
-        assert!(reference.contains(&row), "docs/errors.md lacks {row}");
+        assert!(reference.contains(&row), "docs/reference/errors.md lacks {row}");
     }
 }
 
