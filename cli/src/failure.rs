@@ -47,11 +47,11 @@ pub(crate) enum Failure {
     },
     #[error("cannot connect to {address} within {waited:?}")]
     Silent { address: String, waited: Duration },
-    #[error("{what} failed at {address}: {}", said(status))]
+    #[error("{}", said(status))]
     Refused { what: &'static str, address: String, status: Box<Status> },
-    #[error("{address} did not answer within {waited:?} to {what}")]
+    #[error("timed out after {waited:?} waiting for a response from {address} (request: {what})")]
     Overdue { what: &'static str, address: String, waited: Duration },
-    #[error("{address} answered {what} with nonsense: {wrong}")]
+    #[error("invalid response from {address}: {wrong} (request: {what})")]
     Nonsense { what: &'static str, address: String, wrong: &'static str },
     #[error("{failure}")]
     Doubtful { failure: Box<Self>, token: String },
@@ -61,12 +61,12 @@ pub(crate) enum Failure {
     Declined { told: String },
     #[error("{failed} of {of} {what}")]
     NotAll { failed: usize, of: usize, what: &'static str },
-    #[error("cannot write the result")]
+    #[error("cannot write the output")]
     Output(#[from] io::Error),
 }
 
 /// The name of the call that reads the event log.
-pub(crate) const EVENTS: &str = "the events";
+pub(crate) const EVENTS: &str = "the event log";
 
 const USAGE: u8 = 2;
 const REFUSED: u8 = 3;
@@ -109,13 +109,13 @@ impl Failure {
     /// What, where, why, and what to do about it.
     pub(crate) fn line(&self) -> String {
         if let Self::Doubtful { failure, token } = self {
-            let again = "it may be done all the same; the same command is not a second change with";
+            let again = "the change may have been applied; to retry without applying it twice, add";
             return plain(&format!("{}; {again} --idempotency-token {token}", failure.line()));
         }
         if let Self::Partly { failure, sent, of } = self {
             let line = failure.line();
             return plain(&format!(
-                "{line}; {sent} of {of} ids were sent: the same command goes on"
+                "{line}; {sent} of {of} IDs were sent; run the same command again to resume"
             ));
         }
         let mut line = self.to_string();
@@ -127,6 +127,9 @@ impl Failure {
                 line = format!("{line}: {text}");
             }
             cause = error.source();
+        }
+        if let Some(address) = self.suspect_endpoint() {
+            line = format!("{line}; endpoint: {address}");
         }
         if let Some(remedy) = self.remedy() {
             line = format!("{line}; {remedy}");
@@ -214,34 +217,48 @@ impl Failure {
         status.get_details_retry_info()?.retry_delay
     }
 
+    /// Returns the control plane's address if the connection or the server there may be the cause.
+    fn suspect_endpoint(&self) -> Option<&str> {
+        let Self::Refused { address, status, .. } = self else { return None };
+        let is_suspect = self.is_lost_connection()
+            || transport::is_not_grpc(status)
+            || status.code() == Code::Unimplemented;
+        is_suspect.then_some(address)
+    }
+
     fn remedy(&self) -> Option<&'static str> {
         match self {
             Self::Refused { status, .. } if transport::is_not_grpc(status) => Some(
-                "what answers there speaks HTTP and not gRPC: a control plane's REST port, or an edge? gRPC has another \
-                 port, 4501 by default; it is set by --endpoint or WCDN_ENDPOINT",
+                "the server speaks HTTP but not gRPC, so it may be an edge or a proxy; set --endpoint or \
+                 WCDN_ENDPOINT to the control plane's gRPC address (port 4501 by default)",
             ),
-            Self::Unreachable { cause, .. } if transport::is_certificate_error(cause) => {
-                Some("if it is signed by an authority of your own, name it by --ca-file")
-            }
+            Self::Unreachable { cause, .. } if transport::is_certificate_error(cause) => Some(
+                "if a private certificate authority signed the certificate, pass the CA certificate with \
+                    --ca-file",
+            ),
             Self::Unreachable { .. } | Self::Silent { .. } => Some(
-                "is this the control plane's gRPC address? it is set by --endpoint or WCDN_ENDPOINT",
+                "check that the control plane is running at this address, or set another with --endpoint or \
+                 WCDN_ENDPOINT",
             ),
-            Self::Overdue { .. } => Some("try again, or allow more by --call-timeout"),
+            Self::Overdue { .. } => Some("try again, or raise --call-timeout"),
             Self::Refused { .. } if self.is_lost_connection() => Some("try again"),
             Self::Refused { status, what, .. } => match status.code() {
-                Code::Unauthenticated => Some("check WCDN_API_KEY or --api-key-file"),
+                Code::Unauthenticated => {
+                    Some("check WCDN_API_KEY or --api-key-file, or run `wcdn login`")
+                }
                 // Whoever says the reason has said the remedy, too: not all lack a scope.
                 Code::PermissionDenied if status.get_details_error_info().is_none() => {
-                    Some("use a key that has the scope")
+                    Some("use an API key that has the required scope")
                 }
                 Code::OutOfRange if self.is_refused_for("FILE_TOO_LARGE") => Some(
-                    "the limit is uploads.max_file of the control plane, or --max-file of the API key",
+                    "the limit is set by uploads.max_file in the control plane's configuration, or by the API \
+                     key's --max-file",
                 ),
                 Code::OutOfRange if *what == EVENTS || self.is_refused_for("LOG_TRUNCATED") => {
-                    Some("`wcdn status` tells from where events can be had")
+                    Some("`wcdn status` shows the oldest sequence number that is still retained")
                 }
                 Code::Aborted => Some(
-                    "somebody else changed it meanwhile: read it again, and make the change anew",
+                    "another client changed it at the same time; fetch the latest version and try again",
                 ),
                 _ => None,
             },
@@ -253,17 +270,18 @@ impl Failure {
 /// The message, code and details of a status.
 fn said(status: &Status) -> String {
     let details = status.get_error_details();
-    let mut said = vec![format!("{} ({})", status.message(), name(status.code()))];
+    let message = if status.message().is_empty() { "the request failed" } else { status.message() };
+    let mut said = vec![format!("{message} ({})", name(status.code()))];
     if let Some(wrong) = details.bad_request() {
         let is_new = |description: &str| !status.message().contains(description);
         let violations = wrong.field_violations.iter().filter(|at| is_new(&at.description));
         said.extend(violations.map(|at| format!("{}: {}", at.field, at.description)));
     }
     if let Some(info) = details.error_info() {
-        said.push(format!("reason {}", info.reason));
+        said.push(format!("error code {}", info.reason));
     }
     if let Some(delay) = details.retry_info().and_then(|info| info.retry_delay) {
-        said.push(format!("may be tried again in {delay:?}"));
+        said.push(format!("retry in {delay:?}"));
     }
     said.join("; ")
 }

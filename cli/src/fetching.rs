@@ -87,7 +87,10 @@ impl Fetcher {
         urls.sort_by_key(|(region, _)| Some(*region) != self.nearest.as_ref());
         let urls: Vec<Uri> = urls.into_iter().filter_map(|(_, url)| url.parse().ok()).collect();
         let is_to_come = matches!(current.state(), VersionState::Received | VersionState::Storing);
-        let waits = || "Walrus does not have it yet; `wcdn files show` tells more".to_owned();
+        let waits = || {
+            "the file is not stored on Walrus yet; check its state with `wcdn files show`"
+                .to_owned()
+        };
         let problem = Some(current.problem.clone()).filter(|it| !it.is_empty());
         let problem = problem.unwrap_or_else(waits);
         if urls.is_empty() {

@@ -16,11 +16,13 @@ use crate::{
 pub(crate) enum InvalidIds {
     #[error(transparent)]
     Unreadable(#[from] InvalidList),
-    #[error("no ids: name some, or a file that has some (--from-file)")]
+    #[error("no IDs given; pass IDs or URLs as arguments, or list them in a file with --from-file")]
     None,
-    #[error("{count} ids are more than the {most} that fit into one change; split them")]
+    #[error(
+        "too many IDs: got {count}, but one change allows at most {most}; split them across several commands"
+    )]
     TooMany { count: usize, most: usize },
-    #[error("{wrong} of {count} ids are wrong, nothing was sent: {told}")]
+    #[error("{wrong} of {count} IDs are invalid, so nothing was sent: {told}")]
     Wrong { count: u64, wrong: u64, told: Told },
 }
 
@@ -34,7 +36,7 @@ const MAX_LISTED: usize = 100;
 /// All IDs, CIDs and named or signed URLs of the arguments and the file, each once; at least one, at most `most`.
 pub(crate) fn read(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
     let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
-    leave_out(list.not_served.count(), "name what no edge serves");
+    leave_out(list.not_served.count(), "content that edges do not serve");
     checked(&args.ids, named, (&list, &urls), most)
 }
 
@@ -43,7 +45,9 @@ pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, I
     let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
     let reasons = list.denied().map(|(_, reason)| reason);
     if reasons.chain(urls.iter().map(|it| &*it.reason)).any(|reason| !reason.is_empty()) {
-        complain("the list says why, which is not kept here: `wcdn blocks import` keeps it");
+        complain(
+            "warning: this command ignores the reasons in the list; use `wcdn blocks import` to keep them",
+        );
     }
     checked(&args.ids, named, (&list, &urls), most)
 }
@@ -52,8 +56,8 @@ pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, I
 pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
     let (mut list, urls) =
         args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
-    leave_out(list.not_served.count(), "name what no edge serves");
-    leave_out(list.cids.len() as u64, "name content of IPFS: upload it first");
+    leave_out(list.not_served.count(), "content that edges do not serve");
+    leave_out(list.cids.len() as u64, "IPFS content, which must be uploaded first");
     list.cids.clear();
     checked(&args.ids, named_blobs, (&list, &urls), most)
 }
@@ -73,7 +77,7 @@ fn named_blobs(text: &str) -> Result<Vec<Removable>, InvalidLine> {
 
 fn leave_out(lines: u64, why: &str) {
     if lines > 0 {
-        complain(&format!("left out: {} that {why}", count(lines, "line")));
+        complain(&format!("skipped {} with {why}", count(lines, "line")));
     }
 }
 
@@ -180,7 +184,10 @@ mod tests {
         assert_eq!(of(&[id(1), cid.clone()], old, 10), Ok(vec![id(1), cid.clone()]));
         let args = IdArgs { ids: vec![id(1), cid, old.into(), "none".into()], from_file: None };
         let error = read_blobs(&args, 10).unwrap_err().to_string();
-        assert!(error.starts_with("3 of 4 ids are wrong, nothing was sent: \"bafy"), "{error}");
+        assert!(
+            error.starts_with("3 of 4 IDs are invalid, so nothing was sent: \"bafy"),
+            "{error}"
+        );
         assert!(error.contains("; \"https://a.example/ipfs/Qm"), "{error}");
     }
 
@@ -188,7 +195,10 @@ mod tests {
     fn every_wrong_id_is_named_with_its_line() {
         let file = format!("{}\nshort\n{}x", id(1), id(2));
         let error = of(&["none".into()], &file, 10).unwrap_err();
-        assert!(error.starts_with("3 of 4 ids are wrong, nothing was sent: \"none\" ("), "{error}");
+        assert!(
+            error.starts_with("3 of 4 IDs are invalid, so nothing was sent: \"none\" ("),
+            "{error}"
+        );
         assert!(
             error.contains("; line 2, \"short\" (") && error.contains("; line 3, \""),
             "{error}"
@@ -198,6 +208,9 @@ mod tests {
     #[test]
     fn what_does_not_fit_into_one_change_is_refused() {
         let error = of(&[], &[id(1), id(2), id(3)].join(" "), 2).unwrap_err();
-        assert!(error.starts_with("3 ids are more than the 2 that fit"), "{error}");
+        assert!(
+            error.starts_with("too many IDs: got 3, but one change allows at most 2"),
+            "{error}"
+        );
     }
 }

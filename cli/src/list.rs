@@ -22,18 +22,18 @@ pub(crate) enum InvalidList {
         #[source]
         cause: io::Error,
     },
-    #[error("the list {} cannot be taken", path.display())]
+    #[error("cannot load the list {}", path.display())]
     TooLarge {
         path: PathBuf,
         #[source]
         cause: DenylistTooLarge,
     },
-    #[error("{} damaged, nothing was sent: {told}; --lenient leaves such lines out", count(*wrong as u64, "line"))]
+    #[error("{} invalid, so nothing was sent: {told}; use --lenient to skip invalid lines", count(*wrong as u64, "line"))]
     Rows { wrong: usize, told: String },
-    #[error("{} names nothing; was it fetched, and is it the right file?", path.display())]
+    #[error("{} contains no IDs; check that it is the right file and that it downloaded completely", path.display())]
     Nothing { path: PathBuf },
     #[error(
-        "{} of {} damaged, nothing was sent: {}; --lenient leaves such lines out",
+        "{} of {} invalid, so nothing was sent: {}; use --lenient to skip invalid lines",
         list.damaged, count(list.lines, "line"), Listed(list)
     )]
     Damaged { list: Box<Denylist> },

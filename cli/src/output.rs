@@ -8,12 +8,12 @@ use std::{
 };
 
 use serde::Serialize;
-use wcdn_proto::written::visible_json;
+use wcdn_proto::{ByteSize, written::visible_json};
 
 use crate::{
     args::OutputArgs,
     table::{Look, Table},
-    text::plain,
+    text::{self, plain},
 };
 
 /// Tells on standard error what went wrong.
@@ -33,6 +33,7 @@ pub(crate) fn data() -> Box<dyn io::Write + Send> {
 pub(crate) struct Output {
     args: OutputArgs,
     look: Look,
+    is_terminal: bool,
 }
 
 impl Output {
@@ -45,7 +46,7 @@ impl Output {
             has_colour: is_terminal && !is_monochrome,
             width: width.filter(|columns| is_terminal && *columns > 0),
         };
-        Self { args, look }
+        Self { args, look, is_terminal }
     }
 
     pub(crate) fn is_json(&self) -> bool {
@@ -54,6 +55,21 @@ impl Output {
 
     pub(crate) fn is_quiet(&self) -> bool {
         self.args.quiet
+    }
+
+    /// Whether a person reads the output on a terminal, so that it may be rounded and shortened.
+    pub(crate) fn is_interactive(&self) -> bool {
+        self.is_terminal && !self.args.quiet && !self.args.json
+    }
+
+    /// Formats a size: rounded for a person, and exact for scripts.
+    pub(crate) fn size(&self, bytes: u64) -> String {
+        if self.is_interactive() { text::bytes(bytes) } else { ByteSize::new(bytes).to_string() }
+    }
+
+    /// Returns `text`, or with `--quiet` the fixed wording that scripts depend on.
+    pub(crate) fn wording<T>(&self, text: T, quiet: T) -> T {
+        if self.args.quiet { quiet } else { text }
     }
 
     /// One JSON document on one line, which a terminal shows as it is.

@@ -83,19 +83,21 @@ pub(crate) async fn settled(
         (None, _) => {}
     }
     let known = waiting.receipt.as_ref();
-    let standing = known.map_or_else(|| "nothing is known of it".to_owned(), table::standing);
+    let standing =
+        known.map_or_else(|| "no acknowledgements received yet".to_owned(), table::standing);
     match ended? {
         Ended::Settled => Ok(outcome(known)),
         Ended::Elapsed => {
             let waited = wait.timeout;
             complain(&format!(
-                "{change} is not settled after {waited}: {standing}; wait on by: wcdn receipt {change} --wait"
+                "timed out after {waited} waiting for change {change}: {standing}; to keep waiting, run: wcdn \
+                 receipt {change} --wait"
             ));
             Ok(Outcome::Incomplete)
         }
         Ended::Interrupted => {
             complain(&format!(
-                "interrupted, but {change} goes on: {standing}; see it by: wcdn receipt {change}"
+                "interrupted, but change {change} continues: {standing}; to check it, run: wcdn receipt {change}"
             ));
             Ok(Outcome::Interrupted)
         }
@@ -121,23 +123,23 @@ pub(crate) fn outcome(receipt: Option<&Receipt>) -> Outcome {
 fn sentence(change: &Change) -> String {
     let what = match change.kind.as_str() {
         "purge" if change.ids == 0 => "purge of everything".to_owned(),
-        "origins" => "change of the origins".to_owned(),
-        "file.delete" => "deletion of files".to_owned(),
-        "names" => "change of where names lead".to_owned(),
+        "origins" => "origin update".to_owned(),
+        "file.delete" => "file deletion".to_owned(),
+        "names" => "named URL update".to_owned(),
         kind @ ("purge" | "block" | "unblock" | "pin" | "unpin") => {
-            format!("{kind} of {}", text::count(change.ids, "id"))
+            format!("{kind} of {}", text::count(change.ids, "ID"))
         }
+        "key.revoke" => "API key revocation".to_owned(),
         kind => kind.to_owned(),
     };
     let at = text::wire_position(change.last);
     let at = at.as_deref().unwrap_or(text::NOTHING);
     if change.committed_at_ms == 0 {
-        return text::plain(&format!(
-            "{} is running in the background as {}",
-            change.kind, change.id
-        ));
+        // Its count is still provisional.
+        let what = if change.kind == "purge" { "purge" } else { &what };
+        return text::plain(&format!("{what} is running in the background (change {})", change.id));
     }
-    text::plain(&format!("{what} is committed at {at} as {}", change.id))
+    text::plain(&format!("{what} committed (change {}, log position {at})", change.id))
 }
 
 impl Wait<'_> {

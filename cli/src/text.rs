@@ -21,7 +21,7 @@ pub(crate) fn parse_id(text: &str) -> Result<String, InvalidLine> {
 
 /// A text that is no position.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is no position: write EPOCH:SEQ, such as 1:42")]
+#[error("invalid log position {text:?}: expected EPOCH:SEQ, such as 1:42")]
 pub(crate) struct InvalidPosition {
     text: String,
 }
@@ -79,9 +79,9 @@ pub(crate) fn parse_end(text: &str) -> Result<Moment, String> {
     match text.parse::<Span>() {
         _ if text == "never" => Ok(Moment(0)),
         Ok(span) => Ok(Moment(Moment::now().0.saturating_add(millis(span.duration())))),
-        Err(_) => {
-            parse_moment(text).map_err(|told| format!("{told}; or a span such as 90d, or never"))
-        }
+        Err(_) => parse_moment(text).map_err(|told| {
+            format!("{told}; a duration such as 90d, or \"never\", is also accepted")
+        }),
     }
 }
 
@@ -89,16 +89,18 @@ pub(crate) fn parse_end(text: &str) -> Result<Moment, String> {
 pub(crate) fn parse_past(text: &str) -> Result<Moment, String> {
     match text.parse::<Span>() {
         Ok(span) => Ok(Moment(Moment::now().0.saturating_sub(millis(span.duration())))),
-        Err(_) => parse_moment(text).map_err(|told| format!("{told}; or a span such as 24h")),
+        Err(_) => parse_moment(text)
+            .map_err(|told| format!("{told}; a duration such as 24h is also accepted")),
     }
 }
 
 /// A reason or a note, in which no id is lost that was meant to be acted upon.
 pub(crate) fn parse_words(text: &str) -> Result<String, String> {
     match ContentId::within(text).flatten().next() {
-        Some(id) => {
-            Err(format!("{id} stands in it, and would not be acted upon: ids come before it"))
-        }
+        Some(id) => Err(format!(
+            "this text contains the ID {id}, which would be ignored; pass IDs as separate arguments before \
+                this option"
+        )),
         None => Ok(text.to_owned()),
     }
 }
@@ -117,6 +119,20 @@ pub(crate) fn after(micros: u64) -> String {
         }
         10_000..10_000_000 => format!("{} ms", micros.div_ceil(1_000)),
         _ => format!("{} s", micros.div_ceil(1_000_000)),
+    }
+}
+
+/// Formats a size in binary units, rounded.
+pub(crate) fn bytes(count: u64) -> String {
+    const UNITS: [&str; 5] = ["B", "KiB", "MiB", "GiB", "TiB"];
+    let (mut unit, mut tenths) = (0, u128::from(count) * 10);
+    while tenths >= 10_240 && unit + 1 < UNITS.len() {
+        (unit, tenths) = (unit + 1, (tenths + 512) / 1_024);
+    }
+    match unit {
+        0 => format!("{count} B"),
+        _ if tenths < 1_000 => format!("{}.{} {}", tenths / 10, tenths % 10, UNITS[unit]),
+        _ => format!("{} {}", tenths / 10, UNITS[unit]),
     }
 }
 

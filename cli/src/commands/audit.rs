@@ -76,7 +76,7 @@ pub(super) async fn list(
         return Ok(Outcome::Done);
     }
     let mut table =
-        Table::new(["SEQ", "TIME", "KEY", "FROM", "ACTION", "OUTCOME", "COUNT", "TARGET"]);
+        Table::new(["SEQ", "TIME", "KEY", "SOURCE IP", "ACTION", "OUTCOME", "COUNT", "TARGET"]);
     for entry in &entries {
         let time = text::time(entry.at_ms);
         let or_nothing =
@@ -95,7 +95,7 @@ pub(super) async fn list(
     }
     output.table(&table)?;
     if entries.is_empty() {
-        output.remark("there is no such entry")?;
+        output.remark("no matching audit log entries")?;
     }
     Ok(Outcome::Done)
 }
@@ -127,7 +127,11 @@ pub(super) async fn export(
     match part {
         Some(part) => {
             let path = part.finish()?;
-            output.remark(&format!("{} in {}", text::count(count, "line"), path.display()))?;
+            output.remark(&format!(
+                "exported {} to {}",
+                text::count(count, "line"),
+                path.display()
+            ))?;
         }
         None => stdout.flush()?,
     }

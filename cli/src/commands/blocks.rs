@@ -47,7 +47,7 @@ pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome
         output.document(&Document { blocks: blocks.iter().map(BlockDocument::from).collect() })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["ID", "SINCE", "BY", "REASON"]);
+    let mut table = Table::new(["ID", "BLOCKED AT", "BLOCKED BY", "REASON"]);
     for block in &blocks {
         let since = text::time(block.blocked_at_ms);
         let since = since.as_deref().unwrap_or(NOTHING);
@@ -56,7 +56,7 @@ pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome
     }
     output.table(&table)?;
     if blocks.is_empty() {
-        output.remark("nothing is blocked")?;
+        output.remark("no content is blocked")?;
     }
     Ok(Outcome::Done)
 }

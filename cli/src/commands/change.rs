@@ -26,6 +26,9 @@ const MAX_BLOCKED: usize = 10_000;
 /// As the service limits it.
 const MAX_PINNED: usize = 10_000;
 
+/// Explains why a block or unblock has more IDs than the user passed.
+const EXPANDED: &str = "note: this covers every ID of the content; a file can have a blob ID, a quilt patch ID and an IPFS CID";
+
 /// A change that can be sent.
 #[derive(Debug, Clone)]
 pub(super) enum Asked {
@@ -83,8 +86,15 @@ impl Asked {
         output: &Output,
         wait: &WaitArgs,
     ) -> Result<Outcome, Failure> {
+        let (is_block, given) =
+            (matches!(self, Self::Block(_) | Self::Unblock(_)), self.ids().len());
         let change = self.surely(client).await?;
-        receipt::committed(client, output, change, wait).await
+        let is_expanded = is_block && change.ids > given as u64;
+        let outcome = receipt::committed(client, output, change, wait).await?;
+        if is_expanded && !output.is_json() {
+            output.remark(EXPANDED)?;
+        }
+        Ok(outcome)
     }
 
     /// Sends it once more if the connection was lost or nothing came of it in time, to another control plane

@@ -13,7 +13,7 @@ pub(super) fn confirm(question: &str, otherwise: &str) -> Result<(), Failure> {
     if !stdin.is_terminal() || !stderr.is_terminal() {
         return Ok(());
     }
-    write!(stderr, "{} Go on? [y/N] ", plain(question))?;
+    write!(stderr, "{} Continue? [y/N] ", plain(question))?;
     stderr.flush()?;
     let mut answer = String::new();
     stdin.read_line(&mut answer)?;

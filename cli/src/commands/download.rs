@@ -42,18 +42,7 @@ pub(super) async fn run(
         Fetcher::new(env::temp_dir()).fetch(client, &file, wanted, output::data()).await?;
         return Ok(Outcome::Done);
     }
-    let path = match args.output {
-        Some(path) => path,
-        None => {
-            let name = Path::new(&file.name).file_name().unwrap_or("download".as_ref());
-            let path = PathBuf::from(name);
-            // Others chose the name, and may know what lies here.
-            if path.symlink_metadata().is_ok() {
-                return Err(FetchError::Taken { path }.into());
-            }
-            path
-        }
-    };
+    let path = destination(args.output, &file.name)?;
     let part = files::with_suffix(&path, &format!(".part-{:08x}", rand::random::<u32>()));
     let mut fetcher = Fetcher::new(Path::new(".").join(path.parent().unwrap_or(&path)));
     let bytes = write(&mut fetcher, client, &file, wanted, &part).await;
@@ -73,9 +62,27 @@ pub(super) async fn run(
     if output.is_json() {
         output.document(&Document { id: file.id, path, bytes })?;
     } else {
-        output.remark(&format!("{}/{} is in {}", file.vault, file.name, path.display()))?;
+        output.remark(&format!("downloaded {}/{} to {}", file.vault, file.name, path.display()))?;
     }
     Ok(Outcome::Done)
+}
+
+/// Returns the path to save a file to. Without `output`, or if that is a folder, the file keeps the last part of its name.
+fn destination(output: Option<PathBuf>, name: &str) -> Result<PathBuf, FetchError> {
+    let folder = match output {
+        Some(path) if !path.is_dir() => {
+            let is_folder = path.as_os_str().as_encoded_bytes().ends_with(b"/");
+            let folder = if is_folder { &path } else { path.parent().unwrap_or(&path) };
+            return match Path::new(".").join(folder).is_dir() {
+                true => Ok(path),
+                false => Err(FetchError::NoFolder { path: folder.to_owned() }),
+            };
+        }
+        folder => folder.unwrap_or_default(),
+    };
+    let path = folder.join(Path::new(name).file_name().unwrap_or("download".as_ref()));
+    // The uploader chose this name, so it must not overwrite a local file.
+    if path.symlink_metadata().is_ok() { Err(FetchError::Taken { path }) } else { Ok(path) }
 }
 
 async fn write(

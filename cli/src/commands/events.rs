@@ -85,7 +85,7 @@ pub(super) async fn tail(
 async fn before_the_last(client: &mut Client, follow: bool) -> Result<Position, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.get_status(request).await;
     let status = client.call("status", GetStatusRequest {}, rpc).await?;
-    let Position { epoch, seq } = client.present("status", status.head, "no head")?.into();
+    let Position { epoch, seq } = client.present("status", status.head, "no log position")?.into();
     let last = if follow { seq } else { seq.saturating_sub(LAST) };
     Ok(Position { epoch, seq: last.max(status.floor_seq.saturating_sub(1)) })
 }
@@ -113,38 +113,46 @@ impl Tail<'_> {
         let position = self.client.present(WHAT, position, "no position")?;
         let event = self.client.present(WHAT, event, "no event")?;
         let change = Change::from_wire(event).ok();
-        let change = self.client.present(WHAT, change, "an event that names nothing")?;
+        let change = self.client.present(WHAT, change, "an unreadable event")?;
         self.after = position.into();
         if self.output.is_json() {
             self.output.document(&Document::of(self.after, told.committed_at_ms, &change))?;
         } else {
-            self.output.line(&line(self.after, told.committed_at_ms, &change))?;
+            self.output.line(&line(self.output, self.after, told.committed_at_ms, &change))?;
         }
         Ok(())
     }
 }
 
 /// A line that stands under those before it without knowing those that follow.
-fn line(position: Position, committed_at_ms: u64, change: &Change) -> String {
+fn line(output: &Output, position: Position, committed_at_ms: u64, change: &Change) -> String {
     let (position, time) = (text::position(position), text::time(committed_at_ms));
-    let (time, what) = (time.as_deref().unwrap_or(NOTHING), subject(change));
+    let (time, what) = (time.as_deref().unwrap_or(NOTHING), subject(output, change));
     format!("{position:<12}  {time:<24}  {:<7}  {what}", change.kind()).trim_end().to_owned()
 }
 
-fn subject(change: &Change) -> String {
+fn subject(output: &Output, change: &Change) -> String {
     /// More are counted only.
     const MAX_NAMED: usize = 2;
     match change {
         Change::Purge(Purge::All) => return "everything".to_owned(),
         Change::Origins { revision } => return format!("revision {revision}"),
         Change::Key(key) => return key.id.to_string(),
-        Change::Unknown { .. } => return "this program is too old to know it".to_owned(),
+        Change::Unknown { .. } => {
+            return output
+                .wording("upgrade wcdn to display this event", "this program is too old to know it")
+                .to_owned();
+        }
         _ => {}
     }
     let ids = change.ids();
     match ids.len() {
         0..=MAX_NAMED => ids.join(" "),
-        all => format!("{} and {}", ids[0], count(all as u64 - 1, "other id")),
+        all => format!(
+            "{} and {}",
+            ids[0],
+            count(all as u64 - 1, output.wording("other ID", "other id"))
+        ),
     }
 }
 

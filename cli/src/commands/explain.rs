@@ -1,12 +1,9 @@
 //! What every live node holds of an id, and why.
 
 use serde::Serialize;
-use wcdn_proto::{
-    ByteSize,
-    pb::{
-        admin::v1::{ExplainRequest, ExplainResponse, NodeHolding},
-        edge::v1::{Holding, Keeping, PinState},
-    },
+use wcdn_proto::pb::{
+    admin::v1::{ExplainRequest, ExplainResponse, NodeHolding},
+    edge::v1::{Holding, Keeping, PinState},
 };
 
 use crate::{
@@ -67,25 +64,34 @@ pub(super) async fn id(
         output.document(&Document::from(&found))?;
         return Ok(Outcome::Done);
     }
-    output.table(&table(&found.nodes))?;
+    output.table(&table(output, &found.nodes))?;
     output.remark(&summary(&found))?;
     Ok(Outcome::Done)
 }
 
-fn table(nodes: &[NodeHolding]) -> Table<9> {
+fn table(output: &Output, nodes: &[NodeHolding]) -> Table<9> {
     let mut table = Table::new([
-        "NODE", "REGION", "HOLDS", "LENGTH", "VERIFIED", "TOKEN", "REMOVED", "FETCHED", "NOTE",
+        "NODE",
+        "REGION",
+        "CACHE",
+        "SIZE",
+        "VERIFIED",
+        "FILL POS",
+        "PURGE POS",
+        "FETCHED",
+        "NOTE",
     ]);
     for node in nodes {
         let (name, region) = ((&node.node).into(), (&node.region).into());
         let Some(holding) = &node.holding else {
             let dash = || NOTHING.into();
-            let why = format!("no answer: {}", node.unanswered);
+            let why =
+                format!("{}: {}", output.wording("no response", "no answer"), node.unanswered);
             let why = Cell::toned(&why, Tone::Bad);
             table.row([name, region, "?".into(), dash(), dash(), dash(), dash(), dash(), why]);
             continue;
         };
-        let [tier, length, verified, token, removed, fetched] = told(holding);
+        let [tier, length, verified, token, removed, fetched] = told(output, holding);
         let note = match &node.pin {
             _ if holding.blocked => Cell::toned("blocked", Tone::Doubtful),
             Some(pin) if pin.keeping() != Keeping::Held => {
@@ -100,16 +106,16 @@ fn table(nodes: &[NodeHolding]) -> Table<9> {
     table
 }
 
-fn told(holding: &Holding) -> [Cell; 6] {
+fn told(output: &Output, holding: &Holding) -> [Cell; 6] {
     let held = holds(holding);
     let of_held = |text: Option<String>| cell(text.filter(|_| held.is_some()));
     [
         match held {
             Some(tier) if holding.pinned => format!("{tier} (pinned)").into(),
             Some(tier) => tier.into(),
-            None => "nothing".into(),
+            None => output.wording("none", "nothing").into(),
         },
-        of_held(Some(ByteSize::new(holding.length).to_string())),
+        of_held(Some(output.size(holding.length))),
         of_held(some(&holding.verified).map(str::to_owned)),
         of_held(text::wire_position(holding.token)),
         cell(text::wire_position(holding.removed)),
@@ -125,9 +131,9 @@ fn summary(found: &ExplainResponse) -> String {
     let holding = found.nodes.iter().filter_map(|node| node.holding.as_ref());
     let holders = holding.filter(|holding| holds(holding).is_some()).count();
     let all = text::count(found.nodes.len() as u64, "node");
-    let blocked = if found.blocked { "; it is blocked" } else { "" };
-    let pinned = if found.pinned { "; it is pinned" } else { "" };
-    format!("{holders} of {all} hold {}{blocked}{pinned}", text::plain(&found.id))
+    let blocked = if found.blocked { "; the content is blocked" } else { "" };
+    let pinned = if found.pinned { "; the content is pinned" } else { "" };
+    format!("{} is cached on {holders} of {all}{blocked}{pinned}", text::plain(&found.id))
 }
 
 fn keeping(pin: &PinState) -> &'static str {

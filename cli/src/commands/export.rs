@@ -65,7 +65,7 @@ pub(super) async fn run(
     };
     progress.clear();
     let Some(done) = done else {
-        complain("interrupted; the same command goes on where it was");
+        complain("interrupted; run the same command again to resume");
         return Ok(Outcome::Interrupted);
     };
     let Done { files, failed } = done?;
@@ -73,11 +73,11 @@ pub(super) async fn run(
         list.end()?;
     }
     if failed > 0 {
-        return Err(Failure::NotAll { failed, of: files, what: "files were not fetched" });
+        return Err(Failure::NotAll { failed, of: files, what: "files could not be downloaded" });
     }
     // What is on standard output may be the list.
     if !output.is_quiet() {
-        complain(&format!("{} of {} exported", count(files as u64, "file"), vault.name));
+        complain(&format!("exported {} from {}", count(files as u64, "file"), vault.name));
     }
     Ok(Outcome::Done)
 }
@@ -121,7 +121,7 @@ async fn export(
                 done.failed += 1;
             }
             done.files += 1;
-            progress.changed(&format!("{} of {}", done.files, count(vault.files, "file")));
+            progress.changed(&format!("exported {} of {}", done.files, count(vault.files, "file")));
         }
         page_token = page.next_page_token;
         if page_token.is_empty() {

@@ -53,8 +53,8 @@ pub(super) async fn run(
         }
         Some(HooksCommand::Delete { id }) => {
             let rpc = async |admin: &mut Admin, request| admin.hooks.delete_hook(request).await;
-            client.call("the hook", DeleteHookRequest { id }, rpc).await?;
-            output.remark("the hook has ended")?;
+            client.call("the purge hook", DeleteHookRequest { id }, rpc).await?;
+            output.remark("purge hook deleted")?;
             Ok(Outcome::Done)
         }
     }
@@ -62,13 +62,13 @@ pub(super) async fn run(
 
 async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.hooks.list_hooks(request).await;
-    let told = client.call("the list of hooks", ListHooksRequest {}, rpc).await?;
+    let told = client.call("the purge hook list", ListHooksRequest {}, rpc).await?;
     let hooks: Vec<HookDocument> = told.hooks.into_iter().map(HookDocument::from).collect();
     if output.is_json() {
         output.document(&Document { hooks })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["ID", "NAME", "MAY", "USED", "BY", "EXPIRES"]);
+    let mut table = Table::new(["ID", "NAME", "PERMISSIONS", "LAST USED", "CREATED BY", "EXPIRES"]);
     for hook in &hooks {
         let may = match (hook.all, hook.force) {
             (false, false) => "purge",
@@ -83,7 +83,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
     }
     output.table(&table)?;
     if hooks.is_empty() {
-        output.remark("there is no hook")?;
+        output.remark("no purge hooks found")?;
     }
     Ok(Outcome::Done)
 }
@@ -94,7 +94,7 @@ async fn create(
     question: CreateHookRequest,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.hooks.create_hook(request).await;
-    let made = client.call("the hook", question, rpc).await?;
+    let made = client.call("the purge hook", question, rpc).await?;
     let (path, secret) = (made.path, made.secret);
     if output.is_json() {
         let hook = made.hook.map(HookDocument::from);
@@ -103,9 +103,11 @@ async fn create(
     }
     output.line(&text::plain(&format!("{:<15} {path}", "path")))?;
     output.line(&text::plain(&format!("{:<15} {secret}", "secret")))?;
-    output.remark("keep both: they are shown this once")?;
+    output.remark("save the path and the secret now; they will not be shown again")?;
     if let Some(end) = made.hook.and_then(|hook| HookDocument::from(hook).expires_at) {
-        output.remark(&format!("it expires with the key that made it: {end}"))?;
+        output.remark(&format!(
+            "this purge hook expires at {end}, together with the API key that created it"
+        ))?;
     }
     Ok(Outcome::Done)
 }

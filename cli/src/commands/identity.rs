@@ -21,7 +21,9 @@ pub(super) fn show(output: &Output) -> Result<Outcome, Failure> {
         return Ok(Outcome::Done);
     }
     output.line(&recipient)?;
-    output
-        .remark(&format!("the other half is in {}; keep a copy of it", identity.path.display()))?;
+    output.remark(&format!(
+        "this is your public key; your private key is in {}, so back up that file",
+        identity.path.display()
+    ))?;
     Ok(Outcome::Done)
 }

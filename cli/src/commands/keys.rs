@@ -22,8 +22,8 @@ use crate::{
     text::{self, Moment, NOTHING},
 };
 
-const LIST: &str = "the list of keys";
-const KEY: &str = "the key";
+const LIST: &str = "the API key list";
+const KEY: &str = "the API key";
 
 /// The most that the service gives at once, and a bound for how many pages there may be.
 const PAGE: u32 = 1_000;
@@ -122,9 +122,9 @@ async fn list(client: &mut Client, output: &Output, ended: bool) -> Result<Outco
         output.document(&Document { keys: keys.into_iter().map(KeyDocument::from).collect() })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["ID", "NAME", "STATE", "USED", "FROM", "SCOPES"]);
+    let mut table = Table::new(["ID", "NAME", "STATE", "LAST USED", "LAST IP", "SCOPES"]);
     for key in keys {
-        let (state, used) = (state(&key), moment(key.used_at_ms));
+        let (state, used) = (state(output, &key), moment(key.used_at_ms));
         let scopes = key.settings.unwrap_or_default().scopes.join(" ");
         let used = used.as_deref().unwrap_or(NOTHING);
         let from = if key.used_from.is_empty() { NOTHING } else { &key.used_from };
@@ -207,7 +207,8 @@ async fn revoke(
     if !told.channels.is_empty() {
         let channels = told.channels.join(", ");
         complain(&format!(
-            "alert channels lead where it said: {channels}; `wcdn alerts channels delete` removes them"
+            "these alert channels still send to destinations set by the revoked key: {channels}; remove them \
+             with `wcdn alerts channels delete`"
         ));
     }
     name_those_made_by(client, told.key.unwrap_or_default().name).await;
@@ -230,7 +231,7 @@ async fn name_those_made_by(client: &mut Client, name: String) {
     if !good.is_empty() {
         let good = good.join(", ");
         complain(&format!(
-            "keys that it made are still good: {good}; `wcdn keys revoke` ends them"
+            "API keys created with this key are still valid: {good}; revoke them with `wcdn keys revoke`"
         ));
     }
 }
@@ -262,9 +263,9 @@ fn print_made(output: &Output, key: String, about: ApiKey) -> Result<Outcome, Fa
     output.line(&key)?;
     let until = Some(about.previous_until_ms).filter(|until| *until > Moment::now().unix_ms());
     if let Some(until) = until.and_then(moment) {
-        output.remark(&format!("the one before is good until {until}"))?;
+        output.remark(&format!("the previous secret stays valid until {until}"))?;
     }
-    output.remark("keep it: it is shown this once")?;
+    output.remark("save this API key now; it will not be shown again")?;
     Ok(Outcome::Done)
 }
 
@@ -273,20 +274,22 @@ fn show(output: &Output, key: ApiKey) -> Result<Outcome, Failure> {
         output.document(&KeyDocument::from(key))?;
         return Ok(Outcome::Done);
     }
-    let state = state(&key);
+    let state = state(output, &key);
     let document = KeyDocument::from(key);
     let or_nothing = |time: Option<String>| time.unwrap_or_else(|| NOTHING.to_owned());
     let list = |texts: Vec<String>, none: &str| {
         if texts.is_empty() { none.to_owned() } else { texts.join(" ") }
     };
-    let per_minute = document.per_minute.map_or("as every key".to_owned(), |n| n.to_string());
-    let size = |bytes| ByteSize::new(bytes).to_string();
-    let max_file = document.max_file.map_or("as every key".to_owned(), size);
-    let most =
-        document.max_bytes.map_or(String::new(), |most| format!(" of {} at most", size(most)));
+    let default = output.wording("server default", "as every key");
+    let per_minute = document.per_minute.map_or(default.to_owned(), |n| n.to_string());
+    let size = |bytes| output.size(bytes);
+    let max_file = document.max_file.map_or(default.to_owned(), size);
+    let most = document.max_bytes.map(size).map_or(String::new(), |most| {
+        output.wording(format!(" (quota: {most})"), format!(" of {most} at most"))
+    });
     let is_bound = !document.vaults.is_empty() || !document.owners.is_empty();
     let others = match (document.member_only, is_bound) {
-        (true, _) => "those shared with it",
+        (true, _) => output.wording("shared vaults only", "those shared with it"),
         (false, true) => NOTHING,
         (false, false) => "all",
     };
@@ -298,17 +301,20 @@ fn show(output: &Output, key: ApiKey) -> Result<Outcome, Failure> {
         ("vaults", list(document.vaults, others)),
         ("owners", list(document.owners, others)),
         ("networks", list(document.networks, "all")),
-        ("per minute", per_minute),
+        (output.wording("requests/minute", "per minute"), per_minute),
         ("expires", document.expires_at.unwrap_or_else(|| "never".to_owned())),
-        ("largest file", max_file),
+        (output.wording("max file size", "largest file"), max_file),
         ("uploaded", format!("{}{most}", size(document.uploaded_bytes))),
         ("created", or_nothing(document.created_at)),
         ("created by", document.created_by),
         ("rotated", or_nothing(document.rotated_at)),
-        ("to be rotated", document.rotate_at.unwrap_or_else(|| "never".to_owned())),
-        ("previous until", or_nothing(document.previous_until)),
-        ("used", or_nothing(document.used_at)),
-        ("used from", document.used_from),
+        (
+            output.wording("rotation due", "to be rotated"),
+            document.rotate_at.unwrap_or_else(|| "never".to_owned()),
+        ),
+        (output.wording("grace until", "previous until"), or_nothing(document.previous_until)),
+        (output.wording("last used", "used"), or_nothing(document.used_at)),
+        (output.wording("last IP", "used from"), document.used_from),
     ] {
         let value = if value.is_empty() { NOTHING } else { &value };
         output.line(&text::plain(&format!("{what:<15} {value}")))?;
@@ -317,20 +323,20 @@ fn show(output: &Output, key: ApiKey) -> Result<Outcome, Failure> {
 }
 
 fn is_good(key: &ApiKey) -> bool {
-    state(key).starts_with("good")
+    let expires_at_ms = key.settings.as_ref().map_or(0, |it| it.expires_at_ms);
+    key.revoked_at_ms == 0 && (expires_at_ms == 0 || expires_at_ms > Moment::now().unix_ms())
 }
 
-fn state(key: &ApiKey) -> String {
-    let expires_at_ms = key.settings.as_ref().map_or(0, |it| it.expires_at_ms);
-    let now_ms = Moment::now().unix_ms();
+fn state(output: &Output, key: &ApiKey) -> String {
+    let active = output.wording("active", "good");
     if key.revoked_at_ms > 0 {
         "revoked".to_owned()
-    } else if expires_at_ms > 0 && expires_at_ms <= now_ms {
+    } else if !is_good(key) {
         "expired".to_owned()
-    } else if key.previous_until_ms > now_ms {
-        "good, rotated".to_owned()
+    } else if key.previous_until_ms > Moment::now().unix_ms() {
+        format!("{active}, rotated")
     } else {
-        "good".to_owned()
+        active.to_owned()
     }
 }
 

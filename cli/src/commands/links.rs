@@ -24,8 +24,8 @@ use crate::{
     text::{self, Moment},
 };
 
-const LINK: &str = "the link";
-const KEY: &str = "the key of links";
+const LINK: &str = "the signed URL";
+const KEY: &str = "the URL signing key";
 
 #[derive(Debug, Serialize)]
 struct Document {
@@ -66,7 +66,7 @@ pub(super) async fn make(
     if leads_nowhere(client, &to).await {
         let Linked { vault, path } = &to;
         complain(&format!(
-            "there is nothing at {vault}/{path} yet: the link leads to it once there is"
+            "warning: {vault}/{path} does not exist yet; the signed URL will work once it is uploaded"
         ));
     }
     print(output, link, region.as_ref())
@@ -74,7 +74,7 @@ pub(super) async fn make(
 
 /// Whether nothing is there now. What cannot be told is nobody's trouble: the link is made.
 async fn leads_nowhere(client: &mut Client, to: &Linked) -> bool {
-    const WHAT: &str = "what the link leads to";
+    const WHAT: &str = "the signed URL's target";
     let Linked { vault, path } = to.clone();
     if to.is_folder() {
         let question =
@@ -98,7 +98,7 @@ fn print(
         let Some(url) = urls.get(region.as_str()) else {
             let known: Vec<&str> = urls.keys().map(String::as_str).collect();
             let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
-            let told = format!("no edge of {region} is known; there are those of: {known}");
+            let told = format!("no edge is known in region {region}; available regions: {known}");
             return Err(Failure::Declined { told });
         };
         if !output.is_json() {
@@ -112,7 +112,7 @@ fn print(
     }
     if urls.is_empty() {
         output.line(&text::plain(&link.path))?;
-        complain("no edge is known: put the URL of one before it");
+        complain("no edge is known, so only the path is shown; prefix it with the URL of an edge");
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["REGION", "URL"]);
@@ -120,7 +120,7 @@ fn print(
         table.row([region.into(), url.into()]);
     }
     output.table(&table)?;
-    output.remark(&format!("good until {}", until.unwrap_or_default()))?;
+    output.remark(&format!("expires at {}", until.unwrap_or_default()))?;
     Ok(Outcome::Done)
 }
 
@@ -159,10 +159,10 @@ async fn rotate(
         }
         let end = Moment::now().unix_ms().saturating_add(grace_s.saturating_mul(1_000));
         let former = match text::time(end).filter(|_| grace_s > 0) {
-            Some(end) => format!("those of before end by {end}"),
-            None => "those of before end now".to_owned(),
+            Some(end) => format!("existing signed URLs stop working by {end}"),
+            None => "existing signed URLs are revoked now".to_owned(),
         };
-        output.remark(&format!("links of {vault} are signed under key {number}; {former}"))
+        output.remark(&format!("vault {vault} now signs URLs with key {number}; {former}"))
     };
     moved::tell(client, output, rotated.change, wait, show).await
 }
@@ -179,6 +179,8 @@ async fn secret(client: &mut Client, output: &Output, vault: String) -> Result<O
     let mut table = Table::new(["KEY", "SECRET"]);
     table.row([number.to_string().into(), secret.into()]);
     output.table(&table)?;
-    output.remark("whoever has it makes links to everything in the vault")?;
+    output.remark(
+        "keep this secret safe: anyone who has it can sign URLs for every file in the vault",
+    )?;
     Ok(Outcome::Done)
 }

@@ -127,7 +127,7 @@ async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outco
         output.document(&Document { members: members.collect() })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["KEY", "ID", "ROLE", "UNTIL", "OPENS IT", "BY"]);
+    let mut table = Table::new(["KEY", "ID", "ROLE", "EXPIRES", "CAN DECRYPT", "ADDED BY"]);
     for member in &members {
         let opens = opens(member).map_or(NOTHING, |opens| if opens { "yes" } else { "no" });
         table.row([
@@ -141,7 +141,7 @@ async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outco
     }
     output.table(&table)?;
     if members.is_empty() {
-        output.remark("the vault is shared with nobody")?;
+        output.remark("this vault has no members")?;
     }
     Ok(Outcome::Done)
 }
@@ -183,16 +183,15 @@ async fn add(
     };
     if opens == Some(false) {
         complain(&format!(
-            "vault {vault:?} is encrypted: {} sees its files, and cannot open them until you add it with --recipient, \
-             which `wcdn identity` shows there",
+            "vault {vault:?} is encrypted, so {} can list its files but not decrypt them; add the member \
+             again with --recipient and the public key that `wcdn identity` prints on their computer",
             member.key
         ));
     }
     if output.is_json() {
         output.document(&MemberDocument::new(member, opens))?;
     } else {
-        let told =
-            format!("vault {vault:?} is shared with {}, as {}", member.key, role(member.role()));
+        let told = format!("shared vault {vault:?} with {} as {}", member.key, role(member.role()));
         output.remark(&told)?;
     }
     Ok(Outcome::Done)
@@ -209,19 +208,21 @@ async fn remove(
     let rpc = async |admin: &mut Admin, request| admin.members.remove_member(request).await;
     client.call(MEMBERS, question, rpc).await?;
     if !output.is_json() {
-        output.remark(&format!("vault {vault:?} is no longer shared with {key}"))?;
+        output.remark(&format!("removed {key} from vault {vault:?}"))?;
     }
     if !secrecy::secrets(client, &vault, None).await?.encrypted {
         return Ok(Outcome::Done);
     }
-    let kept =
-        format!("{key} has the keys of the vault; `wcdn vaults rotate {vault}` replaces them");
+    let kept = format!(
+        "{key} still has the vault's encryption keys; replace them with `wcdn vaults rotate {vault}`"
+    );
     if keep_keys {
         complain(&kept);
         return Ok(Outcome::Done);
     }
-    let question =
-        format!("{key} has the keys of the vault. This gives it new ones for what comes.");
+    let question = format!(
+        "{key} still has the vault's encryption keys. This creates new keys for future uploads."
+    );
     match confirm(&question, &kept) {
         Ok(()) => return secrets::rotate(client, output, &vault, None).await,
         Err(Failure::Declined { told }) => complain(&told),
@@ -232,8 +233,8 @@ async fn remove(
 
 async fn leave(client: &mut Client, output: &Output, vault: String) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
-    let caller = client.call("the key", GetCallerRequest {}, rpc).await?;
-    let key = client.present("the key", caller.key, "no key")?.id;
+    let caller = client.call("the API key", GetCallerRequest {}, rpc).await?;
+    let key = client.present("the API key", caller.key, "no key")?.id;
     let rpc = async |admin: &mut Admin, request| admin.members.remove_member(request).await;
     client.call(MEMBERS, RemoveMemberRequest { vault: vault.clone(), key }, rpc).await?;
     if !output.is_json() {
@@ -269,7 +270,7 @@ async fn invite(
     output.line(&code)?;
     let until = end(invitation.expires_at_ms).unwrap_or_default();
     output
-        .remark(&format!("send it to whom it is for: `wcdn join CODE` takes it until {until}"))?;
+        .remark(&format!("send this code to the person you are inviting; they can accept with `wcdn join CODE` until {until}"))?;
     Ok(Outcome::Done)
 }
 
@@ -286,7 +287,7 @@ async fn invitations(
         output.document(&InvitationsDocument { invitations })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["ID", "ROLE", "USES", "EXPIRES", "BY"]);
+    let mut table = Table::new(["ID", "ROLE", "USES", "EXPIRES", "CREATED BY"]);
     for it in &invitations {
         table.row([
             (&it.id).into(),
@@ -328,7 +329,7 @@ pub(super) async fn join(
     if output.is_json() {
         output.document(&JoinedDocument { id: joined.vault_id, vault: joined.vault, role })?;
     } else {
-        output.remark(&format!("vault {:?} is shared with you, as {role}", joined.vault))?;
+        output.remark(&format!("joined vault {:?} as {role}", joined.vault))?;
     }
     Ok(Outcome::Done)
 }

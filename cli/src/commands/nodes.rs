@@ -70,7 +70,11 @@ pub(super) async fn run(
         output.document(&NodeDocument::from(&node))?;
         return Ok(Outcome::Done);
     }
-    let takes = if node.cordoned { "takes no further viewers" } else { "takes viewers" };
+    let takes = if node.cordoned {
+        "is cordoned and receives no new traffic"
+    } else {
+        "is uncordoned and can receive traffic"
+    };
     output.remark(&format!("{} {takes}", node.node))?;
     Ok(Outcome::Done)
 }
@@ -96,7 +100,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
     }
     output.table(&table(&known.nodes, known.head))?;
     for node in known.nodes.iter().filter(|node| node.cordoned) {
-        output.remark(&format!("{} takes no viewers: {}", node.node, node.cordon_reason))?;
+        output.remark(&format!("{} is cordoned: {}", node.node, node.cordon_reason))?;
     }
     output.remark(&summary(&known.nodes, known.head))?;
     Ok(Outcome::Done)
@@ -169,7 +173,10 @@ fn summary(nodes: &[Node], head: Option<Position>) -> String {
     let live = nodes.iter().filter(|node| node.state == "live").count();
     let head = text::wire_position(head);
     let all = text::count(nodes.len() as u64, "node");
-    format!("{live} of {all} live; the log is at {}", head.as_deref().unwrap_or(NOTHING))
+    format!(
+        "{live} of {all} live; latest event log position: {}",
+        head.as_deref().unwrap_or(NOTHING)
+    )
 }
 
 fn state(node: &Node) -> Cell {

@@ -92,7 +92,7 @@ fn outcome(
     told: Option<&WatchPinsResponse>,
     limit: Duration,
 ) -> Outcome {
-    let standing = told.map_or_else(|| "nothing is known of them".to_owned(), print::standing);
+    let standing = told.map_or_else(|| "no status received yet".to_owned(), print::standing);
     match ended {
         Ended::Settled => {
             let is_held = told.is_some_and(|told| told.held == print::total(told));
@@ -100,14 +100,15 @@ fn outcome(
         }
         Ended::Elapsed => {
             complain(&format!(
-                "the pins of {} are not all held after {limit:?}: {standing}; nodes go on, see `wcdn pins`",
+                "timed out after {limit:?} waiting for the pins of {}: {standing}; edges keep fetching them; \
+                 check with `wcdn pins`",
                 change.id
             ));
             Outcome::Incomplete
         }
         Ended::Interrupted => {
             complain(&format!(
-                "interrupted, but the pins of {} stay: {standing}; see `wcdn pins`",
+                "interrupted, but the pins of {} remain in effect: {standing}; check with `wcdn pins`",
                 change.id
             ));
             Outcome::Interrupted
@@ -173,8 +174,8 @@ pub(super) async fn list(
     let pins = all(client, state).await?;
     print::list(output, &pins)?;
     if pins.is_empty() && !output.is_json() {
-        let nothing = state.map(|state| format!("nothing pinned is {}", word(state.into())));
-        output.remark(nothing.as_deref().unwrap_or("nothing is pinned"))?;
+        let nothing = state.map(|state| format!("no pins are in state {}", word(state.into())));
+        output.remark(nothing.as_deref().unwrap_or("no content is pinned"))?;
     }
     Ok(Outcome::Done)
 }

@@ -4,11 +4,8 @@ use std::{io, time::Duration};
 
 use serde::Serialize;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
-use wcdn_proto::{
-    ByteSize,
-    pb::admin::v1::{
-        PreloadFailure, PreloadJob, PreloadRequest, PreloadedRegion, WatchPreloadRequest,
-    },
+use wcdn_proto::pb::admin::v1::{
+    PreloadFailure, PreloadJob, PreloadRequest, PreloadedRegion, WatchPreloadRequest,
 };
 
 use crate::{
@@ -146,11 +143,13 @@ fn outcome(ended: &Ended, job: &PreloadJob) -> Outcome {
             let is_done = job.settled && job.regions.iter().all(|region| region.failed == 0);
             return if is_done { Outcome::Done } else { Outcome::Incomplete };
         }
-        Ended::Elapsed => "is not done yet",
-        Ended::Interrupted => "was not waited for to its end",
+        Ended::Elapsed => "timed out",
+        Ended::Interrupted => "interrupted",
     };
     let (id, standing) = (&job.id, standing(job));
-    complain(&format!("{id} {told}, and goes on: {standing}; see it by: wcdn preload --job {id}"));
+    complain(&format!(
+        "{told}, but preload {id} continues: {standing}; to check it, run: wcdn preload --job {id}"
+    ));
     match ended {
         Ended::Interrupted => Outcome::Interrupted,
         _ => Outcome::Incomplete,
@@ -234,7 +233,7 @@ fn standing(job: &PreloadJob) -> String {
         failed => format!(", {failed} failed"),
     };
     let regions = text::count(job.regions.len() as u64, "region");
-    format!("{done} of {wanted} blobs are there in {regions}{failed}")
+    format!("{done} of {wanted} blobs cached across {regions}{failed}")
 }
 
 fn announce(output: &Output, job: &PreloadJob) -> io::Result<()> {
@@ -247,14 +246,14 @@ fn announce(output: &Output, job: &PreloadJob) -> io::Result<()> {
     let blobs = job.regions.first().map_or(0, |region| region.wanted);
     let (blobs, regions) =
         (text::count(blobs.into(), "blob"), text::count(job.regions.len() as u64, "region"));
-    output.line(&text::plain(&format!("preload of {blobs} in {regions} is begun as {}", job.id)))
+    output.line(&text::plain(&format!("started preload {} for {blobs} in {regions}", job.id)))
 }
 
 fn print(output: &Output, job: &PreloadJob) -> io::Result<()> {
     if output.is_json() {
         return output.document(&Document::from(job));
     }
-    let mut table = Table::new(["REGION", "WANTED", "DONE", "FAILED", "BYTES"]);
+    let mut table = Table::new(["REGION", "TOTAL", "CACHED", "FAILED", "BYTES"]);
     for region in &job.regions {
         let tone = if region.failed > 0 { Tone::Bad } else { Tone::Plain };
         table.row([
@@ -262,7 +261,7 @@ fn print(output: &Output, job: &PreloadJob) -> io::Result<()> {
             region.wanted.to_string().into(),
             region.done.to_string().into(),
             Cell::toned(&region.failed.to_string(), tone),
-            ByteSize::new(region.bytes).to_string().into(),
+            output.size(region.bytes).into(),
         ]);
     }
     output.table(&table)?;

@@ -49,9 +49,9 @@ impl Purge {
         if !all || yes || dry_run {
             return Ok(());
         }
-        let pinned = if force { ", what is pinned too" } else { "" };
-        let question = format!("This removes everything from every edge{pinned}.");
-        confirm(&question, "nothing was purged")
+        let pinned = if force { ", including pinned content" } else { "" };
+        let question = format!("This purges all cached content from every edge{pinned}.");
+        confirm(&question, "cancelled; nothing was purged")
     }
 
     /// Sends it, and prints what became of it; or only what would.
@@ -86,12 +86,13 @@ impl Purge {
         };
         let what = match self.args.all {
             true => "everything".to_owned(),
-            false => count(ids.len() as u64, "id"),
+            false => count(ids.len() as u64, "ID"),
         };
         if let Some(pinned @ 1..) = pinned.filter(|_| !self.args.force) {
             let blobs = count(pinned as u64, "pinned blob");
             let told = format!(
-                "there would be {blobs} among {what}: nothing would be purged without --force"
+                "a purge of {what} would be rejected because it includes {blobs}; add --force to purge pinned \
+                 content"
             );
             return Err(Failure::Declined { told });
         }
@@ -99,7 +100,7 @@ impl Purge {
             let (dry_run, all) = (true, self.args.all);
             output.document(&Document { dry_run, all, ids: ids.len() as u64, pinned })?;
         } else {
-            let unknown = if pinned.is_none() { ", unless some of it is pinned" } else { "" };
+            let unknown = if pinned.is_none() { ", unless pinned content is included" } else { "" };
             output.remark(&format!("{what} would be purged from every edge{unknown}"))?;
         }
         Ok(Outcome::Done)
@@ -118,7 +119,7 @@ async fn count_files(
     if output.is_json() {
         output.document(&Document { dry_run: true, all: false, ids, pinned: None })?;
     } else {
-        let unknown = if force { "" } else { ", unless some of it is pinned" };
+        let unknown = if force { "" } else { ", unless pinned content is included" };
         output
             .remark(&format!("{} would be purged from every edge{unknown}", count(ids, "blob")))?;
     }

@@ -19,9 +19,9 @@ use crate::{
     text::count,
 };
 
-const KEYS: &str = "the keys of the vault";
+const KEYS: &str = "the vault's encryption keys";
 const VAULT: &str = "the vault";
-pub(super) const MEMBERS: &str = "the members of the vault";
+pub(super) const MEMBERS: &str = "the vault's members";
 
 /// Who can open what comes after a vault has got new keys.
 #[derive(Debug, Serialize)]
@@ -90,7 +90,9 @@ pub(super) async fn rotate(
     let without: Vec<&str> = without.into_iter().map(|member| member.key.as_str()).collect();
     if !without.is_empty() {
         let without = without.join(", ");
-        complain(&format!("no public key is known of {without}: they cannot open what comes now"));
+        complain(&format!(
+            "these members have no public key and cannot decrypt new uploads: {without}"
+        ));
     }
     if output.is_json() {
         let holders = with
@@ -101,11 +103,13 @@ pub(super) async fn rotate(
         return Ok(Outcome::Done);
     }
     let sealed = count(with.len() as u64, "member");
-    output.remark(&format!("vault {vault:?} has new keys, sealed to {sealed}:"))?;
+    output.remark(&format!(
+        "rotated the encryption keys of vault {vault:?} and shared them with {sealed}:"
+    ))?;
     for Member { key, recipient, .. } in with {
         output.remark(&format!("{recipient}  {key}"))?;
     }
-    output.remark(&format!("{recovery}  the recovery code"))?;
+    output.remark(&format!("{recovery}  (recovery code)"))?;
     Ok(Outcome::Done)
 }
 
@@ -134,7 +138,8 @@ pub(super) async fn recover(
         }
         sealed => sealed?,
     }
-    output.remark(&format!("vault {vault:?} opens for your identity again"))?;
+    output
+        .remark(&format!("recovered vault {vault:?}; your identity can decrypt its files again"))?;
     Ok(Outcome::Done)
 }
 
@@ -182,8 +187,8 @@ async fn introduce(
         return Ok(members);
     }
     let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
-    let told = client.call("the key", GetCallerRequest {}, rpc).await?;
-    let key = client.present("the key", told.key, "no key")?;
+    let told = client.call("the API key", GetCallerRequest {}, rpc).await?;
+    let key = client.present("the API key", told.key, "no key")?;
     let (role, until_ms) = match members.iter().find(|member| member.key_id == key.id) {
         Some(known) => (known.role, known.until_ms),
         // For as long as the key is good, whose end somebody may move.

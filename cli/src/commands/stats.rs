@@ -4,7 +4,7 @@
 //! - `live`: each second
 //! - `tables`: as JSON, as tables for spreadsheets, and as tables for people
 
-pub(super) mod amounts;
+mod amounts;
 mod live;
 mod tables;
 
@@ -13,19 +13,19 @@ use wcdn_proto::pb::admin::v1::{
     TrafficFilter,
 };
 
-use self::amounts::{bytes, change, grouped, hit_rate, share, spark};
+use self::amounts::{change, grouped, hit_rate, share, spark};
 use crate::{
     args::{StatsArgs, StatsOfArgs, TopWord},
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
     output::Output,
-    text::{self, Moment, NOTHING},
+    text::{self, Moment, NOTHING, bytes},
 };
 
-const TRAFFIC: &str = "the figures";
-const TOP: &str = "what was asked for most";
-const USAGE: &str = "the month";
+const TRAFFIC: &str = "traffic statistics";
+const TOP: &str = "the top list";
+const USAGE: &str = "monthly usage";
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -128,34 +128,38 @@ fn kind(word: TopWord) -> TopKind {
 fn tell(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Failure> {
     let total = traffic.total.unwrap_or_default();
     let before = traffic.before.unwrap_or_default();
-    output.line(&health(&total))?;
+    output.line(&health(output, &total))?;
     let counts = traffic.points.iter().map(|point| point.figures.unwrap_or_default().requests);
     output.line(&spark(&counts.collect::<Vec<_>>(), BLOCKS))?;
-    for (what, value) in lines(&total, &before) {
+    for (what, value) in lines(output, &total, &before) {
         output.line(&format!("{what:<10} {value}"))?;
     }
     let from = traffic.points.first().and_then(|point| text::time(point.at_ms));
     let whole = text::time(traffic.complete_until_ms);
     let [from, whole] = [from, whole].map(|time| time.unwrap_or_else(|| NOTHING.to_owned()));
-    output.remark(&format!("since {from}; all edges have told up to {whole}"))?;
+    output.remark(&format!("data since {from}; complete up to {whole}"))?;
     Ok(())
 }
 
 /// How viewers fared, in a sentence.
-fn health(total: &Figures) -> String {
+fn health(output: &Output, total: &Figures) -> String {
     let good = total.requests.saturating_sub(total.server_errors);
     let Some(good) = share(good, total.requests) else {
-        return "Nobody asked for anything.".to_owned();
+        return output
+            .wording("No requests in this period.", "Nobody asked for anything.")
+            .to_owned();
     };
-    let hits = hit_rate(total).map(|hits| format!("; {hits} of what was looked up was there"));
-    format!(
-        "{good} of {} requests were answered well{}.",
-        grouped(total.requests),
-        hits.unwrap_or_default()
-    )
+    let hits = hit_rate(total).map(|hits| {
+        output.wording(
+            format!("; cache hit rate {hits}"),
+            format!("; {hits} of what was looked up was there"),
+        )
+    });
+    let result = output.wording("completed without a server error", "were answered well");
+    format!("{good} of {} requests {result}{}.", grouped(total.requests), hits.unwrap_or_default())
 }
 
-fn lines(total: &Figures, before: &Figures) -> Vec<(&'static str, String)> {
+fn lines(output: &Output, total: &Figures, before: &Figures) -> Vec<(&'static str, String)> {
     let compared =
         |now, before| change(now, before).map(|it| format!(", {it}")).unwrap_or_default();
     let mut lines = vec![
@@ -176,10 +180,13 @@ fn lines(total: &Figures, before: &Figures) -> Vec<(&'static str, String)> {
     if total.p99_us > 0 {
         let [half, most, nearly_all] = [total.p50_us, total.p95_us, total.p99_us].map(text::after);
         let times = format!("half within {half}, 95 % within {most}, 99 % within {nearly_all}");
-        lines.push(("times", times));
+        let latency = format!("p50 {half}, p95 {most}, p99 {nearly_all}");
+        lines.push(output.wording(("latency", latency), ("times", times)));
     }
     let (client, server) = (grouped(total.client_errors), grouped(total.server_errors));
-    lines.push(("errors", format!("{client} by viewers (4xx), {server} by edges (5xx)")));
+    let [ours, theirs] =
+        output.wording(["server errors", "client errors"], ["by edges", "by viewers"]);
+    lines.push(("errors", format!("{client} {theirs} (4xx), {server} {ours} (5xx)")));
     if total.viewers > 0 {
         lines.push(("viewers", format!("about {}", text::count(total.viewers, "network"))));
     }
@@ -194,9 +201,13 @@ fn lines(total: &Figures, before: &Figures) -> Vec<(&'static str, String)> {
 mod tests {
     use super::*;
 
+    fn output() -> Output {
+        Output::new(crate::args::OutputArgs { json: false, quiet: false })
+    }
+
     #[test]
     fn health_is_a_sentence_that_never_says_more_than_there_was() {
-        assert_eq!(health(&Figures::default()), "Nobody asked for anything.");
+        assert_eq!(health(&output(), &Figures::default()), "No requests in this period.");
         let figures = Figures {
             requests: 10_000,
             server_errors: 1,
@@ -206,10 +217,13 @@ mod tests {
             ..Figures::default()
         };
         let told =
-            "99.9 % of 10,000 requests were answered well; 95.0 % of what was looked up was there.";
-        assert_eq!(health(&figures), told);
+            "99.9 % of 10,000 requests completed without a server error; cache hit rate 95.0 %.";
+        assert_eq!(health(&output(), &figures), told);
         let redirects = Figures { requests: 5, ..Figures::default() };
-        assert_eq!(health(&redirects), "100.0 % of 5 requests were answered well.");
+        assert_eq!(
+            health(&output(), &redirects),
+            "100.0 % of 5 requests completed without a server error."
+        );
     }
 
     #[test]
@@ -224,12 +238,12 @@ mod tests {
     #[test]
     fn what_is_not_known_has_no_line() {
         let names = |figures: &Figures| {
-            let lines = lines(figures, &Figures::default());
+            let lines = lines(&output(), figures, &Figures::default());
             lines.iter().map(|(name, _)| *name).collect::<Vec<_>>()
         };
         assert_eq!(names(&Figures::default()), ["requests", "bytes", "errors"]);
         let all = Figures { p99_us: 5, viewers: 2, uploads: 1, ..Figures::default() };
         let all = names(&all);
-        assert_eq!(all, ["requests", "bytes", "times", "errors", "viewers", "uploads"]);
+        assert_eq!(all, ["requests", "bytes", "latency", "errors", "viewers", "uploads"]);
     }
 }

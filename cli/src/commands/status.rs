@@ -60,7 +60,8 @@ pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Outcome
         })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["CONTROL PLANE", "VERSION", "LOG", "SINCE SEQ", "LIVE NODES"]);
+    let mut table =
+        Table::new(["CONTROL PLANE", "VERSION", "LOG POSITION", "OLDEST SEQ", "LIVE NODES"]);
     table.row([
         client.address().into(),
         (&status.version).into(),
@@ -80,13 +81,16 @@ fn known(committee: &Committee) -> Vec<String> {
     let Committee { epoch, nodes, left_out, age_ms, problem } = committee;
     let mut lines = Vec::new();
     if *nodes > 0 {
-        let of = if *epoch > 0 { format!(" of epoch {epoch}") } else { String::new() };
-        let but = if *left_out > 0 { format!("; {left_out} left out") } else { String::new() };
+        let of = if *epoch > 0 { format!(" in epoch {epoch}") } else { String::new() };
+        let but = if *left_out > 0 { format!("; {left_out} skipped") } else { String::new() };
         let nodes = text::count(*nodes, "storage node");
-        lines.push(format!("{nodes}{of}, read {} ago{but}", age(Duration::from_millis(*age_ms))));
+        lines.push(format!(
+            "Walrus committee: {nodes}{of}, updated {} ago{but}",
+            age(Duration::from_millis(*age_ms))
+        ));
     }
     if !problem.is_empty() {
-        lines.push(format!("storage nodes cannot be read: {problem}"));
+        lines.push(format!("cannot fetch the list of Walrus storage nodes: {problem}"));
     }
     lines
 }
@@ -97,8 +101,8 @@ fn proved(status: &GetStatusResponse) -> Option<String> {
     let all = proved.saturating_add(computed);
     let share = proved.saturating_mul(100).checked_div(all)?;
     Some(format!(
-        "{share} % of {} of blobs were by hashes of storage nodes",
-        text::count(all, "check")
+        "{share} % of {} used hashes from storage nodes",
+        text::count(all, "blob verification")
     ))
 }
 
@@ -128,13 +132,16 @@ mod tests {
         };
         assert_eq!(
             known(&committee),
-            ["101 storage nodes of epoch 34, read 5 min ago; 2 left out"]
+            ["Walrus committee: 101 storage nodes in epoch 34, updated 5 min ago; 2 skipped"]
         );
         let file =
             Committee { epoch: 0, nodes: 1, left_out: 0, age_ms: 200_000_000, problem: "x".into() };
         assert_eq!(
             known(&file),
-            ["1 storage node, read 2 days ago", "storage nodes cannot be read: x"]
+            [
+                "Walrus committee: 1 storage node, updated 2 days ago",
+                "cannot fetch the list of Walrus storage nodes: x"
+            ]
         );
         assert_eq!(known(&Committee::default()), [""; 0]);
     }
@@ -151,7 +158,7 @@ mod tests {
         assert_eq!(of(0, 0), None);
         assert_eq!(
             of(199, 1).unwrap(),
-            "99 % of 200 checks of blobs were by hashes of storage nodes"
+            "99 % of 200 blob verifications used hashes from storage nodes"
         );
     }
 }

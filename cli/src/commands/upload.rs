@@ -109,7 +109,7 @@ impl Upload {
         if self.warn(target.is_some(), vault.as_ref()) && !self.args.yes {
             confirm(
                 "These files will be public, and cannot be removed from Walrus.",
-                "nothing was uploaded",
+                "cancelled; nothing was uploaded",
             )?;
         }
         let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.found);
@@ -245,10 +245,10 @@ impl Upload {
             0 => {}
             _ if is_site && (self.args.wait || has_failed) => return Ok(false),
             missing => complain(&format!(
-                "warning: uploading the HTML and rule files with {} not stored yet, so a page may go live before a file \
-                 that it needs{}",
+                "warning: uploading HTML and rule files with {} not yet stored, so a page may go live before \
+                 a file that it needs{}",
                 count(missing as u64, "other file"),
-                if is_site { "; --wait prevents that" } else { "" }
+                if is_site { "; use --wait to prevent this" } else { "" }
             )),
         }
         Ok(true)
@@ -264,16 +264,17 @@ impl Upload {
         done.files.sort_by(|one, other| one.name.cmp(&other.name));
         done.failed.sort_by(|one, other| one.0.cmp(&other.0));
         let is_interrupted = matches!(ended, Ok(Outcome::Interrupted));
-        summary::offer(&done);
+        summary::offer(output, &done);
         print::done(output, &done)?;
         if is_interrupted && !done.is_sent {
-            complain("interrupted; the same command goes on where it was");
+            complain("interrupted; run the same command again to resume");
         } else if ended.is_ok() && (self.args.wait || done.files.iter().any(is_failed)) {
             report_unstored(&done.files);
         }
         if !done.withheld.is_empty() {
             complain(&format!(
-                "{} withheld, because other files of the website are not live; run the same command again to upload them",
+                "{} not uploaded, because other files of the website are not live yet; run the same command \
+                 again to retry",
                 count(done.withheld.len() as u64, "HTML or rule file")
             ));
         }
@@ -285,7 +286,7 @@ impl Upload {
             for file in done.trashed.iter().flatten() {
                 complain(&format!("moved to the trash: {}", file.name));
             }
-            summary::print(&done, self.selection.excluded.len());
+            summary::print(output, &done, self.selection.excluded.len());
         }
         let (failed, of) = (done.failed.len() + done.withheld.len(), self.selection.found.len());
         match ended {
@@ -307,13 +308,13 @@ fn report_unstored(files: &[File]) {
             }
             _ => String::new(),
         };
-        complain(&format!("{} is not on Walrus: {problem}{retry}", path(file)));
+        complain(&format!("{} was not stored on Walrus: {problem}{retry}", path(file)));
     }
     let settled = files.iter().filter(|file| waiting::is_settled(file)).count();
     if settled < files.len() {
         let of = count(files.len() as u64, "file");
         complain(&format!(
-            "{settled} of {of} have come to their end, and the others go on; see them by: wcdn files"
+            "{settled} of {of} finished; the rest continue in the background; to check them, run: wcdn files"
         ));
     }
 }

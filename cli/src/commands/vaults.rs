@@ -143,13 +143,13 @@ async fn list(
         output.document(&Document { vaults })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["NAME", "OWNER", "FILES", "BYTES", "ID", "ACCESS", "TAGS"]);
+    let mut table = Table::new(["NAME", "OWNER", "FILES", "SIZE", "ID", "ACCESS", "TAGS"]);
     for vault in &vaults {
         table.row([
             (&vault.name).into(),
             (&vault.owner).into(),
             vault.files.to_string().into(),
-            ByteSize::new(vault.bytes).to_string().into(),
+            output.size(vault.bytes).into(),
             (&vault.id).into(),
             word(vault.access()).unwrap_or(NOTHING).into(),
             vault.tags.join(", ").into(),
@@ -157,7 +157,7 @@ async fn list(
     }
     output.table(&table)?;
     if vaults.is_empty() {
-        output.remark("there is no such vault that this key may touch")?;
+        output.remark("no matching vaults are visible to this API key")?;
     }
     Ok(Outcome::Done)
 }
@@ -241,16 +241,16 @@ async fn empty(
     if files > 0 && !yes {
         let all = count(files, "file");
         confirm(
-            &format!("This deletes {all} in vault {name:?}, for good."),
-            "nothing was deleted",
+            &format!("This permanently deletes {all} in vault {name:?}."),
+            "cancelled; nothing was deleted",
         )?;
     }
     let rpc = async |admin: &mut Admin, request| admin.vaults.empty_vault(request).await;
     let done = client.call(VAULT, EmptyVaultRequest { vault: id }, rpc).await?;
     let files = count(done.files, "file");
     let told = match is_running(&done.changes) {
-        true => format!("vault {name:?} is being emptied in the background: {files} to delete"),
-        false => format!("vault {name:?} is empty: {files} deleted"),
+        true => format!("emptying vault {name:?} in the background: {files} to delete"),
+        false => format!("emptied vault {name:?}: {files} deleted"),
     };
     emptied(client, output, &told, done.files, done.changes, wait).await
 }
@@ -267,15 +267,14 @@ async fn remove(
     // The control plane refuses to delete one with files in it, unless they are to go with it.
     if !yes && (files == 0 || with_files) {
         let all = count(files, "file");
-        let question = format!("This deletes vault {name:?} with {all} in it, for good.");
-        confirm(&question, "nothing was deleted")?;
+        let question = format!("This permanently deletes vault {name:?} and its {all}.");
+        confirm(&question, "cancelled; nothing was deleted")?;
     }
     let request = DeleteVaultRequest { vault: id, files: with_files };
     let rpc = async |admin: &mut Admin, request| admin.vaults.delete_vault(request).await;
     let done = client.call(VAULT, request, rpc).await?;
-    let state =
-        if is_running(&done.changes) { "being deleted in the background" } else { "deleted" };
-    let told = format!("vault {name:?} is {state}, with {} in it", count(done.files, "file"));
+    let state = if is_running(&done.changes) { "started deleting" } else { "deleted" };
+    let told = format!("{state} vault {name:?} and its {}", count(done.files, "file"));
     emptied(client, output, &told, done.files, done.changes, wait).await
 }
 
@@ -321,9 +320,8 @@ fn show(output: &Output, vault: Vault, change: Option<&Change>) -> io::Result<()
 }
 
 fn lines(output: &Output, vault: &VaultDocument) -> io::Result<()> {
-    let most = vault
-        .max_bytes
-        .map_or_else(String::new, |most| format!(" of {} at most", ByteSize::new(most)));
+    let most =
+        vault.max_bytes.map_or_else(String::new, |most| format!(" (quota: {})", output.size(most)));
     let yes = |is| if is { "yes" } else { "no" }.to_owned();
     let max_age = match vault.max_age {
         0 => String::new(),
@@ -335,13 +333,16 @@ fn lines(output: &Output, vault: &VaultDocument) -> io::Result<()> {
         ("owner", vault.owner.clone()),
         ("tags", vault.tags.join(", ")),
         ("files", vault.files.to_string()),
-        ("bytes", format!("{}{most}", ByteSize::new(vault.bytes))),
-        ("epochs", vault.epochs.map_or("as configured".to_owned(), |epochs| epochs.to_string())),
-        ("renewed", yes(vault.renew)),
-        ("batched", yes(vault.batch)),
-        ("stored by", vault.backend.clone().unwrap_or_else(|| "publishers of Walrus".to_owned())),
+        ("size", format!("{}{most}", output.size(vault.bytes))),
+        (
+            "storage epochs",
+            vault.epochs.map_or("server default".to_owned(), |epochs| epochs.to_string()),
+        ),
+        ("auto-renew", yes(vault.renew)),
+        ("batching", yes(vault.batch)),
+        ("backend", vault.backend.clone().unwrap_or_else(|| "Walrus publishers".to_owned())),
         ("encrypted", yes(vault.encrypted)),
-        ("access by name", vault.access.unwrap_or_default().to_owned()),
+        ("access", vault.access.unwrap_or_default().to_owned()),
         ("max age", max_age),
         ("website", yes(vault.site)),
         ("created", vault.created_at.clone().unwrap_or_default()),

@@ -19,7 +19,7 @@ use crate::{
 };
 
 const WEBHOOK: &str = "the webhook";
-const MESSAGE: &str = "the message";
+const MESSAGE: &str = "the delivery";
 
 #[derive(Debug, Serialize)]
 struct Document {
@@ -120,7 +120,7 @@ pub(super) async fn run(
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.delete_webhook(request).await;
             client.call(WEBHOOK, DeleteWebhookRequest { webhook }, rpc).await?;
-            output.remark("the webhook has ended")?;
+            output.remark("webhook deleted")?;
             Ok(Outcome::Done)
         }
         Some(C::Rotate { webhook, grace }) => {
@@ -136,7 +136,7 @@ pub(super) async fn run(
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.resend_delivery(request).await;
             let told = client.call(MESSAGE, ResendDeliveryRequest { id }, rpc).await?;
-            print(output, vec![client.present(MESSAGE, told.delivery, "no message")?])
+            print(output, vec![client.present(MESSAGE, told.delivery, "no delivery")?])
         }
         Some(C::Send { name, data, vault }) => {
             let rpc = async |admin: &mut Admin, request| admin.webhooks.send_event(request).await;
@@ -145,7 +145,10 @@ pub(super) async fn run(
             let webhooks = client.call("the event", request, rpc).await?.webhooks;
             match output.is_json() {
                 true => output.document(&SentDocument { webhooks })?,
-                false => output.line(&text::count(webhooks.into(), "webhook"))?,
+                false => {
+                    let count = text::count(webhooks.into(), "webhook");
+                    output.line(&output.wording(format!("event queued for {count}"), count))?;
+                }
             }
             Ok(Outcome::Done)
         }
@@ -164,7 +167,7 @@ async fn deliveries(
         let request =
             ListDeliveriesRequest { webhook: webhook.to_owned(), state, page_size, page_token };
         let rpc = async |admin: &mut Admin, request| admin.webhooks.list_deliveries(request).await;
-        let page = client.call("the list of messages", request, rpc).await?;
+        let page = client.call("the delivery list", request, rpc).await?;
         all.extend(page.deliveries);
         page_token = page.next_page_token;
         if page_token.is_empty() {
@@ -182,14 +185,14 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
         output.document(&Document { webhooks })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["NAME", "STATE", "WAITING", "LAST SUCCESS", "EVENTS", "URL"]);
+    let mut table = Table::new(["NAME", "STATE", "PENDING", "LAST SUCCESS", "EVENTS", "URL"]);
     for webhook in &webhooks {
         let events = webhook.events.join(" ");
         let events = if events.is_empty() { "all" } else { &events };
         let last = webhook.last_success_at.as_deref().unwrap_or(NOTHING);
         table.row([
             (&webhook.name).into(),
-            webhook.state(),
+            webhook.state(output),
             webhook.waiting.to_string().into(),
             last.into(),
             events.into(),
@@ -198,7 +201,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
     }
     output.table(&table)?;
     if webhooks.is_empty() {
-        output.remark("there is no webhook")?;
+        output.remark("no webhooks found")?;
     }
     Ok(Outcome::Done)
 }
@@ -235,7 +238,8 @@ async fn rotate(
 
 fn tell_secret(output: &Output, secret: &str) -> Result<Outcome, Failure> {
     output.line(&text::plain(secret))?;
-    output.remark("keep it: messages are signed with it, and it is shown this once")?;
+    output
+        .remark("save this signing secret now to verify deliveries; it will not be shown again")?;
     Ok(Outcome::Done)
 }
 
@@ -246,7 +250,7 @@ async fn test(
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.test_webhook(request).await;
     let told = client.call(WEBHOOK, question, rpc).await?;
-    let delivery = client.present(WEBHOOK, told.delivery, "no message")?;
+    let delivery = client.present(WEBHOOK, told.delivery, "no delivery")?;
     let has_arrived = delivery.state() == DeliveryState::Delivered;
     print(output, vec![delivery])?;
     Ok(if has_arrived { Outcome::Done } else { Outcome::Incomplete })
@@ -269,10 +273,10 @@ fn show(output: &Output, webhook: Webhook) -> Result<Outcome, Failure> {
         ("name", webhook.name.clone()),
         ("url", webhook.url.clone()),
         ("state", state.to_owned()),
-        ("problem", or_nothing(&webhook.disabled_reason)),
+        (output.wording("error", "problem"), or_nothing(&webhook.disabled_reason)),
         ("events", list(&webhook.events)),
         ("vaults", list(&webhook.vaults)),
-        ("waiting", webhook.waiting.to_string()),
+        (output.wording("pending", "waiting"), webhook.waiting.to_string()),
         ("last success", or_nothing(&webhook.last_success_at)),
         ("failures", webhook.failures.to_string()),
         ("created", or_nothing(&webhook.created_at)),
@@ -289,7 +293,8 @@ fn print(output: &Output, deliveries: Vec<Delivery>) -> Result<Outcome, Failure>
         output.document(&DeliveriesDocument { deliveries })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["ID", "EVENT", "STATE", "TRIES", "TRIED", "TOOK", "PROBLEM"]);
+    let mut table =
+        Table::new(["ID", "EVENT", "STATE", "ATTEMPTS", "LAST ATTEMPT", "DURATION", "ERROR"]);
     for delivery in &deliveries {
         let tone = match delivery.state {
             "delivered" => Tone::Good,
@@ -308,16 +313,16 @@ fn print(output: &Output, deliveries: Vec<Delivery>) -> Result<Outcome, Failure>
     }
     output.table(&table)?;
     if deliveries.is_empty() {
-        output.remark("nothing was sent")?;
+        output.remark("no deliveries found")?;
     }
     Ok(Outcome::Done)
 }
 
 impl WebhookDocument {
-    fn state(&self) -> Cell {
+    fn state(&self, output: &Output) -> Cell {
         match (self.enabled, self.failures) {
             (false, _) => Cell::toned("disabled", Tone::Bad),
-            (true, 0) => Cell::toned("good", Tone::Good),
+            (true, 0) => Cell::toned(output.wording("active", "good"), Tone::Good),
             (true, _) => Cell::toned("failing", Tone::Doubtful),
         }
     }

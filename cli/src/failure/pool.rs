@@ -13,19 +13,19 @@ pub(crate) enum PoolError {
         #[source]
         cause: io::Error,
     },
-    #[error("{} is not what `wcdn origins get --json` prints", path.display())]
+    #[error("{} is not in the format that `wcdn origins get --json` prints", path.display())]
     Nonsense {
         path: PathBuf,
         #[source]
         cause: serde_json::Error,
     },
-    #[error("{url:?} is no origin: write http://host or https://host")]
+    #[error("invalid origin URL {url:?}: expected http://host or https://host")]
     Url { url: String },
-    #[error("origin {name} is there already, at {url}; remove it first")]
+    #[error("origin {name} already exists with URL {url}; remove it first")]
     Taken { name: OriginName, url: String },
-    #[error("there is no origin {name}; `wcdn origins` lists them")]
+    #[error("origin {name} not found; run `wcdn origins` to list origins")]
     Missing { name: OriginName },
-    #[error("{name} is the only origin, and there must be one; add another first")]
+    #[error("{name} is the only origin, and at least one is required; add another first")]
     Last { name: OriginName },
 }
 

@@ -5,31 +5,33 @@ use std::{io, path::PathBuf};
 /// What stands between a user and the files of an encrypted vault.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SecrecyError {
-    #[error("there is no place for your identity: HOME and XDG_CONFIG_HOME are not set")]
+    #[error("cannot locate your identity file: neither HOME nor XDG_CONFIG_HOME is set")]
     NoHome,
-    #[error("cannot use {}", path.display())]
+    #[error("cannot access the identity file {}", path.display())]
     Identity {
         path: PathBuf,
         #[source]
         cause: io::Error,
     },
-    #[error("{} holds no identity: a line that begins with AGE-SECRET-KEY-1", path.display())]
+    #[error("{} contains no private key: expected a line that starts with AGE-SECRET-KEY-1", path.display())]
     NoIdentity { path: PathBuf },
     #[error(
-        "vault {vault:?} is encrypted, and its keys are not sealed to you: an owner does that by `wcdn members \
-         {vault} add KEY --recipient {recipient}`, or you by `wcdn vaults recover {vault}` with the recovery code"
+        "vault {vault:?} is encrypted, and its keys have not been shared with you; ask an owner to run `wcdn \
+         members {vault} add KEY --recipient {recipient}`, or run `wcdn vaults recover {vault}` with the \
+         recovery code"
     )]
     Locked { vault: String, recipient: String },
     #[error(
-        "vault {vault:?} is encrypted, and has no keys yet: `wcdn vaults rotate {vault}` makes them"
+        "vault {vault:?} is encrypted but has no encryption keys yet; create them with `wcdn vaults rotate \
+         {vault}`"
     )]
     NoKeys { vault: String },
-    #[error("vault {vault:?} is not encrypted, as far as this control plane knows")]
+    #[error("vault {vault:?} is not encrypted, according to this control plane")]
     NotEncrypted { vault: String },
-    #[error("the key that vault {vault:?} has now cannot be used")]
+    #[error("the current encryption key of vault {vault:?} is invalid")]
     Unusable { vault: String },
     #[error(
-        "there is no terminal to show the recovery code on; name a new file for it by --recovery-file"
+        "cannot show the recovery code without a terminal; save it to a new file with --recovery-file"
     )]
     NoTerminal,
     #[error("cannot write the recovery code to {}", path.display())]
@@ -38,19 +40,20 @@ pub(crate) enum SecrecyError {
         #[source]
         cause: io::Error,
     },
-    #[error("that is no recovery code: it begins with AGE-SECRET-KEY-1, and a slip is noticed")]
+    #[error("invalid recovery code; check for typos, and that it starts with AGE-SECRET-KEY-1")]
     NoCode,
-    #[error("the recovery code is none of vault {vault:?}")]
+    #[error("the recovery code does not belong to vault {vault:?}")]
     WrongCode { vault: String },
     #[error(
-        "the code is right, and an owner must tell the control plane of your new public key: wcdn members {vault} add KEY \
-         --recipient {recipient}"
+        "the recovery code is correct, but a vault owner must register your new public key with: wcdn members \
+         {vault} add KEY --recipient {recipient}"
     )]
     NewIdentity { vault: String, recipient: String },
-    #[error("that is no invitation; copy all of it")]
+    #[error("invalid invitation code; check that you copied all of it")]
     NoInvitation,
     #[error(
-        "--recipient is no public key: `wcdn identity` shows it to whom it is of, and it begins with age1"
+        "invalid --recipient: expected a public key that starts with age1; the member can print theirs with \
+         `wcdn identity`"
     )]
     NoPublicKey,
 }

@@ -15,8 +15,7 @@ fn details_of_a_refusal_are_told_in_one_line() {
     let status = Status::with_error_details(Code::InvalidArgument, "some\nwrong", details);
     assert_eq!(
         refused(status).line(),
-        "purge failed at http://a:1: some wrong (INVALID_ARGUMENT); ids[3]: no blob id; \
-         reason BAD_ID; may be tried again in 3s"
+        "some wrong (INVALID_ARGUMENT); ids[3]: no blob id; error code BAD_ID; retry in 3s"
     );
 }
 
@@ -42,11 +41,14 @@ fn every_code_has_its_exit_code_and_its_name() {
 #[test]
 fn who_may_not_is_sent_for_a_scope_only_where_no_other_reason_is_told() {
     let line = refused(Status::new(Code::PermissionDenied, "no")).line();
-    assert!(line.ends_with("(PERMISSION_DENIED); use a key that has the scope"), "{line}");
+    assert!(
+        line.ends_with("(PERMISSION_DENIED); use an API key that has the required scope"),
+        "{line}"
+    );
     let mut details = ErrorDetails::new();
     details.set_error_info("ROLE_MISSING", "wcdn", std::collections::HashMap::new());
     let line = refused(Status::with_error_details(Code::PermissionDenied, "no", details)).line();
-    assert!(line.ends_with("(PERMISSION_DENIED); reason ROLE_MISSING"), "{line}");
+    assert!(line.ends_with("(PERMISSION_DENIED); error code ROLE_MISSING"), "{line}");
 }
 
 #[test]
@@ -66,7 +68,7 @@ fn who_asks_a_port_that_does_not_speak_grpc_is_told_so() {
         "grpc-status header missing, mapped from HTTP status code 404",
     ] {
         let line = refused(Status::internal(text)).line();
-        assert!(line.contains("speaks HTTP and not gRPC") && line.contains("4501"), "{line}");
+        assert!(line.contains("speaks HTTP but not gRPC") && line.contains("4501"), "{line}");
     }
 }
 
@@ -75,7 +77,31 @@ fn a_hint_does_not_follow_from_the_wording_of_a_message() {
     let mut details = ErrorDetails::new();
     details.set_error_info("STORE_FAILED", "wcdn", std::collections::HashMap::new());
     let quoting = Status::with_error_details(Code::Internal, "invalid content-type", details);
-    assert!(refused(quoting).line().ends_with("reason STORE_FAILED"));
+    assert!(refused(quoting).line().ends_with("error code STORE_FAILED"));
     let too_long = refused(Status::out_of_range("encoded message length too large"));
     assert!(too_long.line().ends_with("(OUT_OF_RANGE)"), "{}", too_long.line());
+}
+
+#[test]
+fn the_cause_comes_first_and_the_endpoint_only_where_it_helps() {
+    for (status, expected) in [
+        (Status::already_exists("the name is taken"), "the name is taken (ALREADY_EXISTS)"),
+        (
+            Status::unavailable("stopping"),
+            "stopping (UNAVAILABLE); endpoint: http://a:1; try again",
+        ),
+        (Status::unimplemented(""), "the request failed (UNIMPLEMENTED); endpoint: http://a:1"),
+    ] {
+        assert_eq!(refused(status).line(), expected);
+    }
+}
+
+#[test]
+fn an_oversized_upload_names_the_limit_and_not_the_event_log() {
+    let details =
+        ErrorDetails::with_error_info("FILE_TOO_LARGE", "wcdn", std::collections::HashMap::new());
+
+    let line = refused(Status::with_error_details(Code::OutOfRange, "too large", details)).line();
+
+    assert!(line.contains("uploads.max_file") && !line.contains("wcdn status"), "{line}");
 }

@@ -12,11 +12,12 @@ pub(crate) enum UploadError {
         cause: io::Error,
     },
     #[error(
-        "{} is neither a file nor a folder; what a program writes is sent by: wcdn upload - --name NAME",
+        "{} is not a regular file or a folder; to upload a program's output, pipe it to: wcdn upload - --name \
+         NAME",
         path.display()
     )]
     NoFile { path: PathBuf },
-    #[error("there is no file in what was named")]
+    #[error("no files found in the given paths")]
     Nothing,
     #[error("every file is excluded; check --exclude and .wcdnignore")]
     AllExcluded,
@@ -29,19 +30,20 @@ pub(crate) enum UploadError {
     EmptySource { path: PathBuf },
     #[error("--delete needs a folder to compare the vault with, such as dist/")]
     NoFolder,
-    #[error("the name of {} is no text in UTF-8; rename it", path.display())]
+    #[error("the name of {} is not valid UTF-8; rename the file", path.display())]
     NoText { path: PathBuf },
-    #[error("standard input has no name; give it one by --name")]
+    #[error("uploading standard input requires a file name; set one with --name")]
     NoName,
     #[error(
-        "standard input is empty: what was to write it may have failed; an empty file is sent by its path"
+        "standard input is empty: the command that feeds it may have failed; to upload an empty file, pass \
+         its path"
     )]
     EmptyInput,
-    #[error("--name is for one file, not for several or a folder; see --prefix")]
+    #[error("--name applies only to a single file; for several files or a folder, use --prefix")]
     ManyNames,
-    #[error("{} and {} would both be {name:?}; send them apart, with another --prefix", one.display(), other.display())]
+    #[error("{} and {} would both be named {name:?}; upload them separately, each with its own --prefix", one.display(), other.display())]
     SameName { name: String, one: PathBuf, other: PathBuf },
-    #[error("{} was changed while it was sent; send it again", path.display())]
+    #[error("{} changed during the upload; upload it again", path.display())]
     Changed { path: PathBuf },
 }
 

@@ -13,23 +13,25 @@ pub(crate) enum VerifyError {
         #[source]
         cause: io::Error,
     },
-    #[error("line {line} of {file} is no line of an audit log")]
+    #[error("line {line} of {file} is not a valid audit log entry")]
     Line {
         file: String,
         line: u64,
         #[source]
         cause: Option<serde_json::Error>,
     },
-    #[error("{file} is not whole: line {line}: {broken}")]
+    #[error("{file} failed verification at line {line}: {broken}")]
     Broken { file: String, line: u64, broken: BrokenChain },
-    #[error("line {line} of {file} follows the head, which is the last line")]
+    #[error("line {line} of {file} follows the signature, which must be the last line")]
     AfterHead { file: String, line: u64 },
-    #[error("{file} has no head: entries may be missing at its end; export it without a filter")]
+    #[error(
+        "{file} has no signature line, so entries may be missing from its end; export the log without a filter"
+    )]
     NoHead { file: String },
-    #[error("the head of {file} was signed at {at}, more than {most} ago: export it again")]
+    #[error("{file} was signed at {at}, more than {most} ago; export the log again")]
     Old { file: String, at: String, most: Span },
-    #[error("the head of {file} was not signed by {key}")]
+    #[error("{file} was not signed by {key}")]
     Signature { file: String, key: String },
-    #[error("{key:?} is no public key: it has 64 hexadecimal digits")]
+    #[error("invalid public key {key:?}: expected 64 hexadecimal digits")]
     Key { key: String },
 }

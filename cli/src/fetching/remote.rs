@@ -83,7 +83,9 @@ impl Remote {
             let failed = match timeout(SILENCE, self.piece()).await {
                 Ok(Ok(bytes)) => return Ok(bytes),
                 Ok(Err(error)) => error,
-                Err(_elapsed) => io::Error::new(io::ErrorKind::TimedOut, "the edge is silent"),
+                Err(_elapsed) => {
+                    io::Error::new(io::ErrorKind::TimedOut, "timed out waiting for the edge")
+                }
             };
             tries += 1;
             if tries == TRIES * self.urls.len() {
@@ -98,7 +100,9 @@ impl Remote {
             let (body, length) = self.ask().await?;
             if length != self.length - self.at {
                 let url = &self.urls[self.edge];
-                return Err(io::Error::other(format!("{url} has another length than the file")));
+                return Err(io::Error::other(format!(
+                    "the length of the response from {url} does not match the file's size"
+                )));
             }
             self.body = Some(body);
         }
@@ -109,7 +113,10 @@ impl Remote {
                 return Ok(data);
             }
         }
-        Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it broke off"))
+        Err(io::Error::new(
+            io::ErrorKind::UnexpectedEof,
+            "the connection closed before the download finished",
+        ))
     }
 
     /// Requests the rest of the file, and returns the body with its length.
@@ -123,10 +130,11 @@ impl Remote {
         let request = request.body(Empty::new()).map_err(io::Error::other)?;
         let answer = self.http.request(request).await.map_err(io::Error::other)?;
         if answer.status() != expected {
-            return Err(io::Error::other(format!("{url} answered {}", answer.status())));
+            return Err(io::Error::other(format!("{url} returned {}", answer.status())));
         }
         let length = answer.body().size_hint().exact();
-        let length = length.ok_or_else(|| io::Error::other(format!("{url} sent no length")))?;
+        let length =
+            length.ok_or_else(|| io::Error::other(format!("{url} returned no Content-Length")))?;
         Ok((answer.into_body(), length))
     }
 }
@@ -157,7 +165,9 @@ impl Seek for Remote {
             SeekFrom::Current(by) => self.at.checked_add_signed(by),
             SeekFrom::End(by) => self.length.checked_add_signed(by),
         };
-        let before = || io::Error::new(io::ErrorKind::InvalidInput, "that is before the beginning");
+        let before = || {
+            io::Error::new(io::ErrorKind::InvalidInput, "cannot seek before the start of the file")
+        };
         let at = at.ok_or_else(before)?;
         if at != self.at {
             (self.at, self.body, self.rest) = (at, None, Bytes::new());

@@ -155,7 +155,9 @@ impl Verifier {
         let urls =
             urls.iter().filter_map(|url| url.to_string().replace(&patch, &quilt).parse().ok());
         Remote::measured(self.http.clone(), urls.collect()).map_err(|error| {
-            let problem = format!("verifying it needs its whole quilt, and {error}");
+            let problem = format!(
+                "verifying this file requires downloading its whole quilt, which failed: {error}"
+            );
             Trouble::Broken(io::Error::other(problem))
         })
     }

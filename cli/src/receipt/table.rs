@@ -13,7 +13,7 @@ use crate::{
 /// A line for each node.
 pub(super) fn of(receipt: &Receipt) -> Table<7> {
     let mut table =
-        Table::new(["NODE", "REGION", "STATE", "AFTER", "MEMORY", "REDIS", "READ BACK"]);
+        Table::new(["NODE", "REGION", "STATE", "LATENCY", "MEMORY", "REDIS", "READ BACK"]);
     for node in &receipt.nodes {
         let outcome = node.outcome.as_ref();
         let memory = outcome.map_or_else(nothing, |outcome| outcome.memory_removed.to_string());
@@ -48,7 +48,7 @@ pub(super) fn standing(receipt: &Receipt) -> String {
 
 fn applied(receipt: &Receipt) -> String {
     let applied = receipt.nodes.iter().filter(|node| node.state() == NodeState::Applied).count();
-    format!("{applied} of {}", count(receipt.nodes.len() as u64, "node"))
+    format!("applied on {applied} of {}", count(receipt.nodes.len() as u64, "node"))
 }
 
 /// `; what a, b and 7 more`, or nothing.

@@ -36,7 +36,7 @@ impl Identity {
         }
         if files::is_open_to_others(&path) {
             complain(&format!(
-                "{0} is open to every user; close it with chmod o= {0}",
+                "warning: {0} is accessible to all users; restrict it with: chmod o= {0}",
                 path.display()
             ));
         }
@@ -72,8 +72,8 @@ fn create(path: &Path) -> io::Result<()> {
     let written = folder.join(format!(".identity-{:016x}", rand::random::<u64>()));
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&written)?;
     let text = format!(
-        "# Opens the encrypted vaults that are shared with you. Keep a copy where you keep secrets.\n\
-         # public key: {}\n{}\n",
+        "# This private key decrypts the vaults that are shared with you. Back it up in a safe place.\n# \
+         public key: {}\n{}\n",
         key.public(),
         key.expose()
     );

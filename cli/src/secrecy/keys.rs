@@ -18,7 +18,7 @@ pub(crate) struct PublicKey(String);
 
 /// A text that is no key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("is no key of age: a public one begins with age1, a private one with AGE-SECRET-KEY-1")]
+#[error("invalid age key: a public key starts with age1, and a private key with AGE-SECRET-KEY-1")]
 pub(crate) struct InvalidKey;
 
 impl PrivateKey {

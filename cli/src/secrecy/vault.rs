@@ -9,7 +9,7 @@ use crate::{
     failure::{Failure, SecrecyError},
 };
 
-const WHAT: &str = "the keys of the vault";
+const WHAT: &str = "the vault's encryption keys";
 
 /// A pair of keys that this user has.
 #[derive(Debug, Clone)]

@@ -43,7 +43,10 @@ async fn a_purge_names_the_change_and_where_it_stands_in_the_log() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     let line = format!("purge {} {} --force --idempotency-token t1", id(1), id(2));
-    assert_eq!(shell.run(&line).await.done(), "purge of 2 ids is committed at 1:42 as chg_1\n");
+    assert_eq!(
+        shell.run(&line).await.done(),
+        "purge of 2 IDs committed (change chg_1, log position 1:42)\n"
+    );
     let asked = control_plane.state().asked.join("\n");
     let expected = format!(
         "PurgeRequest {{ ids: [{:?}, {:?}], all: false, force: true, idempotency_token: \"t1\", \
@@ -84,7 +87,7 @@ async fn where_one_control_plane_is_gone_another_is_asked_for_the_same_change() 
     let told = shell.run(&format!("status --endpoint {gone},{gone}")).await.failed(4);
     assert!(told.starts_with(&format!("cannot reach {gone}: ")), "{told}");
     let told = shell.run(&format!("status --endpoint {gone},")).await.failed(2);
-    assert!(told.starts_with("\"\" is no address: "), "{told}");
+    assert!(told.starts_with("invalid address \"\"; "), "{told}");
 }
 
 #[tokio::test]
@@ -134,7 +137,7 @@ async fn a_quiet_change_prints_only_its_id() {
 async fn a_purge_of_everything_says_so() {
     let control_plane = ControlPlane::start().await;
     let printed = Shell::of(&control_plane).run("purge --all").await.done();
-    assert_eq!(printed, "purge of everything is committed at 1:42 as chg_1\n");
+    assert_eq!(printed, "purge of everything committed (change chg_1, log position 1:42)\n");
     assert!(control_plane.state().asked[0].contains("ids: [], all: true, force: false"));
 }
 
@@ -149,7 +152,7 @@ async fn a_dry_run_tells_what_would_be_purged_and_does_nothing() {
     let told = shell.run(&line).await.failed(1);
     assert_eq!(
         told,
-        "there would be 1 pinned blob among 2 ids: nothing would be purged without --force"
+        "a purge of 2 IDs would be rejected because it includes 1 pinned blob; add --force to purge pinned content"
     );
     let told = shell.run(&format!("{line} --force --json")).await.json();
     assert_eq!(told, json!({"dryRun": true, "all": false, "ids": 2, "pinned": 1}));
@@ -165,14 +168,14 @@ async fn a_list_is_read_however_people_saved_it() {
     shell.file("list.csv", &rows);
     for command in ["purge", "pin", "unpin", "unblock"] {
         let told = shell.run(&format!("{command} --from-file list.csv")).await.done();
-        assert!(told.starts_with(&format!("{command} of 2 ids ")), "{told}");
+        assert!(told.starts_with(&format!("{command} of 2 IDs ")), "{told}");
     }
     let ran = shell.run("block --from-file list.csv").await;
     assert_eq!(ran.code, Some(0));
-    assert!(ran.stderr.contains("`wcdn blocks import` keeps it"), "{ran:?}");
+    assert!(ran.stderr.contains("use `wcdn blocks import` to keep them"), "{ran:?}");
     let told = shell.run(&format!("block {} --reason {}", id(1), id(2))).await;
     assert_eq!(told.code, Some(2));
-    assert!(told.stderr.contains("would not be acted upon"), "{told:?}");
+    assert!(told.stderr.contains("which would be ignored"), "{told:?}");
 }
 
 #[tokio::test]
@@ -200,10 +203,10 @@ async fn as_many_ids_as_a_purge_may_name_go_into_one_call() {
     };
     let mut list: Vec<String> = (0..100_000).map(numbered).collect();
     let printed = shell.pipe(&list.join("\n"), "purge --from-file -").await.done();
-    assert_eq!(printed, "purge of 100000 ids is committed at 1:42 as chg_1\n");
+    assert_eq!(printed, "purge of 100000 IDs committed (change chg_1, log position 1:42)\n");
     list.push(numbered(100_000));
     let told = shell.pipe(&list.join("\n"), "purge --from-file -").await.failed(2);
-    let most = "100001 ids are more than the 100000 that fit into one change; split them";
+    let most = "too many IDs: got 100001, but one change allows at most 100000; split them across several commands";
     assert_eq!(told, most);
 }
 
@@ -213,7 +216,7 @@ async fn an_id_that_looks_like_an_option_needs_no_quoting() {
     let dashed = id(0xfb);
     assert!(dashed.starts_with('-'), "{dashed}");
     let printed = Shell::of(&control_plane).run(&format!("purge {dashed} --force")).await.done();
-    assert_eq!(printed, "purge of 1 id is committed at 1:42 as chg_1\n");
+    assert_eq!(printed, "purge of 1 ID committed (change chg_1, log position 1:42)\n");
 }
 
 #[tokio::test]
@@ -221,9 +224,9 @@ async fn block_and_unblock_say_what_they_did() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     let blocked = shell.run(&format!("block {} --reason court-order", id(1))).await.done();
-    assert_eq!(blocked, "block of 1 id is committed at 1:42 as chg_1\n");
+    assert_eq!(blocked, "block of 1 ID committed (change chg_1, log position 1:42)\n");
     let unblocked = shell.run(&format!("unblock {}", id(1))).await.done();
-    assert_eq!(unblocked, "unblock of 1 id is committed at 1:42 as chg_1\n");
+    assert_eq!(unblocked, "unblock of 1 ID committed (change chg_1, log position 1:42)\n");
     let json = shell.run(&format!("unblock {} --json", id(1))).await.json();
     assert_eq!(json["change"]["kind"], "unblock");
     let asked = &control_plane.state().asked;
@@ -242,12 +245,12 @@ async fn a_receipt_has_a_line_for_each_node_and_a_summary() {
     ]);
     let printed = shell.run(&format!("purge {} --wait", id(1))).await.done();
     let expected = "\
-purge of 1 id is committed at 1:42 as chg_1
-NODE       REGION   STATE    AFTER   MEMORY  REDIS        READ BACK
-eu-west-1  eu-west  applied  4.3 ms  1       2            clean
-us-west-1  us-west  applied  38 ms   1       none         clean
-us-west-2  us-west  applied  12 ms   1       unreachable  clean
-3 of 3 nodes in 38 ms
+purge of 1 ID committed (change chg_1, log position 1:42)
+NODE       REGION   STATE    LATENCY  MEMORY  REDIS        READ BACK
+eu-west-1  eu-west  applied  4.3 ms   1       2            clean
+us-west-1  us-west  applied  38 ms    1       none         clean
+us-west-2  us-west  applied  12 ms    1       unreachable  clean
+applied on 3 of 3 nodes in 38 ms
 ";
     assert_eq!(printed, expected);
     let (_, receipt) = expected.split_once('\n').expect("lines");
@@ -284,13 +287,13 @@ async fn nodes_that_did_not_apply_are_named_and_exit_with_5() {
     ]);
     let ran = Shell::of(&control_plane).run("barrier --wait").await;
     let expected = "\
-barrier is committed at 1:42 as chg_1
-NODE       REGION   STATE        AFTER   MEMORY  REDIS  READ BACK
-eu-west-1  eu-west  applied      4.3 ms  1       2      clean
-eu-west-2  eu-west  lost         -       -       -      -
-us-west-1  us-west  unconfirmed  -       -       -      -
-us-west-2  us-west  fenced       -       -       -      -
-1 of 4 nodes in 4.3 ms; not applied: eu-west-2 (lost), us-west-1 (unconfirmed), us-west-2 (fenced)
+barrier committed (change chg_1, log position 1:42)
+NODE       REGION   STATE        LATENCY  MEMORY  REDIS  READ BACK
+eu-west-1  eu-west  applied      4.3 ms   1       2      clean
+eu-west-2  eu-west  lost         -        -       -      -
+us-west-1  us-west  unconfirmed  -        -       -      -
+us-west-2  us-west  fenced       -        -       -      -
+applied on 1 of 4 nodes in 4.3 ms; not applied: eu-west-2 (lost), us-west-1 (unconfirmed), us-west-2 (fenced)
 ";
     assert_eq!((ran.code, ran.stdout.as_str(), ran.stderr.as_str()), (Some(5), expected, ""));
 }
@@ -303,5 +306,8 @@ async fn a_receipt_that_still_grows_exits_with_5() {
     shell.run("barrier").await.done();
     let ran = shell.run("receipt chg_1").await;
     assert_eq!(ran.code, Some(5));
-    assert!(ran.stdout.ends_with("0 of 1 node; not applied: eu-west-1 (pending)\n"), "{ran:?}");
+    assert!(
+        ran.stdout.ends_with("applied on 0 of 1 node; not applied: eu-west-1 (pending)\n"),
+        "{ran:?}"
+    );
 }

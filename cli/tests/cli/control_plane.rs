@@ -174,7 +174,10 @@ impl AdminService for Service {
     }
 
     async fn block(&self, asked: Request<BlockRequest>) -> Result<Response<BlockResponse>, Status> {
-        let change = Some(self.change(&asked, "block", asked.get_ref().ids.len())?);
+        // An uploaded file is blocked under its blob ID and its CID.
+        let ids =
+            asked.get_ref().ids.iter().map(|id| 1 + usize::from(id.contains("/cdn/n/"))).sum();
+        let change = Some(self.change(&asked, "block", ids)?);
         Ok(Response::new(BlockResponse { change }))
     }
 

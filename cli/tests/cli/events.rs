@@ -46,16 +46,18 @@ async fn each_event_is_a_line() {
     let (one, time) = (id(1), "2026-11-25T12:00:00.250Z");
     let expected = format!(
         "\
-1:1           {time}  purge    {one} and 2 other ids
+1:1           {time}  purge    {one} and 2 other IDs
 1:2           {time}  purge    everything
 1:3           {time}  block    {one}
 1:4           {time}  unblock  {one}
 1:5           {time}  origins  revision 4
 1:6           {time}  barrier
-1:7           {time}  unknown  this program is too old to know it
+1:7           {time}  unknown  upgrade wcdn to display this event
 "
     );
     assert_eq!(shell.run("events --after 1:0").await.done(), expected);
+    let quiet = shell.run("events --after 1:0 -q").await.done();
+    assert!(quiet.contains(" and 2 other ids\n"), "scripts keep the old wording: {quiet}");
     let end: Vec<_> = expected.lines().skip(5).collect();
     assert_eq!(shell.run("events --after 1:5").await.done().lines().collect::<Vec<_>>(), end);
 }
@@ -118,11 +120,7 @@ async fn events_that_are_no_longer_kept_are_said_to_be_gone() {
     let control_plane = ControlPlane::start().await;
     control_plane.state().refusal = Some(Status::new(Code::OutOfRange, "the log begins at 1:7"));
     let told = Shell::of(&control_plane).run("events --after 1:2 --follow").await.failed(1);
-    let expected = format!(
-        "the events failed at {}: the log begins at 1:7 (OUT_OF_RANGE); \
-         `wcdn status` tells from where events can be had",
-        control_plane.url()
-    );
+    let expected = "the log begins at 1:7 (OUT_OF_RANGE); `wcdn status` shows the oldest sequence number that is still retained";
     assert_eq!(told, expected);
 }
 
@@ -133,5 +131,9 @@ async fn a_stream_that_should_end_and_is_silent_is_given_up() {
     control_plane.state().hangs = true;
     let told = Shell::of(&control_plane).run("events --after 1:0 --call-timeout 2s").await;
     assert_eq!((told.code, told.stdout.lines().count()), (Some(5), 7), "{}", told.stderr);
-    assert!(told.stderr.contains("did not answer within 2s to the events"), "{}", told.stderr);
+    assert!(
+        told.stderr.contains("timed out after 2s") && told.stderr.contains("the event log"),
+        "{}",
+        told.stderr
+    );
 }

@@ -20,11 +20,14 @@ async fn wrong_ids_are_all_named_before_anything_is_sent() {
     let told = shell.run("purge short --from-file ids.txt").await.failed(2);
     assert_eq!(
         told,
-        "2 of 3 ids are wrong, nothing was sent: \"short\" (a blob id has 43 characters, not 5); \
-         line 2, \"nonsense\" (a blob id has 43 characters, not 8)"
+        "2 of 3 IDs are invalid, so nothing was sent: \"short\" (a blob ID must be 43 characters long, not 5); \
+         line 2, \"nonsense\" (a blob ID must be 43 characters long, not 8)"
     );
     let told = shell.run("block").await.failed(2);
-    assert_eq!(told, "no ids: name some, or a file that has some (--from-file)");
+    assert_eq!(
+        told,
+        "no IDs given; pass IDs or URLs as arguments, or list them in a file with --from-file"
+    );
     let told = shell.run("purge --from-file missing.txt").await.failed(2);
     assert!(told.starts_with("cannot read the list missing.txt: No such file"), "{told}");
 }
@@ -44,7 +47,7 @@ async fn without_a_key_nothing_is_sent() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::bare().set("WCDN_ENDPOINT", control_plane.url());
     let told = shell.run("barrier").await.failed(2);
-    assert_eq!(told, "no API key: set WCDN_API_KEY, or name a file by --api-key-file");
+    assert_eq!(told, "no API key: run `wcdn login URL`, set WCDN_API_KEY, or pass --api-key-file");
     shell.file("key", &format!("{KEY}\n"));
     shell.run("barrier --api-key-file key").await.done();
 }
@@ -52,23 +55,16 @@ async fn without_a_key_nothing_is_sent() {
 #[tokio::test]
 async fn an_unknown_key_and_one_without_the_scope_are_refused_with_3() {
     let control_plane = ControlPlane::start().await;
-    let url = control_plane.url();
-    let shell = Shell::bare().set("WCDN_ENDPOINT", url.clone());
+    let shell = Shell::bare().set("WCDN_ENDPOINT", control_plane.url());
     let wrong = shell.set("WCDN_API_KEY", "wcdn_wrong");
     assert_eq!(
         wrong.run("nodes").await.failed(3),
-        format!(
-            "the list of nodes failed at {url}: the API key is unknown (UNAUTHENTICATED); \
-             check WCDN_API_KEY or --api-key-file"
-        )
+        "the API key is unknown (UNAUTHENTICATED); check WCDN_API_KEY or --api-key-file, or run `wcdn login`"
     );
     let reader = wrong.set("WCDN_API_KEY", READER);
     assert_eq!(
         reader.run("purge --all").await.failed(3),
-        format!(
-            "purge failed at {url}: the API key lacks the scope cache:write \
-             (PERMISSION_DENIED); use a key that has the scope"
-        )
+        "the API key lacks the scope cache:write (PERMISSION_DENIED); use an API key that has the required scope"
     );
 }
 
@@ -81,7 +77,7 @@ async fn a_control_plane_that_is_not_there_exits_with_4() {
     let told = shell.run(&format!("status --endpoint http://{address}")).await.failed(4);
     assert!(told.starts_with(&format!("cannot reach http://{address}: ")), "{told}");
     assert!(told.contains("Connection refused"), "{told}");
-    assert!(told.ends_with("it is set by --endpoint or WCDN_ENDPOINT"), "{told}");
+    assert!(told.ends_with("set another with --endpoint or WCDN_ENDPOINT"), "{told}");
 }
 
 #[tokio::test]
@@ -92,7 +88,7 @@ async fn one_that_never_answers_exits_with_5() {
     for (line, what) in [("status", "status"), ("receipt x", "the receipt")] {
         let told = shell.run(&format!("{line} --call-timeout 200ms")).await.failed(5);
         let expected = format!(
-            "{url} did not answer within 200ms to {what}; try again, or allow more by --call-timeout"
+            "timed out after 200ms waiting for a response from {url} (request: {what}); try again, or raise --call-timeout"
         );
         assert_eq!(told, expected);
     }
@@ -109,11 +105,7 @@ async fn details_of_a_refusal_are_shown() {
     control_plane.state().refusal = Some(status);
     assert_eq!(
         Shell::of(&control_plane).run("barrier").await.failed(1),
-        format!(
-            "barrier failed at {}: too many (RESOURCE_EXHAUSTED); ids: more than a purge may name; \
-             reason TOO_MANY_IDS; may be tried again in 3s",
-            control_plane.url()
-        )
+        "too many (RESOURCE_EXHAUSTED); ids: more than a purge may name; error code TOO_MANY_IDS; retry in 3s"
     );
 }
 
@@ -127,7 +119,7 @@ async fn a_profile_tells_where_and_with_which_key() {
     shell.file(".config/wcdn/key", KEY);
     shell.run("barrier --profile test").await.done();
     let told = shell.run("barrier --profile prod").await.failed(2);
-    assert!(told.starts_with("there is no profile \"prod\" in "), "{told}");
+    assert!(told.starts_with("no profile \"prod\" in "), "{told}");
 }
 
 #[tokio::test]
@@ -139,12 +131,12 @@ async fn an_encrypted_control_plane_needs_a_certificate_that_is_trusted() {
     let shell = Shell::bare().set("WCDN_ENDPOINT", url.clone()).set("WCDN_API_KEY", KEY);
     let told = shell.run("barrier").await.failed(4);
     assert!(told.starts_with(&format!("cannot reach {url}: ")), "{told}");
-    assert!(told.contains("certificate") && told.ends_with("name it by --ca-file"), "{told}");
+    assert!(told.contains("certificate") && told.ends_with("with --ca-file"), "{told}");
     shell.file("ca.pem", &made.cert.pem());
     shell.run("barrier --ca-file ca.pem").await.done();
     shell.file("empty.pem", "");
     let told = shell.set("WCDN_CA_FILE", "empty.pem").run("barrier").await.failed(2);
-    assert_eq!(told, "empty.pem holds no certificates in PEM that can be used");
+    assert_eq!(told, "no valid PEM certificates in empty.pem");
 }
 
 #[tokio::test]

@@ -39,7 +39,7 @@ site/index.html  0 B    received  2026-11-25T12:00:00.250Z  fil_3  {}
     );
     assert_eq!(shell.run("files -q").await.done(), expected);
     let told = shell.run("files list --limit 2").await.done();
-    assert!(told.ends_with("\nthere are more\n"), "{told}");
+    assert!(told.ends_with("\nmore files match; raise --limit to list them\n"), "{told}");
     let line = "files --vault photos --prefix c --search CAT --tag new --trashed --blob abc --json";
     assert_eq!(shell.run(line).await.json(), json!({ "files": [] }));
     let asked = last_asked(&control_plane);
@@ -67,7 +67,7 @@ async fn a_file_is_shown_with_where_it_is_served_from() {
     assert_eq!(printed, expected);
     let told = shell.run("files show fil_1").await.done();
     assert!(told.contains(&format!("\neu              {url}\n")), "{told}");
-    let by_name = "\nby name         https://eu.example/cdn/n/photos/cat.png\n";
+    let by_name = "\nnamed URL       https://eu.example/cdn/n/photos/cat.png\n";
     assert!(told.contains(by_name), "{told}");
     shell.run("files show fil_7").await.failed(1);
 }
@@ -77,7 +77,7 @@ async fn a_file_that_waits_for_somebody_says_so() {
     let (control_plane, shell) = control_plane().await;
     control_plane.state().shelf.files[0].current.as_mut().unwrap().needs_operator = true;
     let told = shell.run("files show fil_1").await.done();
-    assert!(told.contains("\nneeds you       yes\n"), "{told}");
+    assert!(told.contains("\nneeds operator  yes\n"), "{told}");
     assert_eq!(shell.run("files show fil_1 --json").await.json()["needsOperator"], true);
     assert_eq!(shell.run("files show fil_2 --json").await.json().get("needsOperator"), None);
 }
@@ -116,9 +116,9 @@ async fn a_name_that_moved_is_proven_to_have_moved_on_every_edge() {
     control_plane.tell(vec![applied("eu-west-1", 4_210, RedisOutcome::None)]);
     let told = shell.run("files mv fil_1 photos/2026/cat.png --wait").await.done();
     assert!(told.starts_with("id              fil_1\n"), "{told}");
-    let committed = "\nchange of where names lead is committed at 1:42 as chg_1\nNODE ";
+    let committed = "\nnamed URL update committed (change chg_1, log position 1:42)\nNODE ";
     assert!(told.contains(committed), "{told}");
-    assert!(told.ends_with("\n1 of 1 node in 4.3 ms\n"), "{told}");
+    assert!(told.ends_with("\napplied on 1 of 1 node in 4.3 ms\n"), "{told}");
     let printed = shell.run("files use fil_2 1 --json").await.json();
     assert_eq!((&printed["id"], &printed["change"]["id"]), (&json!("fil_2"), &json!("chg_1")));
     let receipt = shell.run("files use fil_2 1 --json --wait").await.json();
@@ -146,10 +146,10 @@ async fn each_of_many_files_is_done_if_it_can_be() {
     let (control_plane, shell) = control_plane().await;
     let ran = shell.run("files trash photos/cat.png fil_7").await;
     assert_eq!(ran.code, Some(1));
-    assert_eq!(ran.stdout, "1 file in the trash; `wcdn files restore` takes them out\n");
+    assert_eq!(ran.stdout, "1 file moved to the trash; to undo, run `wcdn files restore`\n");
     let expected = "\
 wcdn: fil_7: there is no file \"fil_7\"
-wcdn: 1 of 2 files were not put into the trash
+wcdn: 1 of 2 files could not be moved to the trash
 ";
     assert_eq!(ran.stderr, expected);
     assert_eq!(shell.run("files --trashed -q").await.done().lines().count(), 1);
@@ -164,8 +164,11 @@ async fn deleted_files_are_proven_to_be_gone_from_every_edge() {
     let (control_plane, shell) = control_plane().await;
     control_plane.tell(vec![applied("eu-west-1", 4_210, RedisOutcome::Removed)]);
     let told = shell.run("files rm photos/cat.png fil_2 --wait").await.done();
-    assert!(told.starts_with("deletion of files is committed at 1:42 as chg_1\nNODE "), "{told}");
-    assert!(told.ends_with("\n1 of 1 node in 4.3 ms\n"), "{told}");
+    assert!(
+        told.starts_with("file deletion committed (change chg_1, log position 1:42)\nNODE "),
+        "{told}"
+    );
+    assert!(told.ends_with("\napplied on 1 of 1 node in 4.3 ms\n"), "{told}");
     let printed = shell.run("files rm fil_3 --json").await.json();
     assert_eq!(
         (&printed["results"][0]["id"], &printed["change"]["id"]),
@@ -178,7 +181,7 @@ async fn deleted_files_are_proven_to_be_gone_from_every_edge() {
 async fn files_are_purged_by_what_they_have_in_common() {
     let (control_plane, shell) = control_plane().await;
     let told = shell.run("purge --vault photos --pattern *.png --owner shop").await.done();
-    assert_eq!(told, "purge of 3 ids is committed at 1:42 as chg_1\n");
+    assert_eq!(told, "purge of 3 IDs committed (change chg_1, log position 1:42)\n");
     let selector = "FileSelector { vault: \"photos\", owner: \"shop\", tag: \"\", prefix: \"\", \
                     pattern: \"*.png\" }";
     let asked = last_asked(&control_plane);
@@ -190,4 +193,17 @@ async fn files_are_purged_by_what_they_have_in_common() {
         let ran = shell.run(&format!("purge {other} --prefix 2026/")).await;
         assert_eq!(ran.code, Some(2), "{ran:?}");
     }
+}
+
+#[tokio::test]
+async fn a_block_explains_why_it_has_more_ids_than_were_given() {
+    let (_control_plane, shell) = control_plane().await;
+    let line = "block https://eu.example/cdn/n/photos/cat.png";
+
+    let printed = shell.run(line).await.done();
+
+    assert!(printed.starts_with("block of 2 IDs committed"), "{printed}");
+    assert!(printed.contains("\nnote: this covers every ID of the content;"), "{printed}");
+    assert_eq!(shell.run(&format!("{line} -q")).await.done(), "chg_1\n");
+    assert_eq!(shell.run(&format!("{line} --json")).await.json()["change"]["ids"], 2);
 }

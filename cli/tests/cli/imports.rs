@@ -40,12 +40,12 @@ async fn a_list_is_withheld_once_and_what_is_not_served_here_is_counted() {
     );
     shell.file("ours.deny", &list);
     let dry = shell.run("blocks import ours.deny --dry-run").await.done();
-    let counted = "not served here: 1 of IPNS, 1 hashed\n";
-    assert_eq!(dry, format!("2 would be withheld, 0 are already; {counted}"));
+    let counted = "skipped unsupported entries: 1 IPNS, 1 hashed\n";
+    assert_eq!(dry, format!("2 would be blocked, 0 already blocked; {counted}"));
     assert_eq!(withheld(&control_plane), []);
     let done = shell.run("blocks import ours.deny --reason law").await.done();
     let expected = format!(
-        "block of 2 ids is committed at 1:42 as chg_1\n2 are withheld by this, 0 are already; {counted}"
+        "block of 2 IDs committed (change chg_1, log position 1:42)\n2 newly blocked, 0 already blocked; {counted}"
     );
     assert_eq!(done, expected);
     let expected = [(id(1), "court order".to_owned()), (id(2), "law".to_owned())];
@@ -62,7 +62,7 @@ async fn a_list_is_withheld_once_and_what_is_not_served_here_is_counted() {
     assert_eq!(control_plane.state().asked.len(), 1, "there was nothing to change");
     shell.file("empty", "# nothing\n");
     let none = shell.run("blocks import empty").await.done();
-    assert_eq!(none, "0 are withheld by this, 0 are already\n");
+    assert_eq!(none, "0 newly blocked, 0 already blocked\n");
 }
 
 #[tokio::test]
@@ -72,15 +72,15 @@ async fn a_damaged_list_is_not_sent_unless_its_damaged_lines_are_left_out() {
     shell.file("list", &format!("{}\nshort\n{}x why\n", id(1), id(2)));
     let told = shell.run("blocks import list").await.failed(2);
     assert!(
-        told.starts_with("2 of 3 lines damaged, nothing was sent: line 2, \"short\" ("),
+        told.starts_with("2 of 3 lines invalid, so nothing was sent: line 2, \"short\" ("),
         "{told}"
     );
-    assert!(told.contains("; line 3, \"") && told.ends_with("--lenient leaves such lines out"));
+    assert!(told.contains("; line 3, \"") && told.ends_with("use --lenient to skip invalid lines"));
     assert_eq!(withheld(&control_plane), []);
     let ran = shell.run("blocks import list --lenient").await;
     assert_eq!(ran.code, Some(0), "{ran:?}");
-    assert!(ran.stdout.ends_with("0 are already; 2 damaged lines left out\n"), "{ran:?}");
-    assert!(ran.stderr.starts_with("wcdn: left out: line 2, \"short\" ("), "{ran:?}");
+    assert!(ran.stdout.ends_with("0 already blocked; 2 invalid lines skipped\n"), "{ran:?}");
+    assert!(ran.stderr.starts_with("wcdn: skipped: line 2, \"short\" ("), "{ran:?}");
     assert_eq!(withheld(&control_plane).len(), 1);
     let told = shell.run("blocks import nothing-there").await.failed(2);
     assert!(told.starts_with("cannot read the list nothing-there: "), "{told}");
@@ -100,7 +100,7 @@ async fn a_long_list_goes_in_pieces_and_a_run_that_broke_off_goes_on() {
 
     control_plane.state().refusal = Some(Status::unavailable("stopping"));
     let told = shell.run("blocks import list").await.failed(4);
-    let expected = format!("0 of {MANY} ids were sent: the same command goes on");
+    let expected = format!("0 of {MANY} IDs were sent; run the same command again to resume");
     assert!(told.ends_with(&expected), "{told}");
     // One piece had been taken before it broke off.
     control_plane.state().refusal = None;

@@ -15,11 +15,13 @@ async fn what_is_not_said_of_a_key_stays_as_it_is() {
     for line in [
         "\nscopes          files:upload\n",
         "\nvaults          photos\n",
-        "\nlargest file    5 MiB\n",
-        "\nuploaded        3 MiB of 50 GiB at most\n",
+        "\nmax file size   5 MiB\n",
+        "\nuploaded        3 MiB (quota: 50 GiB)\n",
     ] {
         assert!(told.contains(line), "{line:?} is not in {told}");
     }
+    let quiet = shell.run("keys show web -q").await.done();
+    assert!(quiet.contains("\nlargest file    5 MiB\n"), "scripts keep the old labels: {quiet}");
     // Another vault may be called so by now.
     let settings = control_plane.state().keys[0].settings.clone().unwrap_or_default();
     assert_eq!(settings.vaults, ["vlt_1"]);

@@ -52,7 +52,7 @@ async fn nodes_are_listed_with_how_far_each_is() {
 NODE       REGION   STATE          APPLIED  BEHIND  CONFIRMED   SESSION  VERSION  URL                   CPU   MEMORY  DISK
 eu-west-1  eu-west  live (strict)  1:42     0       350 ms ago  yes      0.1.0    http://10.0.0.5:8080  25 %  25 %    10 %
 us-1       us       lost           1:30     12      61 s ago    no                                      -     -       -
-1 of 2 nodes live; the log is at 1:42
+1 of 2 nodes live; latest event log position: 1:42
 ";
     assert_eq!(shell.run("nodes").await.done(), expected);
     let quiet = shell.run("nodes --quiet").await.done();
@@ -80,10 +80,10 @@ async fn a_node_that_is_cordoned_says_why_until_it_takes_viewers_again() {
     control_plane.state().nodes = nodes();
     let shell = Shell::of(&control_plane);
     let told = shell.run("nodes cordon eu-west-1 --reason disks").await.done();
-    assert_eq!(told, "eu-west-1 takes no further viewers\n");
+    assert_eq!(told, "eu-west-1 is cordoned and receives no new traffic\n");
     let listed = shell.run("nodes").await.done();
     assert!(listed.contains("live (strict), cordoned"), "{listed}");
-    assert!(listed.contains("\neu-west-1 takes no viewers: disks\n"), "{listed}");
+    assert!(listed.contains("\neu-west-1 is cordoned: disks\n"), "{listed}");
     let told = shell.run("nodes uncordon eu-west-1 --json").await.json();
     assert_eq!((&told["cordoned"], &told["node"]), (&json!(false), &json!("eu-west-1")));
 }
@@ -104,7 +104,7 @@ async fn forget_removes_the_named_node() {
 async fn blocks_are_listed_over_all_pages() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    assert_eq!(shell.run("blocks").await.done(), "nothing is blocked\n");
+    assert_eq!(shell.run("blocks").await.done(), "no content is blocked\n");
     let block = |byte| BlockedId {
         id: id(byte),
         reason: format!("court \x1b[2J order {byte}"),
@@ -114,10 +114,10 @@ async fn blocks_are_listed_over_all_pages() {
     };
     control_plane.state().blocks = (1..=3).map(block).collect();
     let expected = "\
-ID                                           SINCE                     BY   REASON
-AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE  2026-11-25T12:00:00.250Z  ops  court  [2J order 1
-AgICAgICAgICAgICAgICAgICAgICAgICAgICAgICAgI  2026-11-25T12:00:00.250Z  ops  court  [2J order 2
-AwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwM  2026-11-25T12:00:00.250Z  ops  court  [2J order 3
+ID                                           BLOCKED AT                BLOCKED BY  REASON
+AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE  2026-11-25T12:00:00.250Z  ops         court  [2J order 1
+AgICAgICAgICAgICAgICAgICAgICAgICAgICAgICAgI  2026-11-25T12:00:00.250Z  ops         court  [2J order 2
+AwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwM  2026-11-25T12:00:00.250Z  ops         court  [2J order 3
 ";
     assert_eq!(shell.run("blocks").await.done(), expected);
     let printed = shell.run("blocks --json").await.json();
@@ -172,12 +172,12 @@ async fn explain_tells_what_each_node_holds_and_why_one_is_silent() {
     let shell = Shell::of(&control_plane);
     let expected = format!(
         "\
-NODE  REGION  HOLDS            LENGTH  VERIFIED  TOKEN  REMOVED  FETCHED                   NOTE
-eu-1  eu      memory (pinned)  2 MiB   full      1:42   1:40     2026-11-25T12:00:00.250Z  image/png
-eu-2  eu      nothing          -       -         -      1:41     -                         blocked
-eu-3  eu      ?                -       -         -      -        -                         no answer: no session
-eu-4  eu      nothing          -       -         -      -        -                         pin failed: no origin has the blob
-1 of 4 nodes hold {}; it is blocked; it is pinned
+NODE  REGION  CACHE            SIZE   VERIFIED  FILL POS  PURGE POS  FETCHED                   NOTE
+eu-1  eu      memory (pinned)  2 MiB  full      1:42      1:40       2026-11-25T12:00:00.250Z  image/png
+eu-2  eu      none             -      -         -         1:41       -                         blocked
+eu-3  eu      ?                -      -         -         -          -                         no response: no session
+eu-4  eu      none             -      -         -         -          -                         pin failed: no origin has the blob
+{} is cached on 1 of 4 nodes; the content is blocked; the content is pinned
 ",
         id(1)
     );
@@ -206,9 +206,9 @@ async fn status_is_that_of_the_control_plane() {
     let shell = Shell::of(&control_plane);
     let url = control_plane.url();
     let expected = format!(
-        "{:<w$}  VERSION  LOG   SINCE SEQ  LIVE NODES\n{url}  0.1.0    1:42  7          3\n\
-         101 storage nodes of epoch 34, read 5 min ago; 2 left out\n\
-         75 % of 4 checks of blobs were by hashes of storage nodes\n",
+        "{:<w$}  VERSION  LOG POSITION  OLDEST SEQ  LIVE NODES\n{url}  0.1.0    1:42          7           3\n\
+         Walrus committee: 101 storage nodes in epoch 34, updated 5 min ago; 2 skipped\n\
+         75 % of 4 blob verifications used hashes from storage nodes\n",
         "CONTROL PLANE",
         w = url.len()
     );

@@ -97,10 +97,10 @@ async fn origins_are_listed_with_how_they_do_and_their_day() {
     let control_plane = control_plane().await;
     let shell = Shell::of(&control_plane);
     let expected = "\
-NAME  KIND        STATE      SCORE  P50    OK     24 HOURS                  URL        REASON
-a     aggregator  healthy    97     93 ms  100 %                            https://a
-b     aggregator  unhealthy  12     -      40 %   ············███████████▂  https://b  no answer within 5s
-p     publisher   healthy    -      -      -                                https://p
+NAME  KIND        STATE      SCORE  P50    SUCCESS  24 HOURS                  URL        REASON
+a     aggregator  healthy    97     93 ms  100 %                              https://a
+b     aggregator  unhealthy  12     -      40 %     ············███████████▂  https://b  no answer within 5s
+p     publisher   healthy    -      -      -                                  https://p
 2 of 3 origins healthy; revision 3
 ";
     assert_eq!(shell.run("origins").await.done(), expected);
@@ -146,12 +146,12 @@ b  aggregator  https://b
 unhealthy since 2026-11-25T12:00:00.250Z: no answer within 5s
 score 12, p50 -, 40 % ok, weight 100
 {day}
-AT                        ASKED   RESULT   TOOK   REASON
-2026-11-25T12:00:00.250Z  absent  timeout  93 ms  no answer within 5s
+TIME                      PROBE   RESULT   DURATION  REASON
+2026-11-25T12:00:00.250Z  absent  timeout  93 ms     no answer within 5s
 2026-11-25T12:00:00.250Z  absent  ok       93 ms
 REGION   REQUESTS  P50      P95   BYTES  FAILED
-eu-west  40        ≤ 200ms  ≤ 2s  2 MiB  38 timed out, 1 lied
-CHANGED AT                TO         WHY
+eu-west  40        ≤ 200ms  ≤ 2s  2 MiB  38 timed out, 1 corrupt
+CHANGED AT                NEW STATE  REASON
 2026-11-25T12:00:00.250Z  unhealthy  no answer within 5s
 "
     );
@@ -172,7 +172,7 @@ async fn each_answer_to_a_probe_is_printed() {
     let expected = "\
 a  absent  ok  93 ms
 b  absent  tls  93 ms: no certificate
-1 of 2 answers as they should
+1 of 2 probes succeeded
 ";
     assert_eq!(shell.run("origins probe").await.done(), expected);
     let lines = shell.run("origins probe a b --json").await.done();
@@ -191,7 +191,7 @@ async fn a_list_of_operators_is_sent_or_named_and_what_changed_is_told() {
         ..RefreshOriginsResponse::default()
     };
     let printed = shell.run("origins refresh list.json --dry-run").await.done();
-    assert_eq!(printed, "+ n\n- o\nnothing was changed\n");
+    assert_eq!(printed, "+ n\n- o\ndry run: nothing was changed\n");
     let asked = control_plane.state().asked.last().unwrap().clone();
     assert!(asked.contains("Document(b\"{}\")") && asked.contains("dry_run: true"), "{asked}");
     control_plane.state().refreshed = RefreshOriginsResponse::default();

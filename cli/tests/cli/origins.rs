@@ -40,7 +40,7 @@ a     aggregator  yes      100     no       https://a.example
     });
     assert_eq!(shell.run("origins get --json").await.json(), document);
     control_plane.state().pool = OriginPool::default();
-    let none = "none were set; every node asks those of its own configuration\n";
+    let none = "no origin pool is set; each edge uses the origins in its own configuration\n";
     assert_eq!(shell.run("origins get").await.done(), none);
 }
 
@@ -49,7 +49,7 @@ async fn one_is_added_and_removed() {
     let control_plane = control_plane().await;
     let shell = Shell::of(&control_plane);
     let printed = shell.run("origins add b https://b.example --trusted --weight 7").await.done();
-    assert_eq!(printed, "change of the origins is committed at 1:42 as chg_1\n");
+    assert_eq!(printed, "origin update committed (change chg_1, log position 1:42)\n");
     let heavy = Origin { weight: 7, ..origin("b", true) };
     assert_eq!(control_plane.state().pool.origins, [origin("a", true), heavy]);
     shell.run("origins add a https://p.example --publisher").await.done();
@@ -64,8 +64,8 @@ async fn one_is_added_and_removed() {
 async fn the_first_that_is_added_comes_with_a_warning() {
     let control_plane = ControlPlane::start().await;
     let ran = Shell::of(&control_plane).run("origins add b https://b.example").await;
-    let told = "wcdn: none were set until now: nodes leave those of their own configuration, \
-                and ask only b\n";
+    let told = "wcdn: warning: no origin pool was set before; edges will now ignore the origins in their own \
+                configuration and use only b\n";
     assert_eq!((ran.code, ran.stderr.as_str()), (Some(0), told));
     assert_eq!(names(&control_plane), ["b"]);
 }
@@ -78,16 +78,16 @@ async fn what_was_printed_and_edited_is_set_again() {
     shell.file("pool.json", &printed.replace("\"a\"", "\"z\""));
     control_plane.tell(vec![]);
     let set = shell.run("origins set pool.json --wait").await.done();
-    assert_eq!(set, "change of the origins is committed at 1:42 as chg_1\n0 of 0 nodes\n");
+    assert_eq!(
+        set,
+        "origin update committed (change chg_1, log position 1:42)\napplied on 0 of 0 nodes\n"
+    );
     assert_eq!(names(&control_plane), ["z"]);
     let again = shell.run("origins set pool.json").await.failed(1);
     assert_eq!(
         again,
-        format!(
-            "the change of the origins failed at {}: revision 3 was replaced, the present one is 4 \
-             (ABORTED); somebody else changed it meanwhile: read it again, and make the change anew",
-            control_plane.url()
-        )
+        "revision 3 was replaced, the present one is 4 (ABORTED); another client changed it at the same time; \
+         fetch the latest version and try again"
     );
 }
 
@@ -132,7 +132,7 @@ async fn a_change_that_came_between_is_not_undone_and_one_of_one_origin_is_made_
     );
     control_plane.state().rivals = usize::MAX;
     let told = shell.run("origins remove b").await.failed(1);
-    assert!(told.contains("(ABORTED); somebody else changed it meanwhile"), "{told}");
+    assert!(told.contains("(ABORTED); another client changed it at the same time"), "{told}");
     assert_eq!(names(&control_plane), ["a", "b"]);
 }
 
@@ -143,16 +143,28 @@ async fn what_makes_no_sense_is_not_sent() {
     shell.file("list.json", "[]");
     shell.file("extra.json", r#"{"revision":3,"origins":[],"more":1}"#);
     let expected = [
-        ("add a https://c.example", 1, "origin a is there already, at https://a.example"),
-        ("remove b", 1, "there is no origin b; `wcdn origins` lists them"),
-        ("remove a", 1, "a is the only origin, and there must be one; add another first"),
-        ("eject a", 1, "a is the only origin, and there must be one; add another first"),
-        ("return a --publisher", 1, "there is no origin a; `wcdn origins` lists them"),
+        ("add a https://c.example", 1, "origin a already exists with URL https://a.example"),
+        ("remove b", 1, "origin b not found; run `wcdn origins` to list origins"),
+        ("remove a", 1, "a is the only origin, and at least one is required; add another first"),
+        ("eject a", 1, "a is the only origin, and at least one is required; add another first"),
+        ("return a --publisher", 1, "origin a not found; run `wcdn origins` to list origins"),
         ("refresh missing.json", 2, "cannot read origins from missing.json: "),
-        ("add c c.example", 2, "\"c.example\" is no origin: write http://host or https://host"),
-        ("add c ftp://c", 2, "\"ftp://c\" is no origin"),
-        ("set list.json", 2, "list.json is not what `wcdn origins get --json` prints: "),
-        ("set extra.json", 2, "extra.json is not what `wcdn origins get --json` prints: "),
+        (
+            "add c c.example",
+            2,
+            "invalid origin URL \"c.example\": expected http://host or https://host",
+        ),
+        ("add c ftp://c", 2, "invalid origin URL \"ftp://c\""),
+        (
+            "set list.json",
+            2,
+            "list.json is not in the format that `wcdn origins get --json` prints: ",
+        ),
+        (
+            "set extra.json",
+            2,
+            "extra.json is not in the format that `wcdn origins get --json` prints: ",
+        ),
         ("set missing.json", 2, "cannot read origins from missing.json: "),
     ];
     for (line, code, text) in expected {

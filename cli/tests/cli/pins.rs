@@ -36,13 +36,13 @@ fn pins() -> Vec<PinnedId> {
 async fn pins_are_listed_over_all_pages_with_how_far_each_is() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    assert_eq!(shell.run("pins").await.done(), "nothing is pinned\n");
+    assert_eq!(shell.run("pins").await.done(), "no content is pinned\n");
     control_plane.state().pins = pins();
     let expected = "\
-ID                                           STATE      HELD  SINCE                     BY   NOTE        REASON
-AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE  held       4/4   2026-11-25T12:00:00.250Z  ops  front page
-AgICAgICAgICAgICAgICAgICAgICAgICAgICAgICAgI  degraded   3/4   2026-11-25T12:00:00.250Z  ops  front page  eu-2: no origin has the blob
-AwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwM  requested  0/4   2026-11-25T12:00:00.250Z  ops  front page
+ID                                           STATE      EDGES  PINNED AT                 PINNED BY  NOTE        REASON
+AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE  held       4/4    2026-11-25T12:00:00.250Z  ops        front page
+AgICAgICAgICAgICAgICAgICAgICAgICAgICAgICAgI  degraded   3/4    2026-11-25T12:00:00.250Z  ops        front page  eu-2: no origin has the blob
+AwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwM  requested  0/4    2026-11-25T12:00:00.250Z  ops        front page
 ";
     assert_eq!(shell.run("pins").await.done(), expected);
     let printed = shell.run("pins --json").await.json();
@@ -64,7 +64,7 @@ async fn pins_of_one_state_are_listed_alone() {
     assert_eq!(printed["pins"].as_array().map(Vec::len), Some(1));
     assert_eq!(printed["pins"][0]["id"], json!(id(3)));
     let none = shell.run("pins --state over-budget").await.done();
-    assert_eq!(none, "nothing pinned is over_budget\n");
+    assert_eq!(none, "no pins are in state over_budget\n");
 }
 
 #[tokio::test]
@@ -72,12 +72,15 @@ async fn pin_and_unpin_say_what_they_did() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     let line = format!("pin {} --note front --idempotency-token t1", id(1));
-    assert_eq!(shell.run(&line).await.done(), "pin of 1 id is committed at 1:42 as chg_1\n");
+    assert_eq!(
+        shell.run(&line).await.done(),
+        "pin of 1 ID committed (change chg_1, log position 1:42)\n"
+    );
     let expected =
         format!("PinRequest {{ ids: [{:?}], note: \"front\", idempotency_token: \"t1\" }}", id(1));
     assert_eq!(control_plane.state().asked.join("\n"), expected);
     let printed = shell.run(&format!("unpin {} {}", id(1), id(2))).await.done();
-    assert_eq!(printed, "unpin of 2 ids is committed at 1:42 as chg_1\n");
+    assert_eq!(printed, "unpin of 2 IDs committed (change chg_1, log position 1:42)\n");
     let printed = shell.run(&format!("pin {} --json", id(1))).await.json();
     assert_eq!(printed["change"]["kind"], "pin");
     let list = shell.file("ids", &format!("{} # the logo\n{}\n", id(1), id(2)));
@@ -96,7 +99,10 @@ async fn waiting_ends_once_every_pin_is_held() {
     control_plane.state().breaks = 1;
     let shell = Shell::of(&control_plane);
     let printed = shell.run(&format!("pin {} {} --wait", id(1), id(2))).await.done();
-    assert_eq!(printed, "pin of 2 ids is committed at 1:42 as chg_1\n2 of 2 pins held\n");
+    assert_eq!(
+        printed,
+        "pin of 2 IDs committed (change chg_1, log position 1:42)\n2 of 2 pins held in cache\n"
+    );
     let printed = shell.run(&format!("pin {} --wait --json", id(1))).await.json();
     let counts = json!({
         "requested": 0, "filling": 0, "held": 2, "degraded": 0, "overBudget": 0, "unpinned": 0,
@@ -120,8 +126,8 @@ async fn a_pin_that_cannot_be_held_is_named_with_the_reason_and_exits_with_5() {
     }];
     let ran = Shell::of(&control_plane).run(&format!("pin {} {} --wait", id(1), id(2))).await;
     let expected = format!(
-        "pin of 2 ids is committed at 1:42 as chg_1\n{:<43}  STATE        HELD  REASON\n\
-         {}  over_budget  2/4   eu-1: 64 MiB are full\n1 of 2 pins held; 1 over budget\n",
+        "pin of 2 IDs committed (change chg_1, log position 1:42)\n{:<43}  STATE        EDGES  REASON\n\
+         {}  over_budget  2/4    eu-1: 64 MiB are full\n1 of 2 pins held in cache; 1 over budget\n",
         "ID",
         id(2)
     );
@@ -136,7 +142,7 @@ async fn waiting_for_pins_ends_when_its_time_is_over() {
     control_plane.state().hangs = true;
     let ran = Shell::of(&control_plane).run(&format!("pin {} --wait --timeout 2s", id(1))).await;
     assert_eq!(ran.code, Some(5));
-    let told = "wcdn: the pins of chg_1 are not all held after 2s: 0 of 1 pin held; 1 filling; \
-                nodes go on, see `wcdn pins`";
+    let told = "wcdn: timed out after 2s waiting for the pins of chg_1: 0 of 1 pin held in cache; 1 filling; \
+                edges keep fetching them; check with `wcdn pins`";
     assert_eq!(ran.stderr.lines().last(), Some(told));
 }

@@ -33,13 +33,13 @@ async fn a_preload_is_named_so_that_it_can_be_looked_at_later() {
     let shell = Shell::of(&control_plane);
     let line = format!("preload {} {} --region eu --region us", id(1), id(2));
     let printed = shell.run(&line).await.done();
-    assert_eq!(printed, "preload of 2 blobs in 2 regions is begun as pre_1\n");
+    assert_eq!(printed, "started preload pre_1 for 2 blobs in 2 regions\n");
     let expected =
         format!("PreloadRequest {{ ids: [{:?}, {:?}], regions: [\"eu\", \"us\"] }}", id(1), id(2));
     assert_eq!(control_plane.state().asked.join("\n"), expected);
     let ran = shell.run("preload --job pre_1").await;
     assert_eq!(ran.code, Some(5), "it is not done yet");
-    assert!(ran.stdout.ends_with("\n0 of 4 blobs are there in 2 regions\n"), "{}", ran.stdout);
+    assert!(ran.stdout.ends_with("\n0 of 4 blobs cached across 2 regions\n"), "{}", ran.stdout);
     shell.run("preload --job pre_7").await.failed(1);
 }
 
@@ -50,11 +50,11 @@ async fn waiting_for_a_preload_ends_when_every_blob_is_there() {
     control_plane.state().breaks = 1;
     let shell = Shell::of(&control_plane);
     let expected = "\
-preload of 2 blobs in 2 regions is begun as pre_1
-REGION  WANTED  DONE  FAILED  BYTES
-eu      2       2     0       3 MiB
-us      2       2     0       3 MiB
-4 of 4 blobs are there in 2 regions
+started preload pre_1 for 2 blobs in 2 regions
+REGION  TOTAL  CACHED  FAILED  BYTES
+eu      2      2       0       3 MiB
+us      2      2       0       3 MiB
+4 of 4 blobs cached across 2 regions
 ";
     let printed = shell.run(&format!("preload {} {} --wait", id(1), id(2))).await.done();
     assert_eq!(printed, expected);

@@ -90,7 +90,27 @@ async fn an_encrypted_upload_goes_on_where_it_was_and_comes_back_as_it_was() {
     let part = shell.run("download safe/film.mp4 --range 70001-70008 -o -").await.done();
     assert_eq!(part, "ilmfilmf");
     let told = shell.run("download safe/film.mp4").await.failed(1);
-    assert_eq!(told, "film.mp4 is there already; name another place by --output");
+    assert_eq!(told, "film.mp4 already exists; choose another path with --output");
+}
+
+#[tokio::test]
+async fn a_download_to_a_folder_keeps_the_file_name_and_overwrites_nothing() {
+    let (control_plane, shell, _) = safe().await;
+    upload(&control_plane, &shell).await;
+    let saved = shell.file("out/other", "").with_file_name("film.mp4");
+
+    let printed = shell.run("download safe/film.mp4 -o out").await.done();
+
+    assert_eq!(printed, "downloaded safe/film.mp4 to out/film.mp4\n");
+    assert_eq!(fs::read(saved).expect("it was saved").len(), 3_200_000);
+    for (output, expected) in [
+        ("out/", "out/film.mp4 already exists;"),
+        ("new/", "the folder new/ does not exist;"),
+        ("new/a.mp4", "the folder new does not exist;"),
+    ] {
+        let error = shell.run(&format!("download safe/film.mp4 -o {output}")).await.failed(1);
+        assert!(error.starts_with(expected), "{error}");
+    }
 }
 
 #[tokio::test]
@@ -129,9 +149,12 @@ async fn who_fetches_a_file_before_walrus_has_it_is_told_so() {
         shell.run("download safe/film.mp4 -o back").await.failed(1)
     };
     let told = fetch(VersionState::Storing).await;
-    assert!(told.starts_with("safe/film.mp4 is served nowhere yet: Walrus does not"), "{told}");
+    assert!(
+        told.starts_with("safe/film.mp4 is not available yet: the file is not stored"),
+        "{told}"
+    );
     let told = fetch(VersionState::Certified).await;
-    assert!(told.starts_with("cannot fetch safe/film.mp4: "), "{told}");
+    assert!(told.starts_with("cannot download safe/film.mp4: "), "{told}");
 }
 
 #[tokio::test]
@@ -184,7 +207,7 @@ async fn who_lost_their_key_is_told_and_has_the_code() {
     assert!(told.contains("wcdn vaults recover vlt_1"), "{told}");
     assert!(!code.with_file_name("back").exists());
     let wrong = shell.pipe("AGE-SECRET-KEY-1WRONG\n", "vaults recover safe").await.failed(2);
-    assert!(wrong.starts_with("that is no recovery code"), "{wrong}");
+    assert!(wrong.starts_with("invalid recovery code"), "{wrong}");
     let code = fs::read_to_string(code).expect("it was written");
     shell.pipe(&code.to_lowercase(), "vaults recover safe -q").await.done();
     shell.run("download safe/film.mp4 -o back -q").await.done();
@@ -216,7 +239,12 @@ async fn a_vault_is_sealed_to_the_key_that_was_typed_whatever_the_control_plane_
     let sealed_to = control_plane.state().safe.sealed_to(1);
     assert!(sealed_to.contains(&key) && !sealed_to.contains(&other));
     let told = shell.run("vaults rotate safe").await.done();
-    assert!(told.starts_with("vault \"safe\" has new keys, sealed to 2 members:\n"), "{told}");
+    assert!(
+        told.starts_with(
+            "rotated the encryption keys of vault \"safe\" and shared them with 2 members:\n"
+        ),
+        "{told}"
+    );
     assert!(told.contains(&format!("\n{key}  bob\n")), "{told}");
 }
 
@@ -254,7 +282,7 @@ async fn an_invitation_brings_the_keys_along_past_the_control_plane() {
     let code = shell.run("members safe invite -q").await.done();
     let guest = Shell::of(&control_plane);
     let told = guest.run(&format!("join {code}")).await.done();
-    assert_eq!(told, "vault \"safe\" is shared with you, as viewer\n");
+    assert_eq!(told, "joined vault \"safe\" as viewer\n");
     guest.run("download safe/film.mp4 -o film -q").await.done();
     let (_, secret) = code.trim().split_once('.').expect("it has two parts");
     let asked = control_plane.state().asked.join("\n").to_lowercase();

@@ -113,7 +113,7 @@ async fn an_ignore_file_is_read_as_editors_save_it_or_rejected() {
         assert_eq!(names(&control_plane), ["a.js"], "{bytes:?}");
     }
     for (bytes, problem) in [
-        (&b"*.map\n\xe9.txt"[..], "dist/.wcdnignore: line 2 is neither UTF-8 nor UTF-16"),
+        (&b"*.map\n\xe9.txt"[..], "dist/.wcdnignore: line 2 is not valid UTF-8 or UTF-16"),
         (b"\nmaps\\a.map", "dist/.wcdnignore line 2: \"maps\\\\a.map\": write / between folders"),
         (b"[z-a]", "invalid pattern in dist/.wcdnignore line 1"),
         (b"*", "every file is excluded"),
@@ -235,8 +235,8 @@ async fn a_website_keeps_its_pages_only_if_the_command_fails_anyway() {
     control_plane.state().shelf.fate = VersionState::Storing;
     for (arguments, code, sent, message) in [
         ("--timeout 1s", 0, 3, "a page may go live before a file that it needs"),
-        ("--timeout 1s --wait", 5, 2, "1 HTML or rule file withheld"),
-        ("a.exe", 1, 2, "1 HTML or rule file withheld"),
+        ("--timeout 1s --wait", 5, 2, "1 HTML or rule file not uploaded"),
+        ("a.exe", 1, 2, "1 HTML or rule file not uploaded"),
     ] {
         let ran = shell.run(&format!("upload dist/ {arguments} --vault www -q")).await;
         assert_eq!((ran.code, names(&control_plane).len()), (Some(code), sent), "{ran:?}");
@@ -250,7 +250,7 @@ async fn a_failed_asset_withholds_the_pages_of_a_website_without_wait() {
     control_plane.state().shelf.fate = VersionState::Failed;
     let ran = shell.run("upload dist/ --vault www -q").await;
     assert_eq!((ran.code, names(&control_plane)), (Some(5), vec!["a.js".to_owned()]), "{ran:?}");
-    for message in ["www/a.js is not on Walrus", "1 HTML or rule file withheld"] {
+    for message in ["www/a.js was not stored on Walrus", "1 HTML or rule file not uploaded"] {
         assert!(ran.stderr.contains(message), "{ran:?}");
     }
 }

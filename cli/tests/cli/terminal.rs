@@ -13,7 +13,7 @@ use rustix::{
     termios::{Winsize, tcsetwinsize},
 };
 use wcdn_proto::pb::{
-    admin::v1::{BlockedId, NodeState},
+    admin::v1::{BlockedId, NodeState, VersionState},
     edge::v1::RedisOutcome,
 };
 
@@ -96,7 +96,10 @@ async fn progress_is_one_line_that_is_rewritten_and_then_gone() {
     let shell = Shell::of(&control_plane).set("NO_COLOR", "1");
     let (text, code) = shown(&shell, "barrier --wait --timeout 2s").await;
     assert_eq!(code, Some(5));
-    assert!(text.contains("\r\x1b[Kchg_1: 0 of 1 node; waiting for eu-1\r\x1b[KNODE"), "{text:?}");
+    assert!(
+        text.contains("\r\x1b[Kchg_1: applied on 0 of 1 node; waiting for eu-1\r\x1b[KNODE"),
+        "{text:?}"
+    );
 }
 
 #[tokio::test]
@@ -144,4 +147,41 @@ async fn an_export_is_escaped_on_a_terminal_and_exact_in_a_pipe() {
     let json = shell.run("export --vault photos -q --json").await.done();
     let list: serde_json::Value = serde_json::from_str(&json).expect("it prints JSON");
     assert!(json.is_ascii() && list["versions"][0]["name"] == "cat\u{202e}.png", "{json}");
+}
+
+#[tokio::test]
+async fn sizes_are_rounded_on_a_terminal_and_exact_for_scripts() {
+    let control_plane = ControlPlane::start().await;
+    control_plane.state().shelf.files = vec![file(1, "photos", "cat.png", 15_366_132)];
+    let shell = Shell::of(&control_plane);
+
+    for line in ["files", "files show fil_1", "files versions fil_1"] {
+        let (text, _) = shown(&shell, line).await;
+        assert!(text.contains(" 14.7 MiB"), "{text}");
+        assert!(shell.run(line).await.done().contains(" 15366132 B"), "{line}");
+    }
+    assert!(shown(&shell, "files -q").await.0.contains(" 15366132 B"));
+}
+
+#[tokio::test]
+async fn an_upload_summary_fits_100_columns_and_has_the_site_url() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane).set("NO_COLOR", "1");
+    shell.run("vaults create www --site -q").await.done();
+    control_plane.state().shelf.fate = VersionState::Certified;
+    shell.file("dist/index.html", "page");
+    shell.file(&format!("dist/{}.js", "a".repeat(120)), &"x".repeat(247_000));
+    for n in 0..23 {
+        shell.file(&format!("dist/img/{n}.png"), "image");
+    }
+
+    let (text, code) = shown(&shell, "upload dist/ --vault www --wait").await;
+
+    assert_eq!(code, Some(0), "{text}");
+    let lines: Vec<&str> = text.lines().filter_map(|line| line.rsplit("\x1b[K").next()).collect();
+    assert!(lines.len() < 30 && lines.iter().all(|line| line.chars().count() <= 100), "{text}");
+    assert!(text.contains("aaa.js  241 KiB  certified"), "{text}");
+    for line in ["and 5 more", "wcdn: site URL: https://eu.example/cdn/n/www/"] {
+        assert!(lines.contains(&line), "{text}");
+    }
 }

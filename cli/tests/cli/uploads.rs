@@ -76,7 +76,10 @@ async fn links_to_files_are_followed_and_links_to_folders_are_not() {
     symlink(folder, inside.with_file_name("loop")).expect("a link");
     let ran = shell.run("upload dist --vault site -q").await;
     assert_eq!(ran.code, Some(0));
-    assert_eq!(ran.stderr, "wcdn: left out: dist/loop: neither a file nor a link to one\n");
+    assert_eq!(
+        ran.stderr,
+        "wcdn: skipped dist/loop: not a regular file or a symbolic link to one\n"
+    );
     assert_eq!(names(&control_plane), ["dist/a.txt", "dist/link.txt"]);
     assert_eq!(control_plane.state().shelf.bytes["dist/link.txt"], b"real");
 }
@@ -109,7 +112,7 @@ async fn the_same_command_goes_on_after_somebody_had_no_patience() {
     }
     running.interrupt();
     let ran = running.end().await;
-    let told = "wcdn: interrupted; the same command goes on where it was\n";
+    let told = "wcdn: interrupted; run the same command again to resume\n";
     assert_eq!((ran.code, ran.stdout.as_str(), ran.stderr.as_str()), (Some(130), "", told));
     shell.run("upload film.mp4 --vault photos -q").await.done();
     assert_eq!(offsets(&control_plane), [0, 1 << 20]);
@@ -134,7 +137,7 @@ async fn what_a_program_writes_is_a_file_once_it_has_a_name() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     let told = shell.pipe("dump", "upload - --vault backups").await.failed(2);
-    assert_eq!(told, "standard input has no name; give it one by --name");
+    assert_eq!(told, "uploading standard input requires a file name; set one with --name");
     let told = shell.pipe("", "upload - --vault backups --name db.sql").await.failed(2);
     assert!(told.starts_with("standard input is empty: "), "{told}");
     shell.pipe("dump", "upload - --vault backups --name db.sql -q").await.done();
@@ -151,14 +154,14 @@ async fn what_cannot_be_sent_is_told_before_anything_is() {
     std::fs::create_dir(shell.file("c", "c").with_file_name("empty")).expect("a folder");
     for (line, expected) in [
         ("upload gone --vault v", "cannot read gone: No such file or directory (os error 2)"),
-        ("upload empty --vault v", "there is no file in what was named"),
+        ("upload empty --vault v", "no files found in the given paths"),
         (
             "upload a/x b/x --vault v",
-            "a/x and b/x would both be \"x\"; send them apart, with another --prefix",
+            "a/x and b/x would both be named \"x\"; upload them separately, each with its own --prefix",
         ),
         (
             "upload a b --vault v --name c",
-            "--name is for one file, not for several or a folder; see --prefix",
+            "--name applies only to a single file; for several files or a folder, use --prefix",
         ),
     ] {
         assert_eq!(shell.run(line).await.failed(2), expected, "{line}");
@@ -174,13 +177,34 @@ async fn a_file_that_is_refused_does_not_keep_others_away() {
     let ran = shell.run("upload a.exe b.txt --vault v --json -q").await;
     assert_eq!(ran.code, Some(1));
     let told: Vec<&str> = ran.stderr.lines().collect();
-    assert!(told[0].starts_with("wcdn: a.exe: the upload failed at "), "{told:?}");
+    assert!(
+        told[0].starts_with("wcdn: a.exe: MEDIA_TYPE_REFUSED (FAILED_PRECONDITION); "),
+        "{told:?}"
+    );
     assert_eq!(told[1..], ["wcdn: 1 of 2 files were not uploaded"]);
     let printed: serde_json::Value = serde_json::from_str(&ran.stdout).expect("it prints JSON");
     assert_eq!(
         (&printed["files"][0]["name"], &printed["failed"][0]["name"]),
         (&json!("b.txt"), &json!("a.exe"))
     );
+}
+
+#[tokio::test]
+async fn progress_shows_the_total_size_and_omits_an_unknown_one() {
+    for (source, expected) in [("film.mp4", " of 3.1 MiB"), ("empty", "uploaded 0 of 1 file")] {
+        let control_plane = ControlPlane::start().await;
+        let shell = Shell::of(&control_plane);
+        film(&shell);
+        shell.file("empty", "");
+        control_plane.state().shelf.holds_uploads = true;
+
+        let mut running = shell.start(&format!("upload {source} --vault photos"));
+
+        let line = running.error_line().await;
+        assert!(line.starts_with("uploaded 0 of 1 file") && line.ends_with(expected), "{line}");
+        running.interrupt();
+        running.end().await;
+    }
 }
 
 #[tokio::test]
@@ -204,7 +228,7 @@ async fn a_file_that_walrus_never_gets_is_named_and_exits_with_5() {
     control_plane.state().shelf.fate = VersionState::Failed;
     let ran = shell.run("upload cat.png --vault photos --wait -q").await;
     assert_eq!(ran.code, Some(5));
-    let expected = "wcdn: photos/cat.png is not on Walrus: the wallet is empty; to try again, run: \
+    let expected = "wcdn: photos/cat.png was not stored on Walrus: the wallet is empty; to try again, run: \
                     wcdn files retry photos/cat.png\n";
     assert_eq!(ran.stderr, expected);
     assert!(ran.stdout.starts_with("photos/cat.png  3 B  failed "), "{}", ran.stdout);

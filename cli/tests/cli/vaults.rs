@@ -32,15 +32,15 @@ async fn a_vault_is_made_as_it_was_said() {
     });
     assert_eq!(shell.run("vaults show site --json").await.json(), expected);
     let told = shell.run("vaults show photos").await.done();
-    assert!(told.contains("\nbytes           3 MiB of 50 GiB at most\n"), "{told}");
-    assert!(told.contains("\nepochs          10\n"), "{told}");
+    assert!(told.contains("\nsize            3 MiB (quota: 50 GiB)\n"), "{told}");
+    assert!(told.contains("\nstorage epochs  10\n"), "{told}");
 }
 
 #[tokio::test]
 async fn vaults_are_listed_page_by_page() {
     let (control_plane, shell) = control_plane().await;
     let expected = "\
-NAME    OWNER  FILES  BYTES  ID     ACCESS  TAGS
+NAME    OWNER  FILES  SIZE   ID     ACCESS  TAGS
 photos  shop   2      3 MiB  vlt_1  public
 site    ci     2      3 MiB  vlt_2  public  web
 ";
@@ -51,7 +51,7 @@ site    ci     2      3 MiB  vlt_2  public  web
     assert!(asked.ends_with("query: \"O\", owner: \"shop\", tag: \"new\" }"), "{asked}");
     control_plane.state().vaults.clear();
     let told = shell.run("vaults").await.done();
-    assert_eq!(told, "there is no such vault that this key may touch\n");
+    assert_eq!(told, "no matching vaults are visible to this API key\n");
 }
 
 #[tokio::test]
@@ -72,12 +72,12 @@ async fn who_gets_files_by_name_is_said_and_waited_for() {
     control_plane.tell(vec![applied("eu-west-1", 4_210, RedisOutcome::None)]);
     let line = "vaults update site --access key --max-age 5m --site --wait";
     let told = shell.run(line).await.done();
-    for line in ["access by name  key", "max age         5m", "website         yes"] {
+    for line in ["access          key", "max age         5m", "website         yes"] {
         assert!(told.contains(&format!("\n{line}\n")), "{told}");
     }
-    let committed = "\nchange of where names lead is committed at 1:42 as chg_1\nNODE ";
+    let committed = "\nnamed URL update committed (change chg_1, log position 1:42)\nNODE ";
     assert!(told.contains(committed), "{told}");
-    assert!(told.ends_with("\n1 of 1 node in 4.3 ms\n"), "{told}");
+    assert!(told.ends_with("\napplied on 1 of 1 node in 4.3 ms\n"), "{told}");
     let printed = shell.run("vaults update site --site=false --json").await.json();
     assert_eq!((&printed["maxAge"], &printed["site"]), (&json!(300), &json!(false)));
     let printed = shell.run("vaults update site --access private --json").await.json();
@@ -97,14 +97,14 @@ async fn a_vault_with_files_goes_only_if_they_are_to_go_too() {
     assert!(told.contains("there are 2 files in it"), "{told}");
     let told = shell.run("vaults rm photos --files").await.done();
     let expected = "\
-vault \"photos\" is deleted, with 2 files in it
-deletion of files is committed at 1:42 as chg_1
+deleted vault \"photos\" and its 2 files
+file deletion committed (change chg_1, log position 1:42)
 ";
     assert_eq!(told, expected);
     let told = shell.run("vaults empty site --json").await.json();
     assert_eq!((&told["files"], &told["changes"][0]["id"]), (&json!(2), &json!("chg_1")));
     let told = shell.run("vaults rm site").await.done();
-    assert_eq!(told, "vault \"site\" is deleted, with 0 files in it\n");
+    assert_eq!(told, "deleted vault \"site\" and its 0 files\n");
     assert!(control_plane.state().vaults.is_empty());
     shell.run("vaults show site").await.failed(1);
 }
@@ -127,7 +127,7 @@ async fn whoever_is_added_again_stays_what_they_are() {
 async fn reserved_names_are_listed_across_pages_and_released() {
     let (control_plane, shell) = control_plane().await;
     let expected = "\
-NAME   OWNER  VAULT  SINCE
+NAME   OWNER  VAULT  RESERVED AT
 old    shop   vlt_1  2026-11-25T12:00:00.250Z
 older  shop   vlt_1  2026-11-25T12:00:00.250Z
 ";

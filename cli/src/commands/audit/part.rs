@@ -30,12 +30,15 @@ impl Part {
         let file = options.open(&path).map_err(|error| cannot("create", &path, &error))?;
         file.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => {
-                let taken = io::Error::new(io::ErrorKind::ResourceBusy, "another export writes it");
+                let taken = io::Error::new(
+                    io::ErrorKind::ResourceBusy,
+                    "another export is writing to this file",
+                );
                 cannot("create", &path, &taken)
             }
             TryLockError::Error(error) => cannot("lock", &path, &error),
         })?;
-        file.set_len(0).map_err(|error| cannot("empty", &path, &error))?;
+        file.set_len(0).map_err(|error| cannot("truncate", &path, &error))?;
         Ok(Self { file, path, to })
     }
 
@@ -52,7 +55,7 @@ fn is_free(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Ok(_) => {
             let told = format!(
-                "{} is there already, and no export replaces one; name another file",
+                "{} already exists, and an export never overwrites a file; choose another path with --output",
                 path.display()
             );
             Err(io::Error::new(io::ErrorKind::AlreadyExists, told))
@@ -79,7 +82,10 @@ mod tests {
         let mut broken = Part::open(to.clone()).unwrap();
         broken.file.write_all(b"the beginning of a long file").unwrap();
         let busy = Part::open(to.clone()).unwrap_err();
-        assert!(busy.to_string().contains("audit.jsonl.part: another export writes it"), "{busy}");
+        assert!(
+            busy.to_string().contains("audit.jsonl.part: another export is writing to this file"),
+            "{busy}"
+        );
         drop(broken);
         assert!(!to.exists());
         let mut whole = Part::open(to.clone()).unwrap();
@@ -88,7 +94,7 @@ mod tests {
         assert_eq!(fs::read(&to).unwrap(), b"whole");
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
         let taken = Part::open(to.clone()).unwrap_err();
-        assert!(taken.to_string().contains("is there already"), "{taken}");
+        assert!(taken.to_string().contains("already exists"), "{taken}");
         assert_eq!(fs::read(&to).unwrap(), b"whole");
     }
 }

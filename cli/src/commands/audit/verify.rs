@@ -83,24 +83,26 @@ pub(in crate::commands) fn run(
 
 fn tell(output: &Output, document: &Document) -> io::Result<()> {
     let Document { first, last, hash, signed_at, forgotten, issuer_key, is_key_given } = document;
-    output.line(&format!("whole: entries {first} to {last}, none changed, removed or moved"))?;
-    output.line(&format!("the end: {last}:{hash}"))?;
+    let [verified, end] = output.wording(["verified", "last entry"], ["whole", "the end"]);
+    output
+        .line(&format!("{verified}: entries {first} to {last}, none changed, removed or moved"))?;
+    output.line(&format!("{end}: {last}:{hash}"))?;
     let signed_at = signed_at.as_deref().unwrap_or(NOTHING);
     output.line(&format!("signed at: {signed_at}"))?;
     if !is_key_given {
         output.remark(&format!(
-            "signed by {issuer_key}: compare it with what `wcdn-control-plane issuer-key` prints, or give \
-             that by --issuer-key"
+            "the log is signed with key {issuer_key}; compare that key with the output of `wcdn-control-plane \
+             issuer-key`, or pass the expected key with --issuer-key"
         ))?;
     }
     if forgotten.is_none() {
         output.remark(
-            "the head is one of a former version: it does not say where the log begins, so entries that are \
-             missing at the beginning do not show",
+            "an older version exported this log without recording its first entry, so entries missing from \
+             the start cannot be detected",
         )?;
     }
     if *first > 1 {
-        output.remark(&format!("what came before entry {first} is not in this file"))?;
+        output.remark(&format!("entries before entry {first} are not in this file"))?;
     }
     Ok(())
 }

@@ -117,9 +117,9 @@ impl Import {
             let answer = self.surely(client, piece, lenient).await;
             let answer = answer.map_err(|failure| failure.partly(sent, of))?;
             sent += ids;
-            progress.changed(&format!("{sent} of {} sent", text::count(of as u64, "id")));
+            progress.changed(&format!("{sent} of {} sent", text::count(of as u64, "ID")));
             for line in &answer.damaged_lines {
-                complain(&text::plain(&format!("left out: {} ({})", line.text, line.problem)));
+                complain(&text::plain(&format!("skipped: {} ({})", line.text, line.problem)));
             }
             done.changes.extend(answer.changes);
             done.blocked += answer.blocked;
@@ -160,26 +160,26 @@ impl Import {
         }
         output.remark(&self.summary(done))?;
         if self.list.damaged > 0 {
-            complain(&format!("left out: {}", Listed(&self.list)));
+            complain(&format!("skipped: {}", Listed(&self.list)));
         }
         Ok(())
     }
 
     fn summary(&self, done: &Done) -> String {
-        let verb = if self.dry_run { "would be withheld" } else { "are withheld by this" };
-        let mut said = format!("{} {verb}, {} are already", done.blocked, done.already);
+        let verb = if self.dry_run { "would be blocked" } else { "newly blocked" };
+        let mut said = format!("{} {verb}, {} already blocked", done.blocked, done.already);
         let NotServed { ipfs, ipns, hashed } = self.list.not_served;
         let others: Vec<String> =
-            [(ipfs, "in folders of IPFS"), (ipns, "of IPNS"), (hashed, "hashed")]
+            [(ipfs, "inside IPFS folders"), (ipns, "IPNS"), (hashed, "hashed")]
                 .iter()
                 .filter(|(count, _)| *count > 0)
                 .map(|(count, kind)| format!("{count} {kind}"))
                 .collect();
         if !others.is_empty() {
-            said = format!("{said}; not served here: {}", others.join(", "));
+            said = format!("{said}; skipped unsupported entries: {}", others.join(", "));
         }
         if self.list.damaged > 0 {
-            said = format!("{said}; {} left out", text::count(self.list.damaged, "damaged line"));
+            said = format!("{said}; {} skipped", text::count(self.list.damaged, "invalid line"));
         }
         said
     }

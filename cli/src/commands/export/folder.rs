@@ -58,7 +58,10 @@ impl Folder {
         let mut place = self.place(file)?;
         let mut there = digest_of(&place).await?;
         if there.is_some_and(|there| !self.record.has(there)) {
-            place = self.aside(file, "a file that was not fetched has its name")?;
+            place = self.aside(
+                file,
+                "a local file with that name already exists and was not written by an export",
+            )?;
             there = digest_of(&place).await?;
         }
         if there.is_none() || there != self.record.digest(file) {
@@ -86,7 +89,7 @@ impl Folder {
 
     fn aside(&self, file: &admin::File, problem: &str) -> io::Result<PathBuf> {
         let aside = Path::new(ASIDE).join(&file.id);
-        complain(&format!("{} lies in {}: {problem}", file.name, aside.display()));
+        complain(&format!("saved {} as {}: {problem}", file.name, aside.display()));
         fs::create_dir_all(self.path.join(ASIDE))?;
         Ok(self.path.join(aside))
     }
@@ -96,16 +99,19 @@ impl Folder {
         // Whatever a control plane says, nothing is written beside the folder.
         let is_inside = Path::new(name).components().all(|it| matches!(it, Component::Normal(_)));
         if !is_inside || name.starts_with(OURS) {
-            return Err("its name has a meaning of its own here".to_owned());
+            return Err("the file name is reserved or points outside the export folder".to_owned());
         }
         fs::create_dir_all(place.parent().unwrap_or(place)).map_err(|error| error.to_string())?;
         match fs::symlink_metadata(place) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error.to_string()),
-            Ok(about) if !about.is_file() => Err("a folder has its name, or a link".to_owned()),
-            Ok(about) if self.seen.contains(&(about.dev(), about.ino())) => {
-                Err("the file system takes its name for that of another file".to_owned())
+            Ok(about) if !about.is_file() => {
+                Err("a folder or symbolic link with that name already exists".to_owned())
             }
+            Ok(about) if self.seen.contains(&(about.dev(), about.ino())) => Err(
+                "this file system treats the name as identical to that of another exported file"
+                    .to_owned(),
+            ),
             Ok(_) => Ok(()),
         }
     }

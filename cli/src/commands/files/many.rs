@@ -18,7 +18,7 @@ use crate::{
     text::count,
 };
 
-const WHAT: &str = "the change of files";
+const WHAT: &str = "the file update";
 
 /// What became of each.
 #[derive(Debug, Serialize)]
@@ -43,11 +43,11 @@ pub(super) async fn trash(
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.trash_files(request).await;
     let done = client.call(WHAT, TrashFilesRequest { files }, rpc).await?;
-    let what = "in the trash; `wcdn files restore` takes them out";
+    let what = "moved to the trash; to undo, run `wcdn files restore`";
     let show = |change: Option<&Change>| told(output, &done.results, what, change);
     let outcome = moved::tell(client, output, done.change, wait, show).await?;
     complain_of(&done.results);
-    all(&done.results, "files were not put into the trash").map(|_done| outcome)
+    all(&done.results, "files could not be moved to the trash").map(|_done| outcome)
 }
 
 pub(super) async fn restore(
@@ -61,7 +61,7 @@ pub(super) async fn restore(
     let show = |change: Option<&Change>| told(output, &done.results, "restored", change);
     let outcome = moved::tell(client, output, done.change, wait, show).await?;
     complain_of(&done.results);
-    all(&done.results, "files were not restored").map(|_done| outcome)
+    all(&done.results, "files could not be restored").map(|_done| outcome)
 }
 
 pub(super) async fn remove(
@@ -73,8 +73,8 @@ pub(super) async fn remove(
 ) -> Result<Outcome, Failure> {
     if !yes {
         let some = count(files.len() as u64, "file");
-        let question = format!("This deletes {some} with all versions, for good.");
-        confirm(&question, "nothing was deleted")?;
+        let question = format!("This permanently deletes {some}, including all versions.");
+        confirm(&question, "cancelled; nothing was deleted")?;
     }
     let rpc = async |admin: &mut Admin, request| admin.files.delete_files(request).await;
     let done = client.call(WHAT, DeleteFilesRequest { files }, rpc).await?;
@@ -88,7 +88,7 @@ pub(super) async fn remove(
         Some(change) if !is_printed => receipt::committed(client, output, change, wait).await?,
         _ => Outcome::Done,
     };
-    all(&done.results, "files were not deleted").map(|_done| outcome)
+    all(&done.results, "files could not be deleted").map(|_done| outcome)
 }
 
 /// Tells what was done.

@@ -6,10 +6,7 @@ use std::{
 };
 
 use serde::Serialize;
-use wcdn_proto::{
-    ByteSize,
-    pb::admin::v1::{Change, File, Version, VersionState},
-};
+use wcdn_proto::pb::admin::v1::{Change, File, Version, VersionState};
 
 use super::signed::BLOB_URLS;
 use crate::{
@@ -90,13 +87,13 @@ pub(super) fn list(output: &Output, files: Vec<File>, has_more: bool) -> io::Res
         output.document(&ListDocument { files })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["FILE", "SIZE", "STATE", "CHANGED", "ID", "BLOB", "PROBLEM"]);
+    let mut table = Table::new(["FILE", "SIZE", "STATE", "MODIFIED", "ID", "BLOB ID", "ERROR"]);
     for file in &files {
         let version = file.current.clone().unwrap_or_default();
         let changed = text::time(file.changed_at_ms);
         table.row([
             path(file).into(),
-            size(&version).into(),
+            output.size(version.size).into(),
             state(&version),
             changed.as_deref().unwrap_or(NOTHING).into(),
             (&file.id).into(),
@@ -106,9 +103,9 @@ pub(super) fn list(output: &Output, files: Vec<File>, has_more: bool) -> io::Res
     }
     output.table(&table)?;
     if files.is_empty() {
-        output.remark("there is no such file that this key may touch")?;
+        output.remark("no matching files are visible to this API key")?;
     } else if has_more {
-        output.remark("there are more")?;
+        output.remark("more files match; raise --limit to list them")?;
     }
     Ok(Outcome::Done)
 }
@@ -125,13 +122,14 @@ pub(super) fn versions(
         return Ok(Outcome::Done);
     }
     let current = file.current.as_ref().map(|current| current.number);
-    let mut table = Table::new(["VERSION", "SIZE", "STATE", "UPLOADED", "BY", "BLOB", "PROBLEM"]);
+    let mut table =
+        Table::new(["VERSION", "SIZE", "STATE", "UPLOADED", "UPLOADED BY", "BLOB ID", "ERROR"]);
     for version in versions {
         let mark = if current == Some(version.number) { " (current)" } else { "" };
         let uploaded = text::time(version.created_at_ms);
         table.row([
             format!("{}{mark}", version.number).into(),
-            size(&version).into(),
+            output.size(version.size).into(),
             state(&version),
             uploaded.as_deref().unwrap_or(NOTHING).into(),
             (&version.created_by).into(),
@@ -168,7 +166,7 @@ fn lines(output: &Output, file: &FileDocument, signed: Option<&str>) -> io::Resu
     let metadata = file.metadata.iter().map(|(name, value)| format!("{name}={value}"));
     let metadata: Vec<String> = metadata.collect();
     let ends = match version.end_epoch {
-        Some(epoch) => format!("at epoch {epoch}, about {}", time(&version.ends_at)),
+        Some(epoch) => format!("at Walrus epoch {epoch}, about {}", time(&version.ends_at)),
         None => String::new(),
     };
     let cost = match version.cost_frost {
@@ -178,32 +176,32 @@ fn lines(output: &Output, file: &FileDocument, signed: Option<&str>) -> io::Resu
     for (what, value) in [
         ("id", file.id.clone()),
         ("file", format!("{}/{}", file.vault, file.name)),
-        ("by name", file.urls_by_name.values().next().cloned().unwrap_or_default()),
+        ("named URL", file.urls_by_name.values().next().cloned().unwrap_or_default()),
         ("tags", file.tags.join(", ")),
         ("metadata", metadata.join(", ")),
         ("version", format!("{} of {}", version.version, file.versions)),
-        ("blob", version.blob_id.clone().unwrap_or_default()),
+        ("blob ID", version.blob_id.clone().unwrap_or_default()),
         ("state", version.status.to_owned()),
-        ("problem", version.problem.clone().unwrap_or_default()),
-        ("tried again", time(&version.next_try_at)),
-        ("needs you", if version.needs_operator { "yes" } else { "" }.to_owned()),
-        ("size", ByteSize::new(version.size).to_string()),
-        ("type", version.content_type.clone()),
+        ("error", version.problem.clone().unwrap_or_default()),
+        ("next retry", time(&version.next_try_at)),
+        ("needs operator", if version.needs_operator { "yes" } else { "" }.to_owned()),
+        ("size", output.size(version.size)),
+        ("content type", version.content_type.clone()),
         ("served in", served),
-        ("ends", ends),
+        ("expires", ends),
         ("cost", cost),
         ("uploaded", time(&version.uploaded_at)),
         ("uploaded by", version.uploaded_by.clone()),
-        ("in the trash", time(&file.trashed_at)),
+        ("trashed", time(&file.trashed_at)),
     ] {
-        if let Some(signed) = signed.filter(|_| what == "by name") {
+        if let Some(signed) = signed.filter(|_| what == "named URL") {
             output.line(&text::plain(&format!("{:<15} {signed}", "signed URL")))?;
         }
         let value = if value.is_empty() { NOTHING } else { &value };
         output.line(&text::plain(&format!("{what:<15} {value}")))?;
     }
     if signed.is_some() && !version.urls.is_empty() {
-        output.line(&format!("{:<15} {BLOB_URLS}", "blob-ID URLs"))?;
+        output.line(&format!("{:<15} {BLOB_URLS}", "blob URLs"))?;
     }
     for (region, url) in &version.urls {
         output.line(&text::plain(&format!("{region:<15} {url}")))?;
@@ -234,10 +232,6 @@ pub(in crate::commands) fn url_by_name(file: &File) -> &str {
 /// That of the first region.
 pub(super) fn first(urls: &HashMap<String, String>) -> Option<&str> {
     urls.iter().min_by_key(|(region, _)| *region).map(|(_, url)| url.as_str())
-}
-
-pub(in crate::commands) fn size(version: &Version) -> String {
-    ByteSize::new(version.size).to_string()
 }
 
 /// How far it is, in colour.

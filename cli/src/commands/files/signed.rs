@@ -11,7 +11,7 @@ use crate::{
 
 /// The label of blob-ID URLs.
 pub(in crate::commands) const BLOB_URLS: &str =
-    "public and permanent: anyone who has one can download the file, and it cannot be revoked";
+    "public and permanent: anyone can use them, and they cannot be revoked";
 
 pub(in crate::commands) async fn vault(client: &mut Client, vault: &str) -> Result<Vault, Failure> {
     const WHAT: &str = "the vault";
@@ -40,16 +40,12 @@ pub(in crate::commands) async fn offer(client: &mut Client, files: &[File]) -> S
         let (vault, path) = (file.vault.clone(), file.name.clone());
         let request = CreateLinkRequest { vault, path, ..CreateLinkRequest::default() };
         let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
-        if let Ok(link) = client.call("the link", request, rpc).await {
+        if let Ok(link) = client.call("the signed URL", request, rpc).await {
             let until = text::time(link.until_ms).unwrap_or_default();
             return format!("{} (expires {until})", first(&link.urls).unwrap_or(&link.path));
         }
     }
     let example = files.first().map(path).unwrap_or_default();
-    let others = if files.len() > 1 {
-        "; a folder, written with / at its end, covers all its files"
-    } else {
-        ""
-    };
+    let others = if files.len() > 1 { "; to sign a whole folder, end its path with /" } else { "" };
     format!("run `wcdn link {}`{others}", text::quoted(&example))
 }

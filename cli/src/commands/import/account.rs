@@ -4,12 +4,9 @@ use std::{io, time::Duration};
 
 use serde::Serialize;
 use tokio::time::sleep;
-use wcdn_proto::{
-    ByteSize,
-    pb::admin::v1::{
-        BeginImportRequest, GetImportRequest, Import, ImportCount, ImportFile, ImportOutcome,
-        ImportState, ListImportFilesRequest, StopImportRequest,
-    },
+use wcdn_proto::pb::admin::v1::{
+    BeginImportRequest, GetImportRequest, Import, ImportCount, ImportFile, ImportOutcome,
+    ImportState, ListImportFilesRequest, StopImportRequest,
 };
 
 use crate::{
@@ -82,7 +79,9 @@ pub(super) async fn import(
     let begun = client.call(WHAT, question, rpc).await?;
     let mut import = client.present(WHAT, begun.import, "no import")?;
     if dry_run && !import.dry_run {
-        complain("an import of this account goes on already; this tells how far that is");
+        complain(
+            "an import of this account is already running; showing its progress instead of a dry run",
+        );
     }
     let progress = Progress::new(output.is_quiet());
     let is_interrupted = tokio::select! {
@@ -93,7 +92,8 @@ pub(super) async fn import(
     if is_interrupted {
         let id = &import.id;
         complain(&format!(
-            "{id} goes on; the same command follows it, and it is ended by: wcdn import stop {id}"
+            "import {id} continues in the background; run the same command to follow it, or stop it with: \
+             wcdn import stop {id}"
         ));
         return Ok(Outcome::Interrupted);
     }
@@ -141,7 +141,7 @@ fn line(import: &Import) -> String {
         _ => format!("{done} of {}", count(done + files(import.left), "file")),
     };
     let failed = if failed > 0 { format!(", {failed} failed") } else { String::new() };
-    let waits = if import.problem.is_empty() { "" } else { "; it waits: " };
+    let waits = if import.problem.is_empty() { "" } else { "; waiting: " };
     format!("{}: {standing}{failed}{waits}{}", import.id, import.problem)
 }
 
@@ -155,12 +155,14 @@ async fn report(client: &mut Client, output: &Output, import: &Import) -> Result
             let counts = [import.linked, import.copied, import.known, import.failed];
             let of = counts.iter().flatten().map(|count| count.files).sum::<u64>();
             let number = |count| usize::try_from(count).unwrap_or(usize::MAX);
-            let what = "files did not come";
+            let what = "files could not be imported";
             Err(Failure::NotAll { failed: number(failed), of: number(of), what })
         }
-        ImportState::Stopped => Err(Failure::Declined { told: "somebody stopped it".to_owned() }),
+        ImportState::Stopped => {
+            Err(Failure::Declined { told: "the import was stopped before it finished".to_owned() })
+        }
         _ => {
-            let told = format!("{}; the same command goes on where it was", import.problem);
+            let told = format!("{}; run the same command again to resume", import.problem);
             Err(Failure::Declined { told })
         }
     }
@@ -193,25 +195,31 @@ fn print(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Resul
         return output.document(&Document { import: import.into(), failures });
     }
     let words = match import.dry_run {
-        true => ["Walrus has: would be linked", "only there: would be copied", "would not come"],
-        false => ["linked: Walrus had them", "copied", "did not come"],
+        true => output.wording(
+            ["would be linked (already on Walrus)", "would be copied", "would fail"],
+            ["Walrus has: would be linked", "only there: would be copied", "would not come"],
+        ),
+        false => output.wording(
+            ["linked (already on Walrus)", "copied", "failed"],
+            ["linked: Walrus had them", "copied", "did not come"],
+        ),
     };
-    let mut table = Table::new(["FILES", "SIZE", "WHAT"]);
+    let mut table = Table::new(["FILES", "SIZE", "RESULT"]);
     for (counted, what) in [
         (import.linked, words[0]),
         (import.copied, words[1]),
-        (import.known, "came before"),
+        (import.known, output.wording("already imported", "came before")),
         (import.failed, words[2]),
-        (import.left, "left"),
+        (import.left, output.wording("remaining", "left")),
     ] {
         let ImportCount { files, bytes } = counted.unwrap_or_default();
         if files > 0 {
-            let size = ByteSize::new(bytes).to_string();
+            let size = output.size(bytes);
             table.row([files.to_string().into(), size.into(), what.into()]);
         }
     }
     output.table(&table)?;
-    let mut table = Table::new(["FILE", "ID", "PROBLEM"]);
+    let mut table = Table::new(["FILE", "ID", "ERROR"]);
     for file in failures {
         let path = format!("{}/{}", file.vault, file.name);
         table.row([path.into(), (&file.remote_id).into(), (&file.problem).into()]);

@@ -83,7 +83,7 @@ impl Listed {
         if !damaged.is_empty() {
             let told = told(&damaged);
             match args.lenient {
-                true => complain(&format!("left out: {told}")),
+                true => complain(&format!("skipped: {told}")),
                 false => return Err(InvalidList::Rows { wrong: damaged.len(), told }),
             }
         }
@@ -107,13 +107,17 @@ impl Listed {
             let sent = results.len();
             let answer = self.send(client, rows).await.inspect_err(|_| progress.clear());
             results.extend(answer.map_err(|failure| failure.partly(sent, of))?.results);
-            progress.changed(&format!("{} of {}", results.len(), count(of as u64, "file")));
+            progress.changed(&format!(
+                "processed {} of {}",
+                results.len(),
+                count(of as u64, "file")
+            ));
         }
         progress.clear();
         self.print(output, &results)?;
         match results.iter().filter(|result| !result.reason.is_empty()).count() {
             0 => Ok(Outcome::Done),
-            failed => Err(Failure::NotAll { failed, of, what: "files are none here" }),
+            failed => Err(Failure::NotAll { failed, of, what: "files could not be imported" }),
         }
     }
 
@@ -167,19 +171,15 @@ impl Listed {
         }
         if let Some(cost) = cost {
             complain(&format!(
-                "{} renews its files: blobs that are deletable, expire soon or have no known end are stored again after the \
-                 import, for about {}",
+                "vault {} has renewal enabled: imported blobs that are deletable, expire soon or have no \
+                 known expiry will be stored again, which costs about {}",
                 self.args.vault,
                 wal(cost)
             ));
         }
-        let would = match done.len() {
-            _ if self.args.dry_run => "would be",
-            1 => "is",
-            _ => "are",
-        };
+        let would = if self.args.dry_run { "would be imported" } else { "imported" };
         output.remark(&format!(
-            "{} {would} in {}",
+            "{} {would} into {}",
             count(done.len() as u64, "file"),
             self.args.vault
         ))

@@ -66,7 +66,7 @@ pub(super) fn read(text: &str) -> List {
             Ok(row) => list.rows.push(row),
             Err(problem) => {
                 let problem = match at == 0 && !mentions_id(&record) {
-                    true => "there is no blob ID; if this is a header or a title, add the header name,id"
+                    true => "no blob ID found; if this line is a header or a title, add the header row name,id"
                         .to_owned(),
                     false => problem.to_string(),
                 };

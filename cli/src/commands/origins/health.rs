@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use wcdn_proto::{
-    ByteSize, OriginName,
+    OriginName,
     pb::admin::v1::{
         GetOriginHealthRequest, GetOriginHealthResponse, OriginHealth, OriginKind, OriginState,
         ProbeOriginsRequest, ProbeOriginsResponse,
@@ -24,7 +24,7 @@ use crate::{
     text::{self, NOTHING},
 };
 
-const WHAT: &str = "the health of origins";
+const WHAT: &str = "origin health";
 
 /// An hour of the strip as one character.
 const HOUR: usize = 4;
@@ -81,7 +81,7 @@ pub(super) async fn probe(
     output: &Output,
     names: &[OriginName],
 ) -> Result<Outcome, Failure> {
-    const WHAT: &str = "the probe of origins";
+    const WHAT: &str = "the origin probe";
     let names = names.iter().map(ToString::to_string).collect();
     let question = ProbeOriginsRequest { names, ..ProbeOriginsRequest::default() };
     let rpc = async |admin: &mut Admin, request| admin.probe_origins(request).await;
@@ -104,7 +104,7 @@ pub(super) async fn probe(
         }
     }
     if !output.is_json() {
-        output.remark(&format!("{good} of {} as they should", text::count(all, "answer")))?;
+        output.remark(&format!("{good} of {} succeeded", text::count(all, "probe")))?;
     }
     Ok(Outcome::Done)
 }
@@ -118,8 +118,9 @@ async fn ask(
 }
 
 fn table(origins: &[OriginHealth]) -> Table<9> {
-    let mut table =
-        Table::new(["NAME", "KIND", "STATE", "SCORE", "P50", "OK", "24 HOURS", "URL", "REASON"]);
+    let mut table = Table::new([
+        "NAME", "KIND", "STATE", "SCORE", "P50", "SUCCESS", "24 HOURS", "URL", "REASON",
+    ]);
     for health in origins {
         let Some(origin) = &health.origin else { continue };
         let known = |text: String| if health.probed_at_ms > 0 { text } else { NOTHING.to_owned() };
@@ -164,7 +165,8 @@ fn summary(told: &GetOriginHealthResponse) -> String {
         count => format!(", {count} ejected"),
     };
     let revision = match told.revision {
-        0 => "none were set: these are of the control plane's configuration".to_owned(),
+        0 => "no origin pool is set; showing the origins in the control plane's configuration"
+            .to_owned(),
         revision => format!("revision {revision}"),
     };
     format!("{healthy} of {all} healthy{ejected}; {revision}")
@@ -195,13 +197,13 @@ fn one(output: &Output, health: &OriginHealth) -> Result<(), Failure> {
     )))?;
     output.line(&strip::draw(&health.strip, 1))?;
     output.table(&probes(health))?;
-    output.table(&regions(health))?;
+    output.table(&regions(output, health))?;
     output.table(&changes(health))?;
     Ok(())
 }
 
 fn probes(health: &OriginHealth) -> Table<5> {
-    let mut table = Table::new(["AT", "ASKED", "RESULT", "TOOK", "REASON"]);
+    let mut table = Table::new(["TIME", "PROBE", "RESULT", "DURATION", "REASON"]);
     for probe in &health.probes {
         let tone = match probe.result.as_str() {
             "ok" => Tone::Good,
@@ -220,7 +222,7 @@ fn probes(health: &OriginHealth) -> Table<5> {
     table
 }
 
-fn regions(health: &OriginHealth) -> Table<6> {
+fn regions(output: &Output, health: &OriginHealth) -> Table<6> {
     let mut table = Table::new(["REGION", "REQUESTS", "P50", "P95", "BYTES", "FAILED"]);
     for region in &health.regions {
         let traffic = region.traffic.clone().unwrap_or_default();
@@ -229,9 +231,9 @@ fn regions(health: &OriginHealth) -> Table<6> {
             ("timed out", traffic.timed_out),
             ("error", traffic.refused),
             ("throttled", traffic.throttled),
-            ("broke off", traffic.broken),
+            (output.wording("interrupted", "broke off"), traffic.broken),
             ("too slow", traffic.slow),
-            ("lied", traffic.lies),
+            (output.wording("corrupt", "lied"), traffic.lies),
         ];
         let failed = kinds.iter().filter(|(_, count)| *count > 0);
         let failed: Vec<_> = failed.map(|(kind, count)| format!("{count} {kind}")).collect();
@@ -244,7 +246,7 @@ fn regions(health: &OriginHealth) -> Table<6> {
             traffic.requests.to_string().into(),
             ms(region.head_p50_ms).into(),
             ms(region.head_p95_ms).into(),
-            ByteSize::new(traffic.bytes).to_string().into(),
+            output.size(traffic.bytes).into(),
             failed.join(", ").into(),
         ]);
     }
@@ -252,7 +254,7 @@ fn regions(health: &OriginHealth) -> Table<6> {
 }
 
 fn changes(health: &OriginHealth) -> Table<3> {
-    let mut table = Table::new(["CHANGED AT", "TO", "WHY"]);
+    let mut table = Table::new(["CHANGED AT", "NEW STATE", "REASON"]);
     for change in &health.changes {
         let at = text::time(change.at_ms);
         table.row([

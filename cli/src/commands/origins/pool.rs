@@ -24,7 +24,7 @@ use crate::{
     text,
 };
 
-const WHAT: &str = "the change of the origins";
+const WHAT: &str = "the origin update";
 
 /// Thousands of origins.
 const MAX_BYTES: u64 = 1 << 20;
@@ -163,7 +163,8 @@ pub(super) async fn edit(
         let mut pool = present(client).await?;
         if pool.revision == 0 && matches!(edit, Edit::Add(_)) && pool.origins.is_empty() {
             complain(&format!(
-                "none were set until now: nodes leave those of their own configuration, and ask only {}",
+                "warning: no origin pool was set before; edges will now ignore the origins in their own \
+                 configuration and use only {}",
                 subject.name
             ));
         }
@@ -219,7 +220,9 @@ pub(super) async fn print(client: &mut Client, output: &Output) -> Result<Outcom
     }
     output.table(&table)?;
     output.remark(&match pool.revision {
-        0 => "none were set; every node asks those of its own configuration".to_owned(),
+        0 => {
+            "no origin pool is set; each edge uses the origins in its own configuration".to_owned()
+        }
         revision => {
             let count = pool.origins.len() + pool.publishers.len();
             format!("{}; revision {revision}", text::count(count as u64, "origin"))

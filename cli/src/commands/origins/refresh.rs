@@ -18,7 +18,7 @@ use crate::{
     text,
 };
 
-const WHAT: &str = "the refresh of origins";
+const WHAT: &str = "the origin refresh";
 
 /// As the service limits it, and one more, so that it refuses what is longer.
 const MAX_BYTES: u64 = (1 << 20) + 1;
@@ -69,7 +69,8 @@ pub(super) async fn run(
         Some(change) => receipt::committed(client, output, change, wait).await,
         None => {
             let is_same = added.is_empty() && removed.is_empty() && altered.is_empty();
-            let remark = if is_same { "the origins are up to date" } else { "nothing was changed" };
+            let remark =
+                if is_same { "the origins are up to date" } else { "dry run: nothing was changed" };
             if is_same || is_dry {
                 output.remark(remark)?;
             }

@@ -71,7 +71,8 @@ pub(super) fn list(output: &Output, pins: &[PinnedId]) -> io::Result<()> {
         return output
             .document(&ListDocument { pins: pins.iter().map(PinDocument::from).collect() });
     }
-    let mut table = Table::new(["ID", "STATE", "HELD", "SINCE", "BY", "NOTE", "REASON"]);
+    let mut table =
+        Table::new(["ID", "STATE", "EDGES", "PINNED AT", "PINNED BY", "NOTE", "REASON"]);
     for pin in pins {
         let since = text::time(pin.pinned_at_ms);
         let since = since.as_deref().unwrap_or(NOTHING);
@@ -97,7 +98,7 @@ pub(super) fn waited(
         };
         return output.document(&document);
     }
-    let mut table = Table::new(["ID", "STATE", "HELD", "REASON"]);
+    let mut table = Table::new(["ID", "STATE", "EDGES", "REASON"]);
     for pin in troubled {
         let [state, held, reason] = self::told(pin.standing.as_ref());
         table.row([(&pin.id).into(), state, held, reason]);
@@ -119,7 +120,7 @@ pub(super) fn standing(told: &WatchPinsResponse) -> String {
     let others: Vec<_> = others.map(|(count, state)| format!("{count} {state}")).collect();
     let others = if others.is_empty() { String::new() } else { format!("; {}", others.join(", ")) };
     let all = text::count(total(told).into(), "pin");
-    format!("{} of {all} held{others}", told.held)
+    format!("{} of {all} held in cache{others}", told.held)
 }
 
 /// How many were asked for.

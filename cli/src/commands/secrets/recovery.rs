@@ -36,16 +36,20 @@ pub(super) fn tell(key: &PrivateKey, file: Option<&Path>) -> Result<(), Failure>
     let code = grouped(&key.expose());
     write!(
         stderr,
-        "The recovery code of the vault, shown this once:\n\n  {code}\n\n\
-         Write it down. Whoever loses it and their identity loses every file in the vault: nobody else can open them.\n"
+        "Recovery code for this vault (it will not be shown again):\n\n  {code}\n\nWrite it down. If you lose \
+         both this code and your identity file, you cannot decrypt the files in the vault, and the operator \
+         cannot recover them.\n"
     )?;
     let last = code.rsplit(' ').next().unwrap_or_default();
     for _ in 0..TRIES {
-        if line("Its last group, as you have written it: ")?.trim().eq_ignore_ascii_case(last) {
+        if line("To confirm, type the last group of the code: ")?.trim().eq_ignore_ascii_case(last)
+        {
             return Ok(());
         }
     }
-    Err(Failure::Declined { told: "the code is not written down, so nothing was done".to_owned() })
+    Err(Failure::Declined {
+        told: "the recovery code was not confirmed; nothing was changed".to_owned(),
+    })
 }
 
 /// Reads a code: asked for on a terminal, else from standard input.

@@ -2,20 +2,6 @@
 
 use wcdn_proto::pb::admin::v1::Figures;
 
-/// Bytes, rounded.
-pub(in crate::commands) fn bytes(count: u64) -> String {
-    const UNITS: [&str; 5] = ["B", "KiB", "MiB", "GiB", "TiB"];
-    let (mut unit, mut tenths) = (0, u128::from(count) * 10);
-    while tenths >= 10_240 && unit + 1 < UNITS.len() {
-        (unit, tenths) = (unit + 1, (tenths + 512) / 1_024);
-    }
-    match unit {
-        0 => format!("{count} B"),
-        _ if tenths < 1_000 => format!("{}.{} {}", tenths / 10, tenths % 10, UNITS[unit]),
-        _ => format!("{} {}", tenths / 10, UNITS[unit]),
-    }
-}
-
 /// A count, with a comma between thousands.
 pub(super) fn grouped(count: u64) -> String {
     let digits = count.to_string();
@@ -70,6 +56,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::text::bytes;
 
     #[test]
     fn amounts_are_as_long_as_people_read_them() {

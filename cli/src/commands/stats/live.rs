@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use wcdn_proto::pb::admin::v1::{Figures, LiveNode, WatchTrafficRequest, WatchTrafficResponse};
 
 use super::{
-    amounts::{bytes, grouped, hit_rate},
+    amounts::{grouped, hit_rate},
     tables,
 };
 use crate::{
@@ -20,10 +20,10 @@ use crate::{
     outcome::Outcome,
     output::Output,
     table::{Cell, Table, Tone},
-    text::{self, NOTHING},
+    text::{self, NOTHING, bytes},
 };
 
-const WHAT: &str = "what edges do";
+const WHAT: &str = "live traffic";
 
 /// How long a control plane may be away: a restart, even a slow one.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -142,15 +142,15 @@ impl Screen {
         output.write("\x1b[H\x1b[J")?;
         output.line(&summary(&second))?;
         let mut table =
-            Table::new(["NODE", "REGION", "REQUESTS", "HITS", "BYTES", "95 %", "5XX", "CPU"]);
+            Table::new(["NODE", "REGION", "REQUESTS", "HIT RATE", "BYTES", "P95", "5XX", "CPU"]);
         let room = height - AROUND;
         for node in second.nodes.iter().take(room) {
             table.row(row(node));
         }
         output.table(&table)?;
         match second.nodes.len().saturating_sub(room) {
-            0 => output.line("Ctrl-C ends"),
-            more => output.line(&format!("and {more} more; Ctrl-C ends")),
+            0 => output.line("press Ctrl-C to exit"),
+            more => output.line(&format!("and {more} more; press Ctrl-C to exit")),
         }
     }
 }

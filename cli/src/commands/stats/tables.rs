@@ -8,8 +8,12 @@ use wcdn_proto::{
     written::without_formulas,
 };
 
-use super::amounts::{bytes, grouped};
-use crate::{output::Output, table::Table, text};
+use super::amounts::grouped;
+use crate::{
+    output::Output,
+    table::Table,
+    text::{self, bytes},
+};
 
 /// How an answer is to be written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -160,7 +164,7 @@ pub(super) fn top(output: &Output, form: Form, told: &[admin::Top]) -> io::Resul
                 table.row([requests.into(), bytes.into(), (&it.name).into(), (&it.file).into()]);
             }
             output.table(&table)?;
-            if told.is_empty() { output.remark("nobody asked for anything") } else { Ok(()) }
+            if told.is_empty() { output.remark("no requests in this period") } else { Ok(()) }
         }
     }
 }
@@ -218,7 +222,7 @@ pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::
             }
             output.table(&table)?;
             let whole = complete_until.unwrap_or_default();
-            output.remark(&format!("{}; all edges have told up to {whole}", told.month))
+            output.remark(&format!("usage for {}; data is complete up to {whole}", told.month))
         }
     }
 }

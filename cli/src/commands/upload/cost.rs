@@ -42,7 +42,7 @@ impl<'a> Purchases<'a> {
         let estimated = closed.iter().map(|it| it.estimated_cost_frost).sum();
         let pending = count(open.len() as u64, "file");
         match self.terms {
-            _ if self.versions.is_empty() => format!("{}; all content was stored already", wal(0)),
+            _ if self.versions.is_empty() => format!("{}; all content was already stored", wal(0)),
             _ if open.is_empty() => text::cost(paid, estimated),
             Some(terms) => {
                 let total = paid.saturating_add(self.estimate(&open, terms, terms.batch));
@@ -121,7 +121,7 @@ mod tests {
         assert_eq!(describe(&[&paid, &open], terms(false)), estimate);
         assert_eq!(describe(&[&paid, &open], None), "0.2000 WAL so far; not known yet for 1 file");
         assert!(describe(&[&open], None).starts_with("not known yet"));
-        assert_eq!(describe(&[], terms(false)), "0.0000 WAL; all content was stored already");
+        assert_eq!(describe(&[], terms(false)), "0.0000 WAL; all content was already stored");
     }
 
     #[test]

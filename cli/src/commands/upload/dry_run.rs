@@ -3,14 +3,13 @@
 use std::{borrow::Cow, io};
 
 use serde::Serialize;
-use wcdn_proto::{ByteSize, composed};
+use wcdn_proto::composed;
 
 use super::{Upload, prune::Stale};
 use crate::{
-    commands::stats::amounts::bytes,
     output::{Output, complain},
     table::Table,
-    text::{NOTHING, count},
+    text::{NOTHING, bytes, count},
 };
 
 #[derive(Debug, Serialize)]
@@ -44,7 +43,7 @@ pub(super) fn print(output: &Output, upload: &Upload, deleted: &[Stale]) -> io::
     } else {
         let mut table = Table::new(["ACTION", "SIZE", "FILE"]);
         for file in &document.files {
-            let size = file.size.map_or(NOTHING.to_owned(), |size| ByteSize::new(size).to_string());
+            let size = file.size.map_or(NOTHING.to_owned(), |size| output.size(size));
             table.row(["upload".into(), size.into(), (&file.name).into()]);
         }
         for path in &document.excluded {

@@ -110,7 +110,10 @@ pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
             0 => String::new(),
             more => format!(" and {} more", count(more as u64, "path")),
         };
-        complain(&format!("left out: {}{more}: neither a file nor a link to one", first.display()));
+        complain(&format!(
+            "skipped {}{more}: not a regular file or a symbolic link to one",
+            first.display()
+        ));
     }
     finding.excluded.sort();
     match finding.found.is_empty() {

@@ -16,8 +16,11 @@ use super::{
     source::Target,
 };
 use crate::{
-    args::UploadArgs, client::Client, commands::stats::amounts::bytes, failure::Failure,
-    progress::Progress, text::count,
+    args::UploadArgs,
+    client::Client,
+    failure::Failure,
+    progress::Progress,
+    text::{bytes, count},
 };
 
 /// Interval between updates of the progress line on a terminal.
@@ -108,13 +111,12 @@ impl Pool<'_> {
             failed => format!(", {failed} failed"),
         };
         // The size of standard input is unknown, and encryption adds a little.
-        let of = if sent <= size { format!(" of {}", bytes(size)) } else { String::new() };
-        format!(
-            "{} of {}{failed}: {}{of}",
-            done.files.len(),
-            count(files as u64, "file"),
-            bytes(sent)
-        )
+        let amount = match (sent, size) {
+            (0, 0) => String::new(),
+            _ if sent <= size => format!(": {} of {}", bytes(sent), bytes(size)),
+            _ => format!(": {}", bytes(sent)),
+        };
+        format!("uploaded {} of {}{failed}{amount}", done.files.len(), count(files as u64, "file"))
     }
 }
 

@@ -3,13 +3,22 @@
 use std::io;
 
 use serde::Serialize;
+use unicode_width::UnicodeWidthStr as _;
+use wcdn_proto::pb::admin::v1::File;
 
-use super::{Done, prune::Stale};
+use super::{Done, is_failed, prune::Stale};
 use crate::{
-    commands::files::print::{FileDocument, blob, path, size, state, url, url_by_name},
+    commands::files::print::{FileDocument, blob, path, state, url, url_by_name},
     output::{Output, complain},
     table::Table,
+    text::quoted,
 };
+
+/// Rows of the table on a terminal.
+const MAX_ROWS: usize = 20;
+
+/// Columns for a file name that keep a row within 100.
+const MAX_NAME: usize = 76;
 
 #[derive(Debug, Serialize)]
 struct Document<'a> {
@@ -41,12 +50,15 @@ pub(super) fn done(output: &Output, done: &Done) -> io::Result<()> {
         let (failed, deleted) = (failed.chain(withheld).collect(), done.trashed.as_deref());
         return output.document(&Document { files, failed, deleted });
     }
-    let mut table = Table::new(["FILE", "SIZE", "STATE", "BLOB", "URL", "BY NAME"]);
+    if output.is_interactive() {
+        return compact(output, files);
+    }
+    let mut table = Table::new(["FILE", "SIZE", "STATE", "BLOB ID", "BLOB URL", "NAMED URL"]);
     for file in files {
         let version = file.current.clone().unwrap_or_default();
         table.row([
             path(file).into(),
-            size(&version).into(),
+            output.size(version.size).into(),
             state(&version),
             blob(&version).into(),
             url(&version).into(),
@@ -54,4 +66,34 @@ pub(super) fn done(output: &Output, done: &Done) -> io::Result<()> {
         ]);
     }
     output.table(&table)
+}
+
+/// Prints a table that fits a terminal, with failed files first.
+fn compact(output: &Output, files: &[File]) -> io::Result<()> {
+    let mut sorted: Vec<&File> = files.iter().collect();
+    sorted.sort_by_key(|file| !is_failed(file));
+    let mut table = Table::new(["FILE", "SIZE", "STATE"]);
+    for file in sorted.into_iter().take(MAX_ROWS) {
+        let version = file.current.clone().unwrap_or_default();
+        table.row([
+            shortened(&path(file)).into(),
+            output.size(version.size).into(),
+            state(&version),
+        ]);
+    }
+    output.table(&table)?;
+    let Some(first) = files.first() else { return Ok(()) };
+    if files.len() > MAX_ROWS {
+        output.remark(&format!("and {} more", files.len() - MAX_ROWS))?;
+    }
+    output.remark(&format!("for blob IDs, run: wcdn files --vault {}", quoted(&first.vault)))
+}
+
+/// Cuts the start off a path that is wider than [`MAX_NAME`].
+fn shortened(path: &str) -> String {
+    if path.width() <= MAX_NAME {
+        return path.to_owned();
+    }
+    let mut ends = path.char_indices().map(|(at, _)| path.split_at(at).1);
+    format!("…{}", ends.find(|end| end.width() < MAX_NAME).unwrap_or_default())
 }

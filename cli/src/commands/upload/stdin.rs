@@ -31,7 +31,9 @@ impl Read for Stdin {
             *total += read;
             read
         } else {
-            return Err(io::Error::other("it cannot be read a second time"));
+            return Err(io::Error::other(
+                "standard input cannot be read again to retry the upload",
+            ));
         };
         self.at += read;
         Ok(read)

@@ -4,28 +4,35 @@ use wcdn_proto::pb::admin::v1::{File, VersionState};
 
 use super::{Done, cost::Purchases, waiting};
 use crate::{
-    commands::{
-        files::{
-            print::{path, url_by_name},
-            signed,
-        },
-        stats::amounts::bytes,
+    commands::files::{
+        print::{path, url_by_name},
+        signed,
     },
-    output::complain,
-    text::{self, count, wal},
+    output::{Output, complain},
+    text::{self, bytes, count, wal},
 };
 
+/// Columns that a line may take on a terminal, after the program's name.
+const WIDTH: usize = 94;
+
 /// Offers the signed URL before the table shows the public ones, for a vault that is not public.
-pub(super) fn offer(done: &Done) {
+pub(super) fn offer(output: &Output, done: &Done) {
     if let Some((first, offer)) = done.files.first().zip(done.signed.as_ref()) {
-        complain(&format!("{} is not public; share by signed URL: {offer}", first.vault));
-        complain(&format!("blob-ID URLs (/cdn/ID) are {}", signed::BLOB_URLS));
+        // On a terminal the table has no URLs, and the summary ends with the signed one.
+        if !output.is_interactive() {
+            complain(&format!("{} is not public; share by signed URL: {offer}", first.vault));
+        }
+        complain(&format!("blob URLs (/cdn/ID) are {}", signed::BLOB_URLS));
     }
 }
 
 /// Prints the files, bytes, cost, expiry date and URL.
-pub(super) fn print(done: &Done, excluded: usize) {
+pub(super) fn print(output: &Output, done: &Done, excluded: usize) {
     let Some(first) = done.files.first() else { return };
+    let show = |line: &str| match output.is_interactive() && line.len() > WIDTH {
+        true => line.split("; ").for_each(complain),
+        false => complain(line),
+    };
     let vault = text::quoted(&first.vault);
     let size = done.files.iter().filter_map(|file| file.current.as_ref()).map(|it| it.size).sum();
     let files = count(done.files.len() as u64, "file");
@@ -43,21 +50,21 @@ pub(super) fn print(done: &Done, excluded: usize) {
             line = format!("{line}; {number} {what}");
         }
     }
-    complain(&line);
+    show(&line);
     let new = done.files.iter().filter(|file| !done.stored_before.contains(&file.id));
     let purchases = Purchases::new(new.filter_map(|file| file.current.as_ref()), done.terms);
-    complain(&format!("cost: {}", purchases.describe()));
+    show(&format!("cost: {}", purchases.describe()));
     let renewal = match done.terms.map(|terms| terms.renew) {
-        Some(true) => "; the vault renews its files before then".to_owned(),
+        Some(true) => "; the vault renews its files automatically".to_owned(),
         Some(false) if done.terms.is_some_and(|terms| terms.frost_per_mib > 0) => {
             format!("; to renew automatically, run: wcdn vaults update {vault} --renew")
         }
         _ => String::new(),
     };
-    complain(&format!("expires: {}{renewal}", expiry(done)));
-    complain(&url(done, first));
+    show(&format!("expires: {}{renewal}", expiry(done)));
+    show(&url(done, first));
     if let Some((apart, batched)) = purchases.batching_saves() {
-        complain(&format!(
+        show(&format!(
             "hint: with batching these files would cost about {} instead of {}; for future uploads, run: \
              wcdn vaults update {vault} --batch",
             wal(batched),
@@ -88,7 +95,7 @@ fn url(done: &Done, first: &File) -> String {
         return format!("signed URL: {offer}");
     }
     let is_pending = done.files.iter().any(waiting::is_on_its_way);
-    let later = if is_pending { " (live once stored; --wait waits for that)" } else { "" };
+    let later = if is_pending { " (live once stored)" } else { "" };
     let named = url_by_name(first);
     if named.is_empty() {
         return format!(

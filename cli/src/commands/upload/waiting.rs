@@ -206,15 +206,15 @@ impl Tracked<'_> {
 
     fn line(&self) -> String {
         let (settled, of) = (self.files.len() - self.pending.len(), self.files.len() as u64);
-        let line = format!("{settled} of {} are there", count(of, "file"));
+        let line = format!("{settled} of {} finished", count(of, "file"));
         let Some(file) = self.pending.first().map(|at| &self.files[*at]) else { return line };
         let current = file.current.clone().unwrap_or_default();
         let standing = match current.state() {
             VersionState::Certified => {
                 let regions = count(current.urls.len() as u64, "region");
-                format!("in {} of {regions}", current.served.len())
+                format!("available in {} of {regions}", current.served.len())
             }
-            _ if current.problem.is_empty() => "not on Walrus yet".to_owned(),
+            _ if current.problem.is_empty() => "waiting to be stored on Walrus".to_owned(),
             _ => current.problem,
         };
         format!("{line}; {}: {standing}", path(file))

@@ -34,7 +34,7 @@ pub(super) async fn list(
         output.document(&json!({"names": names.iter().map(document).collect::<Vec<_>>()}))?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["NAME", "OWNER", "VAULT", "SINCE"]);
+    let mut table = Table::new(["NAME", "OWNER", "VAULT", "RESERVED AT"]);
     for ReservedName { name, owner, vault_id, reserved_at_ms } in &names {
         let since = text::time(*reserved_at_ms).unwrap_or_default();
         table.row([name.into(), owner.into(), vault_id.into(), since.into()]);
@@ -58,7 +58,7 @@ pub(super) async fn release(
         let request = ReleaseReservedNameRequest { name: name.clone() };
         client.call("the reserved name", request, rpc).await?;
         if !output.is_json() {
-            output.remark(&format!("released {name:?}; any owner can use it now"))?;
+            output.remark(&format!("released {name:?}; any tenant can use the name now"))?;
         }
     }
     if output.is_json() {

@@ -33,6 +33,8 @@ pub(crate) struct Shelf {
     pub(crate) breaks_at: Option<usize>,
     /// Whether nothing more is taken then, instead.
     pub(crate) stalls: bool,
+    /// Whether uploads never get a response.
+    pub(crate) holds_uploads: bool,
     /// The id of a file that is deleted once it was listed.
     pub(crate) fleeting: String,
     /// What becomes of files that are watched.

@@ -49,6 +49,9 @@ impl Service {
                 return Err(Status::unavailable("stopping"));
             }
         }
+        if self.state().shelf.holds_uploads {
+            pending::<()>().await;
+        }
         Ok(self.store(&head))
     }
 

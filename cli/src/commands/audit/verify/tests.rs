@@ -74,17 +74,17 @@ fn a_log_that_nobody_touched_is_whole_and_whatever_is_done_to_it_shows() {
         lines.remove(n);
         told(&lines.join("\n"), None).unwrap_err()
     };
-    assert!(without(2).contains("line 3: entry 4 follows entry 2"), "{}", without(2));
-    assert!(without(4).contains("the log ends with entry 4"), "{}", without(4));
-    assert!(without(5).contains("has no head"), "{}", without(5));
+    assert!(without(2).contains("line 3: audit entry 4 follows entry 2"), "{}", without(2));
+    assert!(without(4).contains("log ends at 4"), "{}", without(4));
+    assert!(without(5).contains("has no signature line"), "{}", without(5));
     let changed = text.replacen("\"count\":1", "\"count\":2", 1);
-    assert!(told(&changed, None).unwrap_err().contains("entry 1 was changed"));
+    assert!(told(&changed, None).unwrap_err().contains("entry 1 was modified"));
     let other = "00".repeat(32);
     assert!(told(&text, Some(&other)).unwrap_err().contains("was not signed by"));
-    assert!(told(&text, Some("x")).unwrap_err().contains("is no public key"));
+    assert!(told(&text, Some("x")).unwrap_err().contains("invalid public key"));
     let twice = format!("{text}{text}");
-    assert!(told(&twice, None).unwrap_err().contains("line 7 of f follows the head"));
-    assert!(told("nonsense", None).unwrap_err().contains("line 1 of f is no line"));
+    assert!(told(&twice, None).unwrap_err().contains("line 7 of f follows the signature"));
+    assert!(told("nonsense", None).unwrap_err().contains("line 1 of f is not a valid"));
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_later_file_goes_on_where_an_earlier_one_ended() {
         assert!(told_if(text, &after(other)).is_err());
     }
     let later = link(&log(7), 6);
-    assert!(told_if(&text, &after(later)).unwrap_err().contains("entry 7 was seen"));
+    assert!(told_if(&text, &after(later)).unwrap_err().contains("entry 7 was seen before"));
 }
 
 #[test]
@@ -106,14 +106,14 @@ fn entries_that_are_missing_at_the_beginning_show_unless_they_were_forgotten() {
     let text = log(5);
     let rest: String = text.lines().skip(3).map(|line| format!("{line}\n")).collect();
     let told_of = |rest: &str| told(rest, None);
-    assert!(told_of(&rest).unwrap_err().contains("begins with entry 4, not with entry 1"));
+    assert!(told_of(&rest).unwrap_err().contains("starts at entry 4 instead of 1"));
     let entries: String = text.lines().skip(3).take(2).map(|line| format!("{line}\n")).collect();
     let last = link(&text, 4);
     let with = |floor| entries.clone() + &signed_head(last, floor);
     assert_eq!(told_of(&with(Some(link(&text, 2)))), Ok((4, 5)));
     let other = AuditLink { seq: 3, hash: last.hash };
-    assert!(told_of(&with(Some(other))).unwrap_err().contains("forgotten before it"));
-    assert!(told_of(&with(Some(link(&text, 1)))).unwrap_err().contains("not with entry 3"));
+    assert!(told_of(&with(Some(other))).unwrap_err().contains("last pruned entry"));
+    assert!(told_of(&with(Some(link(&text, 1)))).unwrap_err().contains("instead of 3"));
     // Who signed the former head did not know either.
     assert_eq!(told_of(&with(None)), Ok((4, 5)));
     // A signed floor cannot be taken out of the head.
@@ -130,7 +130,7 @@ fn a_file_that_was_signed_too_long_ago_is_refused() {
     let old = told_if(&text, &most("24h")).unwrap_err();
     assert_eq!(
         old,
-        "the head of f was signed at 1970-01-01T00:00:00.009Z, more than 1d ago: export it again"
+        "f was signed at 1970-01-01T00:00:00.009Z, more than 1d ago; export the log again"
     );
     let ever = format!("{now}ms");
     assert_eq!(told_if(&text, &most(&ever)), Ok((1, 2)));

@@ -63,7 +63,8 @@ impl Columns {
             sample[at].iter().filter(|it| NAMES.contains(&title(it).as_str())).collect();
         if let Some(name) = columns.name.filter(|_| names.len() > 1) {
             list.warnings.push(format!(
-                "line {}: the columns {names:?} could all hold file names, and {:?} is used; to use another, remove the rest",
+                "line {}: several columns could hold file names ({names:?}); using {:?}; to use another \
+                 column, remove the others",
                 line_of(&sample[at]),
                 &sample[at][name]
             ));
@@ -125,8 +126,8 @@ impl Columns {
             }
             None if !texts.is_empty() => {
                 let problem = format!(
-                    "cannot tell whether file names are in {}; give their column the title \"name\", or remove the other \
-                     columns to name files by ID",
+                    "cannot determine which column has the file names (candidates: {}); title that column \
+                     \"name\", or remove the other columns to name files by ID",
                     titles(&texts)
                 );
                 list.damaged.push(Damaged { line, problem });

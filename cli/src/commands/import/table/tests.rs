@@ -137,7 +137,7 @@ fn names_are_found_under_unknown_titles_and_below_title_rows() {
 fn a_file_name_column_wins_over_a_title_with_a_warning() {
     let (named, warnings) = names("title,file_path,blob_id\nmy cat,cat.jpg,A\n");
     assert_eq!(named, ["cat.jpg"]);
-    assert!(warnings.len() == 1 && warnings[0].contains("\"file_path\" is used"), "{warnings:?}");
+    assert!(warnings.len() == 1 && warnings[0].contains("using \"file_path\""), "{warnings:?}");
     assert_eq!(names("title,blob_id\nmy cat,A\n"), (vec!["my cat".to_owned()], vec![]));
 }
 
@@ -147,14 +147,14 @@ fn an_unclear_header_is_an_error_that_names_the_fix() {
         (
             "old,new,id\na.jpg,b.jpg,A\n",
             1,
-            "cannot tell whether file names are in \"old\", \"new\"",
+            "cannot determine which column has the file names (candidates: \"old\", \"new\"",
         ),
         (
             "# mine\n\nowner,id\nann,A\nann,B\n",
             3,
-            "cannot tell whether file names are in \"owner\"",
+            "cannot determine which column has the file names (candidates: \"owner\"",
         ),
-        ("my files\ncat.jpg,A\n", 1, "there is no blob ID; if this is a header or a title"),
+        ("my files\ncat.jpg,A\n", 1, "no blob ID found; if this line is a header or a title"),
     ] {
         let damaged = read(&with_ids(text)).1;
         assert_eq!(damaged.iter().map(|it| it.line).collect::<Vec<_>>(), [line], "{text}");
