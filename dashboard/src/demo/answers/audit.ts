@@ -15,9 +15,14 @@ interface Done {
   count?: number;
   /** Minutes ago, if not as long after the one before as usual. */
   ago?: number;
+  /** The class, if it is neither an operation by a key nor a system event. */
+  kind?: string;
 }
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
+
+const CHANGE = "chg_06h1m438dp3rqpac6ztgkdt5";
+const file = (at: number) => `fil_${String(at).padStart(24, "0")}`;
 
 const LAST = 1_842;
 const FIRST = 1_543;
@@ -27,15 +32,21 @@ const settings = { scopes: ["cache:purge"], networks: [], perMinute: 0, expiresA
 
 /** The latest first. */
 const LATEST: readonly Done[] = [
-  { by: "ci-deploy", action: "purge", target: "chg_06h1m438dp3rqpac6ztgkdt5", detail: { ids: 3 } },
-  { by: "ops-oncall", action: "pin", target: BLOB, detail: { ids: 1, some: [BLOB] } },
-  { by: "docs-bot", action: "file.upload", target: "handbook.pdf" },
+  { by: "ci-deploy", action: "purge", target: CHANGE, detail: { ids: 3, some: [BLOB] } },
+  { by: "ops-oncall", action: "pin", target: CHANGE, detail: { ids: 1, some: [BLOB] } },
+  {
+    by: "docs-bot",
+    action: "file.upload",
+    target: file(101),
+    detail: { vault: "docs", name: "handbook.pdf" },
+  },
   { by: "", action: "node.lost", target: "asia-pacific-3", ago: (NOW - SILENT) / MINUTE },
   {
     by: "ops-oncall",
     action: "key.update",
-    target: "ci-deploy",
+    target: "80zvfasma4",
     detail: {
+      name: "ci-deploy",
       after: { ...settings, scopes: ["cache:purge", "cache:preload"], networks: ["10.4.0.0/16"] },
       before: { ...settings, perMinute: 50 },
     },
@@ -43,36 +54,55 @@ const LATEST: readonly Done[] = [
   {
     by: "",
     action: "origins",
-    target: "r12",
+    target: CHANGE,
     detail: {
       before: { origins: [{ name: "baltic" }] },
       after: {
-        origins: [{ name: "baltic", ejected: true, reason: "sent bytes that are not the blob" }],
+        origins: [{ name: "baltic", ejected: true, reason: "returned corrupt data" }],
       },
     },
   },
-  { by: HOSTILE, action: "file.upload", target: HOSTILE, detail: { name: HOSTILE } },
+  {
+    by: HOSTILE,
+    action: "file.upload",
+    target: file(103),
+    detail: { vault: "docs", name: HOSTILE },
+  },
   {
     by: "old-laptop",
     action: "pin",
-    target: "",
+    target: "SCOPE_MISSING",
     outcome: "refused",
-    detail: { reason: "SCOPE_MISSING" },
     count: 212,
   },
   {
     by: "trust-desk",
     action: "block",
-    target: "takedown 2026-311",
-    detail: { ids: 1, reason: '<a href="javascript:alert(1)">see</a>' },
+    target: CHANGE,
+    detail: { ids: 1, some: [BLOB], reason: '<a href="javascript:alert(1)">see</a>' },
   },
-  { by: "ops-oncall", action: "key.rotate", target: "ci-deploy" },
+  { by: "ops-oncall", action: "key.rotate", target: "80zvfasma4", detail: { name: "ci-deploy" } },
+  {
+    by: "",
+    kind: "authentication",
+    action: "key.refused",
+    target: "API_KEY_UNKNOWN",
+    outcome: "refused",
+    count: 3,
+  },
+  { by: "", action: "file.serve", target: "", detail: { files: 1, some: [BLOB] } },
+  { by: "ops-oncall", action: "link.create", target: "vlt_talks" },
 ];
 
 const USUAL: readonly Done[] = [
-  { by: "ci-deploy", action: "purge", target: "chg_06h1m438dp3rqpac6ztgkdt5", detail: { ids: 1 } },
-  { by: "docs-bot", action: "file.upload", target: "notes.txt" },
-  { by: "", action: "certify", target: BLOB, detail: { ids: 1, files: 1, some: [BLOB] } },
+  { by: "ci-deploy", action: "purge", target: CHANGE, detail: { ids: 1, some: [BLOB] } },
+  {
+    by: "docs-bot",
+    action: "file.upload",
+    target: file(102),
+    detail: { vault: "docs", name: "notes.txt" },
+  },
+  { by: "", action: "certify", target: CHANGE, detail: { ids: 1, files: 1, some: [BLOB] } },
 ];
 
 /** The oldest first, as an exported file has them. */
@@ -87,12 +117,12 @@ function made(): { entries: AuditEntry[]; lines: string[] } {
     const line = {
       seq,
       atMs: Math.round(NOW - (done.ago ?? 2 + back * 2) * MINUTE),
-      class: done.by ? "operation" : "system",
+      class: done.kind ?? (done.by ? "operation" : "system"),
       action: done.action,
       outcome: done.outcome ?? "done",
       keyId: done.by ? "80zvfasma4" : "",
       keyName: done.by,
-      address: done.by ? "10.4.0.17" : "",
+      address: done.by || done.kind ? "10.4.0.17" : "",
       requestId: done.by ? `req${seq}k3m5p7r9tvx2ah4d1` : "",
       target: done.target,
       count: done.count ?? 1,

@@ -59,11 +59,11 @@ describe("the chain of the audit log", () => {
   it("shows what was changed, removed, moved or cut off", () => {
     const lines = exported(5);
     const changed = lines.with(2, (lines[2] ?? "").replace('"purge"', '"pin"'));
-    expect(() => follow(changed)).toThrow("Entry #3 was changed");
+    expect(() => follow(changed)).toThrow("Entry #3 was modified");
     expect(() => follow(lines.toSpliced(2, 1))).toThrow("Entry #4 follows #2");
     expect(() => follow(lines.slice(1))).toThrow("The log begins with #2");
     expect(() => follow(lines.toSpliced(4, 1))).toThrow("The log ends with #4");
-    expect(() => follow(lines.slice(0, 5))).toThrow("no signed end");
-    expect(() => follow(["<html>"])).toThrow("Line 1 is no entry");
+    expect(() => follow(lines.slice(0, 5))).toThrow("no signature at the end");
+    expect(() => follow(["<html>"])).toThrow("Line 1 is not a valid audit entry");
   });
 });

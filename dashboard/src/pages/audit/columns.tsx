@@ -5,6 +5,7 @@ import { Badge } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
 import { Foreign } from "@/ui/foreign";
+import { TargetName } from "./target-name";
 import { words } from "./words";
 
 const { columns } = words;
@@ -25,12 +26,10 @@ export const COLUMNS: readonly Column<AuditEntry>[] = [
     cell: (entry) => (
       <>
         <Action of={entry} />
-        {entry.target && (
-          // Where there is no room for a column of its own.
-          <span className="hidden text-xs text-muted-foreground @max-[480px]:block">
-            <Foreign fit="lines" of={entry.target} className="line-clamp-1" />
-          </span>
-        )}
+        {/* Replaces the target column on narrow screens. */}
+        <span className="hidden text-xs text-muted-foreground @max-[480px]:block">
+          <TargetName of={entry} isShort />
+        </span>
       </>
     ),
   },
@@ -39,8 +38,7 @@ export const COLUMNS: readonly Column<AuditEntry>[] = [
     head: columns.target,
     width: "34%",
     rank: 2,
-    cell: ({ target }) =>
-      target ? <Foreign fit="lines" of={target} className="line-clamp-1" /> : null,
+    cell: (entry) => <TargetName of={entry} isShort />,
   },
   {
     id: "address",
@@ -51,9 +49,14 @@ export const COLUMNS: readonly Column<AuditEntry>[] = [
   },
 ];
 
-export function Who({ of: { keyName } }: { of: AuditEntry }) {
+export function Who({ of: { keyName, address, outcome, class: kind } }: { of: AuditEntry }) {
   if (keyName) return <Foreign fit="lines" of={keyName} />;
-  return <span className="text-muted-foreground">{words.program}</span>;
+  const isClient = kind !== "system" && (Boolean(address) || outcome === "refused");
+  return (
+    <span className="text-muted-foreground">
+      {isClient ? words.unauthenticated : words.program}
+    </span>
+  );
 }
 
 export function Action({ of: { action, outcome, count } }: { of: AuditEntry }) {

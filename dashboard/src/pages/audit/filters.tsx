@@ -35,7 +35,13 @@ export function Filters({ value, change }: Props) {
       className="flex flex-wrap items-end gap-x-3 gap-y-2 border-b px-4 py-3 max-sm:px-3"
     >
       <Typed {...shared} field="key" label={filter.key} hint={filter.keyHint} isFirst />
-      <Typed {...shared} field="action" label={filter.action} hint={filter.actionHint} />
+      <Typed
+        {...shared}
+        field="action"
+        label={filter.action}
+        hint={filter.actionHint}
+        help={filter.actionHelp}
+      />
       <Typed {...shared} field="target" label={filter.target} hint={filter.targetHint} />
       <Chosen {...shared} field="class" label={filter.class} of={filter.classes} />
       <Chosen {...shared} field="outcome" label={filter.outcome} of={filter.outcomes} />
@@ -64,13 +70,15 @@ interface OneProps extends Props {
 
 interface TypedProps extends OneProps {
   hint?: string;
+  /** A tooltip that is longer than the placeholder. */
+  help?: string;
   isDay?: boolean;
   /** Where `/` leads. */
   isFirst?: boolean;
 }
 
 /** Counts once Enter is pressed or it is left: no call for each letter. */
-function Typed({ value, change, field, label, hint, isDay, isFirst }: TypedProps) {
+function Typed({ value, change, field, label, hint, help, isDay, isFirst }: TypedProps) {
   const id = useId();
   const current = value[field] ?? "";
   const take = (text: string) => {
@@ -87,7 +95,7 @@ function Typed({ value, change, field, label, hint, isDay, isFirst }: TypedProps
         id={id}
         type={isDay ? "date" : "text"}
         defaultValue={current}
-        title={hint}
+        title={help ?? hint}
         placeholder={hint}
         data-search={isFirst ? "" : undefined}
         className={isDay ? "" : "sm:w-36"}

@@ -11,13 +11,17 @@ import { Foreign } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { Action, Who } from "./columns";
 import { type Difference, difference } from "./difference";
+import { errorCode, targetOf } from "./target";
+import { TargetName } from "./target-name";
 import { words } from "./words";
 
 const { entry: told } = words;
 
 export function OpenedEntry({ of: entry, close }: { of: AuditEntry; close: () => void }) {
-  const { seq, target, address, requestId, detail } = entry;
+  const { seq, keyId, target, address, requestId, detail } = entry;
   const { before, after, ...more } = detail;
+  const code = errorCode(entry);
+  const name = targetOf(entry).text;
   const hasChanged = "before" in detail || "after" in detail;
   return (
     <Panel title={told.title(seq)} aside={<CloseButton close={close} />}>
@@ -26,7 +30,13 @@ export function OpenedEntry({ of: entry, close }: { of: AuditEntry; close: () =>
         <Facts
           of={[
             [told.who, <Who key="who" of={entry} />],
-            [told.target, text(target)],
+            [told.keyId, keyId ? <Id key="key" of={keyId} /> : undefined],
+            [told.reason, code],
+            [told.target, name && !code ? <TargetName key={seq} of={entry} /> : undefined],
+            [
+              target?.startsWith("chg_") ? told.changeId : told.targetId,
+              target && !code ? targetId(target) : undefined,
+            ],
             [told.at, <Time key="at" at={entry.at} />],
             [told.address, text(address)],
             [told.request, requestId ? request(requestId) : undefined],
@@ -38,7 +48,9 @@ export function OpenedEntry({ of: entry, close }: { of: AuditEntry; close: () =>
         {Object.keys(more).length > 0 && (
           <section className="grid grid-cols-[minmax(0,1fr)] gap-1.5">
             <h3>{told.more}</h3>
-            <Facts of={Object.entries(more).map(([name, value]) => [name, written(value)])} />
+            <Facts
+              of={Object.entries(more).map(([name, value]) => [label(name), written(value)])}
+            />
           </section>
         )}
       </PanelBody>
@@ -50,9 +62,26 @@ function text(of: string | null | undefined): ReactNode {
   return of ? <Foreign of={of} /> : undefined;
 }
 
+function label(field: string): string {
+  return (Object.hasOwn(told.fields, field) && told.fields[field]) || field;
+}
+
 function written(value: unknown): ReactNode {
+  if (Array.isArray(value) && value.every((it) => typeof it === "string"))
+    return text(value.join(", "));
   return text(
     typeof value === "string" ? value : JSON.stringify(value, null, 1).replace(/\n */g, " "),
+  );
+}
+
+function targetId(id: string): ReactNode {
+  return (
+    <>
+      <Foreign of={id} className="font-mono text-xs" />{" "}
+      <Link to="/audit" search={{ target: id }} className="link block w-fit">
+        {told.sameTarget}
+      </Link>
+    </>
   );
 }
 
@@ -60,7 +89,7 @@ function request(id: string): ReactNode {
   return (
     <>
       <Id of={id} />{" "}
-      <Link to="/audit" search={{ requestId: id }} className="link">
+      <Link to="/audit" search={{ requestId: id }} className="link block w-fit">
         {told.same}
       </Link>
     </>

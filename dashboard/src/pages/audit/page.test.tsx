@@ -1,19 +1,20 @@
-import { screen, waitFor } from "@testing-library/react";
+import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { answers } from "@/demo/answers/audit";
+import { Refusal } from "@/demo/control-plane";
 import { visit } from "@/demo/visit";
 
 describe("the page of the audit log", () => {
   it("has its filter in the address", async () => {
     const { router } = await visit("/audit?key=ops-oncall", answers);
-    const action = await screen.findByLabelText<HTMLInputElement>("What");
-    expect(screen.getByLabelText<HTMLInputElement>("Who").value).toBe("ops-oncall");
+    const action = await screen.findByLabelText<HTMLInputElement>("Action");
+    expect(screen.getByLabelText<HTMLInputElement>("Actor").value).toBe("ops-oncall");
     await userEvent.type(action, "key.{Enter}");
     await waitFor(() =>
       expect(router.state.location.search).toEqual({ key: "ops-oncall", action: "key." }),
     );
-    expect(await screen.findByText("2 entries fit what you look for.")).toBeTruthy();
+    expect(await screen.findByText("2 matching entries")).toBeTruthy();
   });
 
   it("shows what a change removed and added", async () => {
@@ -26,8 +27,42 @@ describe("the page of the audit log", () => {
 
   it("verifies the whole log", async () => {
     await visit("/audit", answers);
-    await userEvent.click(await screen.findByRole("button", { name: "Verify…" }));
-    await userEvent.click(await screen.findByRole("button", { name: "Verify" }));
-    expect(await screen.findByText("Verified up to #1,842.", { selector: "b" })).toBeTruthy();
+    await userEvent.click(await screen.findByRole("button", { name: "Verify log…" }));
+    await userEvent.click(await screen.findByRole("button", { name: "Verify log" }));
+    expect(await screen.findByText("Verified up to entry #1,842.", { selector: "b" })).toBeTruthy();
+  });
+
+  it.each([
+    ["block", "talks/2026/opening.webm"],
+    ["file.serve", "talks/2026/opening.webm"],
+    ["link.create", "talks"],
+    ["key.rotate", "ci-deploy"],
+  ])("names the target of %s", async (action, name) => {
+    await visit(`/audit?action=${action}`);
+    await within(await screen.findByRole("table")).findAllByText(name);
+  });
+
+  it("shows the target's ID beside its name in the details", async () => {
+    await visit("/audit?entry=%221838%22");
+    const panel = within(await screen.findByRole("region", { name: "Entry #1,838" }));
+    expect(panel.getByText("Target").nextSibling?.textContent).toBe("ci-deploy");
+    expect(panel.getByText("Target ID").nextSibling?.textContent).toContain("80zvfasma4");
+  });
+
+  it("shows the ID of a target that cannot be looked up", async () => {
+    const getVault = vi.fn(() => {
+      throw new Refusal(404, "VAULT_UNKNOWN", "vault not found");
+    });
+    await visit("/audit?action=link.create", { getVault });
+    await waitFor(() => expect(getVault).toHaveBeenCalledOnce());
+    expect(screen.getAllByText("vlt_talks")).not.toEqual([]);
+  });
+
+  it.each([
+    ["key.refused", "Unauthenticated client"],
+    ["node.lost", "System"],
+  ])("attributes %s to: %s", async (action, actor) => {
+    await visit(`/audit?action=${action}`);
+    await within(await screen.findByRole("table")).findByText(actor);
   });
 });

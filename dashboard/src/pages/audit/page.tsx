@@ -3,7 +3,7 @@
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { AuditEntry } from "@wcdn/client";
 import { ScrollText } from "lucide-react";
-import { useState } from "react";
+import { useMemo, useState } from "react";
 import { useList } from "@/api/calls";
 import { useZone } from "@/format/times";
 import { words as frame } from "@/shell/words";
@@ -19,6 +19,8 @@ import { asked, isFiltered } from "./filter";
 import { Filters } from "./filters";
 import { OpenedEntry } from "./opened";
 import { auditSaid } from "./sentence";
+import { recordedNames } from "./target";
+import { RecordedNames } from "./target-name";
 import { Verify } from "./verify";
 import { words } from "./words";
 
@@ -33,15 +35,16 @@ export function Audit() {
   const list = useList("listAudit", asked(filter, zone), { every: 10 });
   const known = { isFiltered: isFiltered(filter), hasMore: list.hasNextPage, verified };
   const said = list.items && auditSaid({ ...known, entries: list.items });
+  const names = useMemo(() => recordedNames(list.items ?? []), [list.items]);
   const opened = list.items?.find((it) => idOf(it) === entry);
   const show = (change: Partial<typeof filter> & { entry?: string | undefined }) =>
     void navigate({ search: (search) => ({ ...search, ...change }), replace: true });
   return (
-    <>
+    <RecordedNames value={names}>
       <PageHeader
         name={frame.pages.audit}
         tone={said?.tone ?? "ok"}
-        sentence={said?.sentence ?? frame.pages.audit}
+        sentence={said?.sentence}
         detail={said?.detail}
         actions={
           <>
@@ -84,6 +87,6 @@ export function Audit() {
         </Panel>
       </Beside>
       {isVerifying && <Verify close={() => setVerifying(false)} verified={setVerified} />}
-    </>
+    </RecordedNames>
   );
 }

@@ -24,11 +24,11 @@ describe("the sentence of the audit log", () => {
     const entries = [entry(1_842), entry(1_841), entry(1_840)];
     expect(auditSaid({ ...all, entries }, NOW)).toEqual({
       tone: "ok",
-      sentence: "#1,842 is the latest entry, 2 minutes ago.",
-      detail: "#1,840 to #1,842 name each other's hashes, without a gap.",
+      sentence: "Latest entry #1,842, 2 minutes ago",
+      detail: "The hash chain has no gaps in the loaded entries (#1,840 to #1,842).",
     });
     expect(auditSaid({ ...all, entries, verified: 1_842 }, NOW).detail).toBe(
-      "Verified up to #1,842.",
+      "Verified up to entry #1,842.",
     );
   });
 
@@ -44,8 +44,8 @@ describe("the sentence of the audit log", () => {
     const entries = [entry(9), entry(4, { outcome: "refused" })];
     expect(auditSaid({ entries, isFiltered: true, hasMore: false })).toEqual({
       tone: "ok",
-      sentence: "2 entries fit what you look for.",
-      detail: "One was refused or failed.",
+      sentence: "2 matching entries",
+      detail: "1 entry records a rejected or failed action.",
     });
   });
 });

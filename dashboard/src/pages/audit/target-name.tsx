@@ -1,0 +1,57 @@
+/** Shows the target of an audit entry by name, and asks the API for names that the log lacks. */
+
+import { useQuery } from "@tanstack/react-query";
+import type { AuditEntry } from "@wcdn/client";
+import { createContext, useContext, useEffect, useState } from "react";
+import { request } from "@/api/calls";
+import { Foreign } from "@/ui/foreign";
+import { targetOf } from "./target";
+import { words } from "./words";
+
+/** Names by ID, from the entries that are loaded. */
+export const RecordedNames = createContext<ReadonlyMap<string, string>>(new Map());
+
+/** Rows that scroll past faster than this cause no requests, which protects the key's rate limit. */
+const LOOKUP_DELAY_MS = 200;
+const NAME_TTL_MS = 300_000;
+
+export function TargetName({ of: entry, isShort }: { of: AuditEntry; isShort?: boolean }) {
+  const { text, lookup, others } = targetOf(entry);
+  const name = useName(lookup) ?? text;
+  const full = others ? `${name} ${words.target.more(others)}` : name;
+  if (!full) return null;
+  return isShort ? (
+    <Foreign fit="lines" of={full} className="line-clamp-1" />
+  ) : (
+    <Foreign of={full} />
+  );
+}
+
+function useName(id: string | undefined): string | undefined {
+  const recorded = useContext(RecordedNames).get(id ?? "");
+  const [isSettled, setSettled] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(true), LOOKUP_DELAY_MS);
+    return () => clearTimeout(timer);
+  }, []);
+  const { data } = useQuery({
+    queryKey: ["auditTargetName", id],
+    // The object may be deleted, or the key may not read it. The ID is shown then.
+    queryFn: () => fetchName(id ?? "").catch(() => null),
+    enabled: isSettled && id !== undefined && recorded === undefined,
+    staleTime: NAME_TTL_MS,
+  });
+  return recorded ?? data ?? undefined;
+}
+
+async function fetchName(id: string): Promise<string | null> {
+  if (id.startsWith("vlt_")) return (await request("getVault", { id })).name;
+  if (id.startsWith("fil_")) {
+    const { vault, name } = await request("getFile", { id });
+    return `${vault}/${name}`;
+  }
+  if (id.length < 43) return null;
+  const [file, another] = (await request("listFiles", { blobId: id, limit: 2 })).items;
+  if (!file) return null;
+  return `${file.vault}/${file.name}${another ? ` ${words.target.shared}` : ""}`;
+}

@@ -1,0 +1,74 @@
+/** Works out a readable name for the target of an audit entry, which the log stores as an ID. */
+
+import type { AuditEntry } from "@wcdn/client";
+import { isFields } from "./difference";
+import { words } from "./words";
+
+export interface Target {
+  /** The name, or the fallback if `lookup` finds none. */
+  text: string;
+  /** A vault, file or blob whose name the entry does not record. */
+  lookup?: string;
+  /** How many other files or blobs the action applied to. */
+  others?: number;
+}
+
+const { target: labels } = words;
+
+const ID = /^[a-z]{3}_\w+$/;
+const BLOB_ID = /^[\w-]{43}([\w-]{7})?$/;
+
+const textOf = (value: unknown) => (typeof value === "string" ? value : "");
+const countOf = (value: unknown) => (typeof value === "number" ? value : 0);
+
+/** A rejected or failed request stores its error code in place of a target. */
+export function errorCode({ outcome, target }: AuditEntry): string | undefined {
+  return outcome !== "done" && target && /^[A-Z][A-Z_]+$/.test(target) ? target : undefined;
+}
+
+/** Returns the name that the entry itself records for its target. */
+export function recordedName({ action, detail }: AuditEntry): string | undefined {
+  // In these entries, `name` is the member's name and the target is the vault.
+  if (/^(member|invitation)\./.test(action)) return undefined;
+  const fields = { ...(isFields(detail.after) && detail.after), ...detail };
+  if (/^(alert|silence)\./.test(action) && "rule" in fields) {
+    const parts = [textOf(fields.rule), textOf(fields.subject)].filter(Boolean);
+    return parts.join(": ") || labels.allAlerts;
+  }
+  const [vault, name] = [textOf(fields.vault), textOf(fields.name)];
+  if (action.startsWith("file.") && vault && name) return `${vault}/${name}`;
+  return name || undefined;
+}
+
+/** Collects names by ID, so that deleted objects keep their names. Entries come newest first. */
+export function recordedNames(entries: readonly AuditEntry[]): Map<string, string> {
+  const names = new Map<string, string>();
+  for (const entry of entries.toReversed()) {
+    const name = recordedName(entry);
+    if (name && entry.target) names.set(entry.target, name);
+  }
+  return names;
+}
+
+export function targetOf(entry: AuditEntry): Target {
+  const { action, detail } = entry;
+  const code = errorCode(entry);
+  if (code) return { text: labels.reason(code) };
+  const name = recordedName(entry);
+  if (name) return { text: name };
+  if (action === "origins") return { text: labels.origins };
+  if (action === "purge" && detail.all === true) return { text: labels.everything };
+  if ("trashedBeforeMs" in detail) return { text: labels.trash };
+  // A purge by vault, prefix or tag records its selector.
+  if (typeof detail.files === "string") return { text: detail.files };
+  const first = textOf(Array.isArray(detail.some) ? detail.some[0] : detail.vault);
+  const count = countOf(detail.ids) || countOf(detail.files);
+  if (!first && countOf(detail.ids) > 0) return { text: labels.blobs(count) };
+  const id = first || entry.target || "";
+  const isId = ID.test(id) || BLOB_ID.test(id);
+  return {
+    text: id,
+    ...(isId && { lookup: id }),
+    ...(first && count > 1 && { others: count - 1 }),
+  };
+}
