@@ -3,7 +3,7 @@ import { texts } from "@/format/search";
 import { FilesPage } from "@/pages/files/page";
 
 export const Route = createFileRoute("/files")({
-  validateSearch: texts("vault", "prefix", "q", "tag", "trashed", "id"),
+  validateSearch: texts("vault", "prefix", "q", "tag", "trashed", "flat", "id"),
   component: function Files() {
     return <FilesPage {...Route.useSearch()} />;
   },

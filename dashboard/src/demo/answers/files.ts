@@ -27,7 +27,7 @@ const files = remembered((): File[] => [
   stored(7, "2026-12/nightly/server-arm64.tar.zst", 7.41e7, { tags: ["nightly"] }),
   stored(8, "2026-12/symbols-4.2.quilt", 1.31e9, {
     status: "failed",
-    problem: "three publishers answered 507: no room",
+    problem: "3 publishers returned 507 Insufficient Storage",
     blobId: null,
     urls: {},
     served: [],
@@ -52,13 +52,13 @@ const vaults = remembered(() => VAULTS.map((vault) => ({ ...vault })));
 
 const find = (id: string): File => {
   const file = files.now.find((it) => it.id === id);
-  if (!file) throw new Refusal(404, "FILE_UNKNOWN", "there is no such file");
+  if (!file) throw new Refusal(404, "FILE_UNKNOWN", "file not found");
   return file;
 };
 
 const findVault = (wanted: string): Vault => {
   const vault = vaults.now.find(({ id, name }) => id === wanted || name === wanted);
-  if (!vault) throw new Refusal(404, "VAULT_UNKNOWN", "there is no such vault");
+  if (!vault) throw new Refusal(404, "VAULT_UNKNOWN", "vault not found");
   return vault;
 };
 
@@ -81,9 +81,17 @@ export const answers: Answers = {
   getVault: ({ id }) => findVault(id),
   createVault: ({ body }) => {
     if (vaults.now.some(({ name }) => name === body.name)) {
-      throw new Refusal(409, "VAULT_EXISTS", `there is a vault ${JSON.stringify(body.name)}`);
+      throw new Refusal(
+        409,
+        "VAULT_EXISTS",
+        `a vault named ${JSON.stringify(body.name)} already exists`,
+      );
     }
-    const made = vault(body.name, 0, 0, { access: body.access ?? "public" });
+    const made = vault(body.name, 0, 0, {
+      access: body.access ?? "public",
+      site: body.site ?? false,
+      epochs: body.epochs ?? null,
+    });
     vaults.now.push(made);
     return made;
   },

@@ -5,7 +5,7 @@ import { useSession } from "@/api/session";
 import { add, pause, useUploads } from "@/pages/uploads/queue";
 import { sendInstead } from "@/pages/uploads/send";
 import { type Answers, Refusal } from "../control-plane";
-import { stored } from "../holdings";
+import { stored, VAULTS } from "../holdings";
 import { REGIONS } from "../night";
 
 const TICK_MS = 200;
@@ -16,11 +16,11 @@ const ended = new Map<string, { at: number; file: Stored }>();
 const received = new Map<string, number>();
 
 sendInstead({
-  send(file, { name, url = `/api/v1/uploads/upl_${received.size}` }, listener) {
+  send(file, { vaultId, name, url = `/api/v1/uploads/upl_${received.size}` }, listener) {
     const id = url.split("/").at(-1) ?? "";
     if (name.endsWith(".exe")) {
       const refuse = () =>
-        listener.ended("refused", "files of this vault are none of x-msdownload");
+        listener.ended("refused", "the content type application/x-msdownload is not allowed");
       const timer = setTimeout(refuse, TICK_MS);
       return () => clearTimeout(timer);
     }
@@ -32,7 +32,8 @@ sendInstead({
       listener.progress(sent);
       if (sent < file.size) return;
       clearInterval(timer);
-      ended.set(id, { at: Date.now(), file: stored(900 + ended.size, name, file.size) });
+      const vault = VAULTS.find((it) => it.id === vaultId)?.name ?? vaultId.replace("vlt_", "");
+      ended.set(id, { at: Date.now(), file: stored(900 + ended.size, name, file.size, { vault }) });
       listener.done();
     }, TICK_MS);
     return () => clearInterval(timer);
@@ -43,7 +44,7 @@ sendInstead({
 export const answers: Answers = {
   getUpload: ({ id }) => {
     const upload = ended.get(id);
-    if (!upload) throw new Refusal(404, "UPLOAD_UNKNOWN", "there is no such upload");
+    if (!upload) throw new Refusal(404, "UPLOAD_UNKNOWN", "upload not found");
     return { id, received: upload.file.size, file: now(upload) };
   },
 };
@@ -57,11 +58,11 @@ function nextTry(): string {
 function now({ at, file }: { at: number; file: Stored }): Stored {
   const seconds = (Date.now() - at) / 1_000;
   if (file.name.endsWith(".sql.zst") && seconds > 2) {
-    return { ...file, status: "failed", problem: "three publishers answered 507: no room" };
+    return { ...file, status: "failed", problem: "3 publishers returned 507 Insufficient Storage" };
   }
   if (file.name.endsWith(".dmg") && seconds > 1) {
     const problem =
-      "main takes no file as large as this; raise the limit of one (--max-body-size), or add a publisher that takes more";
+      "the file is too large for publisher main; raise its --max-body-size, or add a publisher with a higher limit";
     const nextTryAt = nextTry();
     return { ...file, status: "received", served: [], problem, nextTryAt, needsOperator: true };
   }

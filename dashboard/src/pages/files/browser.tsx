@@ -12,6 +12,8 @@ import { Foreign } from "@/ui/foreign";
 import { Panel } from "@/ui/panel";
 import { Segments } from "@/ui/segments";
 import { Blank, StateView } from "@/ui/state-view";
+import { Tick } from "@/ui/tick";
+import { canShowFolders } from "./folders";
 import { type Shown, useShow } from "./search";
 import { Files } from "./table";
 import { words } from "./words";
@@ -44,12 +46,20 @@ export function Browser({ shown, vaults, files }: Props) {
             </option>
           ))}
         </Select>
-        <Path shown={shown} />
+        <Path shown={shown} vault={vault?.name ?? shown.vault} />
         <SearchNames
           q={shown.q}
           search={(q) => show({ q })}
-          className="ml-auto w-56 max-sm:w-full"
+          className="ml-auto w-48 max-sm:w-full"
         />
+        {canShowFolders(shown) && (
+          <Tick
+            checked={Boolean(shown.flat)}
+            change={(isOn) => show({ flat: isOn ? "yes" : undefined })}
+          >
+            {words.flat}
+          </Tick>
+        )}
         <Segments
           label={words.shown}
           value={shown.trashed ? "trash" : "files"}
@@ -63,10 +73,17 @@ export function Browser({ shown, vaults, files }: Props) {
       <Panel>
         <StateView
           query={query}
-          what={words.files}
+          what={words.theFiles}
           empty={(items) => items.length === 0 && <Nothing shown={shown} />}
         >
-          {(items) => <Files files={items} shown={shown} more={files} />}
+          {(items) => (
+            <Files
+              key={`${shown.vault}/${shown.prefix}`}
+              files={items}
+              shown={shown}
+              more={files}
+            />
+          )}
         </StateView>
       </Panel>
     </div>
@@ -74,20 +91,18 @@ export function Browser({ shown, vaults, files }: Props) {
 }
 
 /** Where in the vault, each part of which leads there; and the tag. */
-function Path({ shown: { vault, prefix = "", tag } }: { shown: Shown }) {
+function Path({ shown: { prefix = "", tag }, vault }: { shown: Shown; vault: string | undefined }) {
   const show = useShow();
   const parts = prefix.split("/").filter(Boolean);
   return (
-    <nav aria-label={words.toFolder} className="flex min-w-0 flex-wrap items-center gap-1">
-      {parts.length > 0 && vault && <Step name={vault} prefix={undefined} />}
+    <nav aria-label={words.breadcrumbs} className="flex min-w-0 flex-wrap items-center gap-1">
+      <Link to="/files" search={{}} className="link">
+        {words.allVaults}
+      </Link>
+      {vault && <Step name={vault} prefix={undefined} />}
       {parts.map((part, at) => {
         const path = `${parts.slice(0, at + 1).join("/")}/`;
-        return (
-          <span key={path} className="inline-flex min-w-0 items-center gap-1">
-            <ChevronRight aria-hidden className="size-3.5 text-muted-foreground" />
-            <Step name={part} prefix={path} />
-          </span>
-        );
+        return <Step key={path} name={part} prefix={path} />;
       })}
       {tag && (
         <Button title={words.clearTag} onClick={() => show({ tag: undefined })}>
@@ -100,9 +115,12 @@ function Path({ shown: { vault, prefix = "", tag } }: { shown: Shown }) {
 
 function Step({ name, prefix }: { name: string; prefix: string | undefined }) {
   return (
-    <Link to="/files" search={(known) => ({ ...known, prefix })} className="link max-w-40">
-      <Foreign fit="line" of={name} />
-    </Link>
+    <span className="inline-flex min-w-0 items-center gap-1">
+      <ChevronRight aria-hidden className="size-3.5 text-muted-foreground" />
+      <Link to="/files" search={(known) => ({ ...known, prefix })} className="link max-w-40">
+        <Foreign fit="line" of={name} />
+      </Link>
+    </span>
   );
 }
 

@@ -33,7 +33,9 @@ export function Bulk({ files, clear, isTrash }: Props) {
   const size = text(bytes(sum((it) => it.size)));
   return (
     <>
-      <span className="mr-2 text-muted-foreground">{size}</span>
+      <span className="mr-2 text-muted-foreground">
+        ({words.fileCount(files.length)}, {size})
+      </span>
       <CopyLinks files={files} isBare>
         {words.copyLinks}
       </CopyLinks>
@@ -61,7 +63,13 @@ export function Bulk({ files, clear, isTrash }: Props) {
           {words.delete}
         </Button>
       )}
-      <Button kind="bare" size="icon" aria-label={words.clear} onClick={clear} className="ml-auto">
+      <Button
+        kind="bare"
+        size="icon"
+        aria-label={words.clearSelection}
+        onClick={clear}
+        className="ml-auto"
+      >
         <X />
       </Button>
       <ConfirmDialog

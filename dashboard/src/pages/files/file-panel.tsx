@@ -35,10 +35,10 @@ export function FilePanel({ id }: { id: string }) {
   const show = useShow();
   const file = useCall("getFile", { id }, { every: 10 });
   const close = <CloseButton close={() => show({ id: undefined })} />;
-  const title = file.data ? parted(file.data.name)[1] : words.files;
+  const title = file.data ? parted(file.data.name)[1] : words.file;
   return (
     <Panel title={<span className="break-words">{visible(title)}</span>} aside={close}>
-      <StateView query={file} what={words.files}>
+      <StateView query={file} what={words.theFile}>
         {(file) => <Open file={file} />}
       </StateView>
     </Panel>
@@ -97,7 +97,7 @@ function Open({ file }: { file: File }) {
               words.ends,
               told &&
                 (endsSoon(file) ? (
-                  <Badge key="ends" tone="warn">
+                  <Badge key="ends" tone="warn" className="whitespace-normal">
                     {told}
                   </Badge>
                 ) : (
@@ -135,12 +135,12 @@ function Address({ name, url }: { name: string; url: string | undefined }) {
   // There is room for what differs; where it leads, browsers say.
   const path = url.replace(/^https?:\/\/[^/]+/, "");
   return (
-    <div className="grid min-h-control grid-cols-[60px_minmax(0,1fr)_auto] items-center gap-2 rounded-sm bg-muted pl-2 text-xs">
+    <div className="grid min-h-control grid-cols-[68px_minmax(0,1fr)_auto] items-center gap-2 rounded-sm bg-muted pl-2 text-xs">
       <span className="text-muted-foreground">{name}</span>
       <a href={url} target="_blank" rel="noreferrer" className="link min-w-0">
         <Foreign fit="line" of={path} className="font-mono" />
       </a>
-      <CopyButton text={url} label={`${words.copyLinks}: ${name}`} className="mr-0.5" />
+      <CopyButton text={url} label={words.copyUrl(name)} className="mr-0.5" />
     </div>
   );
 }

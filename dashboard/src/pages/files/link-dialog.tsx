@@ -48,7 +48,7 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
   const actions = (
     <>
       <Button kind="bare" onClick={close}>
-        {words.close}
+        {link ? words.close : words.cancel}
       </Button>
       {!link && (
         <Button kind="main" disabled={make.isPending} onClick={() => make.mutate()}>
@@ -102,7 +102,7 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
           {single && (
             <CopyLine>
               {wcdn("link", [single], {
-                for: expiresIn,
+                expires: expiresIn,
                 network: network.trim() || undefined,
               })}
             </CopyLine>
@@ -124,7 +124,7 @@ export function Addresses({ urls }: { urls: Record<string, string> }) {
         >
           <span className="truncate text-muted-foreground">{region}</span>
           <Foreign fit="line" of={url} className="font-mono" />
-          <CopyButton text={url} label={`${words.copyLinks}: ${region}`} className="mr-0.5" />
+          <CopyButton text={url} label={words.copyUrl(region)} className="mr-0.5" />
         </li>
       ))}
     </ul>

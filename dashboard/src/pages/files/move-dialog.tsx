@@ -36,7 +36,7 @@ export function MoveDialog({ files, close }: Props) {
   const actions = (
     <>
       <Button kind="bare" onClick={() => close(false)}>
-        {words.close}
+        {words.cancel}
       </Button>
       <Button kind="main" disabled={isMoving} onClick={() => void move()}>
         {words.moveAction}

@@ -13,19 +13,20 @@ describe("the page of files", () => {
     const { router } = await visit("/files");
     await userEvent.click(await screen.findByRole("link", { name: /talks/ }));
     await waitFor(() => expect(router.state.location.search).toEqual({ vault: "talks" }));
-    await screen.findByText("opening.webm");
+    await screen.findByText("2026/");
   });
 
   it("begins with a new vault for whoever comes to make one", async () => {
-    const { router } = await visit("/files#new-vault", { listVaults: () => ({ items: [] }) });
-    const dialog = within(await screen.findByRole("dialog", { name: "Make a vault" }));
+    const { router } = await visit("/uploads", { listVaults: () => ({ items: [] }) });
+    await userEvent.click(await screen.findByRole("link", { name: "Create vault" }));
+    const dialog = within(await screen.findByRole("dialog", { name: "Create a vault" }));
     await userEvent.type(dialog.getByLabelText("Name"), "notes");
-    await userEvent.click(dialog.getByRole("button", { name: "Make vault" }));
+    await userEvent.click(dialog.getByRole("button", { name: "Create vault" }));
     await waitFor(() => expect(router.state.location.href).toBe("/files?vault=notes"));
   });
 
   it("shows names as text, whatever is in them", async () => {
-    const { container } = await visit("/files?vault=releases", { listFiles });
+    const { container } = await visit("/files?vault=releases&prefix=in/", { listFiles });
     await screen.findByText(hostile.replace("\u202e", "[U+202E]"));
     expect(container.querySelector("img")).toBeNull();
   });
@@ -47,7 +48,7 @@ describe("the page of files", () => {
     expect(dialog.getByText("Versions").nextSibling?.textContent).toBe("4");
     await userEvent.click(dialog.getByRole("button", { name: "Delete 2 files" }));
     await screen.findByText("it is pinned");
-    await userEvent.click(screen.getByRole("button", { name: "Receipt" }));
+    await userEvent.click(screen.getByRole("button", { name: "View receipt" }));
     await waitFor(() => expect(router.state.location.href).toContain("/purges?id=chg_1"));
   });
 
@@ -62,13 +63,15 @@ describe("the page of files", () => {
       useVersion,
     });
     const versions = within(await screen.findByRole("region", { name: "Versions" }));
-    await userEvent.click((await versions.findAllByRole("button", { name: "Use" }))[0] as Element);
+    await userEvent.click(
+      (await versions.findAllByRole("button", { name: "Make current" }))[0] as Element,
+    );
     expect(useVersion).toHaveBeenCalledWith({ id: files[0]?.id, body: { version: 2 } });
   });
 
   it("deletes a vault only once the words are typed", async () => {
     const { router } = await visit("/files?vault=talks");
-    await userEvent.click(await screen.findByRole("button", { name: "More of this vault" }));
+    await userEvent.click(await screen.findByRole("button", { name: "More vault actions" }));
     await userEvent.click(await screen.findByRole("menuitem", { name: "Delete vault…" }));
     const sure = within(await screen.findByRole("dialog"));
     expect(sure.getByText("Files").nextSibling?.textContent).toBe("38");
@@ -84,7 +87,7 @@ describe("the page of files", () => {
     await visit("/files?vault=talks", {
       deleteVault: () => ({ files: 38, changes: [], running: true }),
     });
-    await userEvent.click(await screen.findByRole("button", { name: "More of this vault" }));
+    await userEvent.click(await screen.findByRole("button", { name: "More vault actions" }));
     await userEvent.click(await screen.findByRole("menuitem", { name: "Delete vault…" }));
     const dialog = within(await screen.findByRole("dialog"));
     await userEvent.type(dialog.getByRole("textbox"), "delete vault");
@@ -94,8 +97,8 @@ describe("the page of files", () => {
 
   it("makes a link that ends", async () => {
     await visit("/files?vault=releases");
-    await userEvent.click(await screen.findByRole("button", { name: "Signed URL…" }));
-    await userEvent.selectOptions(screen.getByLabelText("Valid for"), "a day");
+    await userEvent.click(await screen.findByRole("button", { name: "Create signed URL…" }));
+    await userEvent.selectOptions(screen.getByLabelText("Expires after"), "1 day");
     await userEvent.click(screen.getByRole("button", { name: "Create URL" }));
     await screen.findByText(/Valid until/);
     expect(screen.getAllByText(/\/cdn\/l\//).length).toBe(4);
@@ -108,7 +111,9 @@ describe("the page of files", () => {
     async (path) => {
       await visit(path, { listFiles: () => ({ items: talks }), getFile: () => talks[0] as never });
       const warning = await screen.findByText(/public and permanent/);
-      const sign = within(warning.closest("section") as HTMLElement).getByText("Signed URL…");
+      const sign = within(warning.closest("section") as HTMLElement).getByText(
+        "Create signed URL…",
+      );
       expect(sign.compareDocumentPosition(warning)).toBe(Node.DOCUMENT_POSITION_FOLLOWING);
       await userEvent.click(sign);
       expect(within(await screen.findByRole("dialog")).getByText("talks/1.webm")).toBeTruthy();
@@ -121,13 +126,13 @@ describe("the page of files", () => {
     for (const box of await screen.findAllByRole("checkbox", { name: "Select" })) {
       await user.click(box);
     }
-    await user.click(screen.getByRole("button", { name: "Copy links" }));
+    await user.click(screen.getByRole("button", { name: "Copy URLs" }));
     const items = await screen.findAllByRole("menuitem");
     expect(items.at(-1)?.textContent).toBe("By blob ID: public and permanent");
     await user.click(items[0] as Element);
     const dialog = within(await screen.findByRole("dialog"));
     await user.click(dialog.getByRole("button", { name: "Create URL" }));
-    await user.click(await dialog.findByRole("button", { name: "Copy links" }));
+    await user.click(await dialog.findByRole("button", { name: "Copy URLs" }));
     expect(await navigator.clipboard.readText()).toMatch(
       /\/cdn\/l\/.*1.webm\n.*\/cdn\/l\/.*2.webm$/,
     );
@@ -139,5 +144,16 @@ describe("the page of files", () => {
     await screen.findByText(/is queued for storage again/);
     await waitFor(() => expect(screen.queryByRole("button", { name: "Retry" })).toBeNull());
     expect(screen.queryByText(/public and permanent/)).toBeNull();
+  });
+
+  it("shows the URL of a website, and the retention in days", async () => {
+    await visit("/files?vault=docs");
+    const visitSite = await screen.findByRole("link", { name: "Visit site" });
+    const url = "https://asia-pacific.cdn.example.com/cdn/n/docs/";
+    expect(visitSite.getAttribute("href")).toBe(url);
+    expect(screen.getByText(url)).toBeTruthy();
+    expect(screen.getByText("Retention").nextSibling?.textContent).toBe(
+      "364 days on mainnet, 26 days on testnet (26 epochs)",
+    );
   });
 });

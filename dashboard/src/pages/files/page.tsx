@@ -13,6 +13,7 @@ import { Panel } from "@/ui/panel";
 import { Blank, StateView } from "@/ui/state-view";
 import { Browser, SearchNames } from "./browser";
 import { FilePanel } from "./file-panel";
+import { showsFolders } from "./folders";
 import { type Shown, useShow } from "./search";
 import { holdings } from "./sentence";
 import { VaultDialog } from "./vault-dialog";
@@ -20,13 +21,23 @@ import { VaultPanel } from "./vault-panel";
 import { VaultList, Vaults } from "./vaults";
 import { words } from "./words";
 
+/** The API lists the files of all subfolders, so a folder view needs larger pages. */
+const FOLDER_PAGE = 500;
+
 export function FilesPage(shown: Shown) {
   const { vault: wanted, prefix, q, tag, trashed, id } = shown;
   const isListing = Boolean(wanted || prefix || q || tag || trashed || id);
   const vaults = useList("listVaults", { limit: 1_000 }, { every: 60 });
   const files = useList(
     "listFiles",
-    { vault: wanted, prefix, q, tag, ...(trashed && { trashed: true }) },
+    {
+      vault: wanted,
+      prefix,
+      q,
+      tag,
+      ...(trashed && { trashed: true }),
+      ...(showsFolders(shown) && { limit: FOLDER_PAGE }),
+    },
     { enabled: isListing, every: 15 },
   );
   const vault = vaults.items?.find((it) => it.id === wanted || it.name === wanted);
@@ -106,7 +117,7 @@ function AllVaults({ vaults }: { vaults: ReturnType<typeof useList<"listVaults">
     <Panel title={words.vaults} aside={search}>
       <StateView
         query={query}
-        what={words.vaults}
+        what={words.theVaults}
         empty={(items) =>
           items.length === 0 && (
             <Blank icon={Folder} title={words.noVaults} line="wcdn vaults create NAME">

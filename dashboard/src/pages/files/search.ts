@@ -11,6 +11,8 @@ export interface Shown {
   q?: string | undefined;
   tag?: string | undefined;
   trashed?: string | undefined;
+  /** Lists the files of all subfolders, without folder rows. */
+  flat?: string | undefined;
   /** The file that is open. */
   id?: string | undefined;
 }

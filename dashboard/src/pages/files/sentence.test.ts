@@ -11,25 +11,27 @@ describe("the sentence of files", () => {
   it("says how much there is", () => {
     expect(holdings({ vaults: [docs, docs] })).toEqual({
       tone: "ok",
-      sentence: "1,814 files in 2 vaults, 4.8 GB.",
+      sentence: "2 vaults, 1,814 files, 4.47 GiB",
     });
-    expect(holdings({ vault: docs }).sentence).toBe("docs has 907 files, 2.4 GB.");
-    expect(holdings({ vaults: [] }).sentence).toBe("There are no vaults yet.");
+    expect(holdings({ vault: docs }).sentence).toBe("Vault docs: 907 files, 2.24 GiB");
+    expect(holdings({ vaults: [] }).sentence).toBe("No vaults");
   });
 
   it("names a vault that is nearly full", () => {
     const full = { ...docs, name: "a\u202eb", maxBytes: 2.5e9 };
     expect(holdings({ vaults: [docs, full] })).toMatchObject({
       tone: "warn",
-      sentence: "a[U+202E]b is 96.0 % full.",
+      sentence: "Vault a[U+202E]b is at 96.0 % of its quota",
     });
   });
 
   it("says what is not stored, and what ends where nobody renews it", () => {
     const files = [stored(1, "a", 1, soon), stored(2, "b", 1, { status: "failed" })];
-    expect(holdings({ vault: docs, files }, now).sentence).toBe("One file is not stored.");
+    expect(holdings({ vault: docs, files }, now).sentence).toBe(
+      "1 file could not be stored on Walrus",
+    );
     expect(holdings({ vault: { ...docs, renew: false }, files }, now).detail).toBe(
-      "One file ends within 14 days, and the vault does not renew them.",
+      "1 file expires within 14 days and auto-renew is off.",
     );
   });
 });

@@ -24,6 +24,8 @@ const FULL = 0.9;
 
 const { say } = words;
 
+const sentences = (lines: readonly string[]) => lines.map((line) => `${line}.`).join(" ");
+
 export function holdings({ vaults, vault, files = [], isTrash }: Known, now = Date.now()): Said {
   if (isTrash) return { tone: "ok", sentence: say.trash };
   const shown = vault ? [vault] : (vaults ?? []);
@@ -35,17 +37,17 @@ export function holdings({ vaults, vault, files = [], isTrash }: Known, now = Da
   if (ending > 0) troubles.push(say.ending(ending, SOON_DAYS));
   if (full?.maxBytes) {
     const share = text(percent(Math.min(1, full.bytes / full.maxBytes)));
-    const detail = troubles.join(" ") || say.fullDetail;
+    const detail = sentences(troubles) || say.fullDetail;
     return { tone: "warn", sentence: say.full(visible(full.name), share), detail };
   }
   const [first, ...others] = troubles;
-  if (first) return { tone: "warn", sentence: first, detail: others.join(" ") };
+  if (first) return { tone: "warn", sentence: first, detail: sentences(others) };
   if (vault) {
     const count = words.fileCount(vault.files);
     const sentence = say.one(visible(vault.name), count, text(bytes(vault.bytes)));
     return { tone: "ok", sentence, ...(vault.encrypted && { detail: say.sealed }) };
   }
-  if (!vaults) return { tone: "ok", sentence: say.files };
+  if (!vaults) return { tone: "ok", sentence: "" };
   if (vaults.length === 0) return { tone: "ok", sentence: say.none };
   const sum = (of: (vault: Vault) => number) => vaults.reduce((all, it) => all + of(it), 0);
   const count = words.fileCount(sum((it) => it.files));

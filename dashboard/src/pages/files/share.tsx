@@ -126,7 +126,7 @@ function Add({ id }: { id: string }) {
         aria-label={words.role}
         value={role}
         onChange={({ target }) => setRole(target.value)}
-        className="min-w-0 flex-1"
+        className="min-w-36 flex-1"
       >
         {Object.entries(words.roles).map(([value, name]) => (
           <option key={value} value={value}>

@@ -2,21 +2,30 @@
 
 import { Link } from "@tanstack/react-router";
 import type { File } from "@wcdn/client";
-import { CircleDashed } from "lucide-react";
+import { CircleDashed, Folder as FolderIcon } from "lucide-react";
 import { useMemo } from "react";
 import { bytes, text } from "@/format/numbers";
 import { day } from "@/format/times";
 import { isHeldUp, regionsOf } from "@/pages/uploads/upload";
 import { Badge, Tag } from "@/ui/badge";
+import { Button } from "@/ui/button";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Foreign } from "@/ui/foreign";
+import { PanelFoot } from "@/ui/panel";
 import { Bulk } from "./bulk";
+import { type Folder, filesOf, groupByFolder, isFolder, type Row, showsFolders } from "./folders";
 import { parted } from "./parted";
 import { type Shown, useShow } from "./search";
 import { words } from "./words";
 
-const idOf = ({ id }: File) => id;
-const isUrgent = ({ status }: File) => status === "failed";
+const idOf = (row: Row) => (isFolder(row) ? row.name : row.id);
+const hasFailed = ({ status }: File) => status === "failed";
+/** Folders and failed files stay at the top in every sort order. */
+const isUrgent = (row: Row) => isFolder(row) || hasFailed(row);
+const isPartial = (row: Row) => isFolder(row) && row.isPartial;
+const sizeOf = (row: Row) => filesOf(row).reduce((sum, { size }) => sum + size, 0);
+const changedAt = (row: Row) =>
+  filesOf(row).reduce((latest, { changedAt: at }) => (at && at > latest ? at : latest), "");
 
 interface Props {
   files: readonly File[];
@@ -28,56 +37,115 @@ export function Files({ files, shown, more }: Props) {
   const show = useShow();
   const isOfAll = !shown.vault;
   const isTrash = shown.trashed !== undefined;
+  const isGrouped = showsFolders(shown);
+  const { prefix = "" } = shown;
+  const rows = useMemo(
+    () => (isGrouped ? groupByFolder(files, prefix, more.hasNextPage) : files),
+    [files, isGrouped, prefix, more.hasNextPage],
+  );
+  // A page of files may add no rows, so loading on scroll would fetch a large folder completely.
+  const loadsOnScroll = !rows.some(isPartial);
   const columns = useMemo(
-    (): Column<File>[] => [
+    (): Column<Row>[] => [
       {
         id: "name",
         head: words.name,
         width: "60%",
         sort: ({ name }) => name,
-        cell: (file) => <FileName file={file} isOfAll={isOfAll} />,
+        cell: (row) =>
+          isFolder(row) ? (
+            <FolderName folder={row} />
+          ) : (
+            <FileName file={row} isOfAll={isOfAll} showsPath={!isGrouped} />
+          ),
       },
-      { id: "tags", head: words.tags, rank: 4, cell: (file) => <Tags of={file} /> },
+      { id: "tags", head: words.tags, rank: 4, cell: (row) => !isFolder(row) && <Tags of={row} /> },
       {
         id: "size",
         head: words.size,
         isFigure: true,
-        sort: ({ size }) => size,
-        cell: ({ size }) => text(bytes(size)),
+        sort: sizeOf,
+        cell: (row) => `${isPartial(row) ? "≥ " : ""}${text(bytes(sizeOf(row)))}`,
       },
-      { id: "regions", head: words.regions, rank: 2, cell: (file) => <Served of={file} /> },
+      {
+        id: "regions",
+        head: words.regions,
+        rank: 2,
+        cell: (row) => (isFolder(row) ? <Failures of={row} /> : <Served of={row} />),
+      },
       {
         id: "changed",
         head: words.changed,
         isFigure: true,
         rank: 3,
-        sort: ({ changedAt }) => changedAt ?? "",
-        cell: ({ changedAt }) => (changedAt ? day(new Date(changedAt)) : "–"),
+        sort: changedAt,
+        cell: (row) => (changedAt(row) && !isPartial(row) ? day(new Date(changedAt(row))) : "–"),
       },
     ],
-    [isOfAll],
+    [isOfAll, isGrouped],
   );
   return (
-    <DataTable
-      label={words.files}
-      items={files}
-      columns={columns}
-      idOf={idOf}
-      isUrgent={isUrgent}
-      open={({ id }) => show({ id })}
-      openId={shown.id}
-      bulk={(chosen, clear) => <Bulk files={chosen} clear={clear} isTrash={isTrash} />}
-      more={more}
-    />
+    <>
+      <DataTable
+        label={words.files}
+        items={rows}
+        columns={columns}
+        idOf={idOf}
+        isUrgent={isUrgent}
+        open={(row) => show(isFolder(row) ? { prefix: row.name } : { id: row.id })}
+        openId={shown.id}
+        bulk={(chosen, clear) =>
+          chosen.some(isPartial) ? (
+            <span className="ml-1">{words.partialSelection}</span>
+          ) : (
+            <Bulk files={chosen.flatMap(filesOf)} clear={clear} isTrash={isTrash} />
+          )
+        }
+        {...(loadsOnScroll && { more })}
+      />
+      {!loadsOnScroll && (
+        <PanelFoot>
+          {words.partialList(files.length)}
+          <Button disabled={more.isFetchingNextPage} onClick={() => more.fetchNextPage()}>
+            {words.loadMore}
+          </Button>
+        </PanelFoot>
+      )}
+    </>
   );
 }
 
-/** Its folder leads to what else is in there. */
-function FileName({ file, isOfAll }: { file: File; isOfAll: boolean }) {
+function FolderName({ folder: { name, files, isPartial } }: { folder: Folder }) {
+  return (
+    <div className="flex w-0 min-w-full items-center gap-2">
+      <FolderIcon aria-hidden className="flex-none text-muted-foreground" />
+      <Link to="/files" search={(known) => ({ ...known, prefix: name })} className="min-w-6">
+        <Foreign fit="line" of={`${parted(name.slice(0, -1))[1]}/`} />
+      </Link>
+      <span className="text-xs whitespace-nowrap text-muted-foreground">
+        {(isPartial ? words.partialFileCount : words.fileCount)(files.length)}
+      </span>
+    </div>
+  );
+}
+
+function Failures({ of: { files } }: { of: Folder }) {
+  const failed = files.filter(hasFailed).length;
+  return failed > 0 && <Badge tone="bad">{words.failedCount(failed)}</Badge>;
+}
+
+interface NameProps {
+  file: File;
+  isOfAll: boolean;
+  showsPath: boolean;
+}
+
+/** In a flat list, the path before the name links to the file's folder. */
+function FileName({ file, isOfAll, showsPath }: NameProps) {
   const [folder, last] = parted(file.name);
   return (
     <div className="flex w-0 min-w-full items-baseline">
-      {(folder || isOfAll) && (
+      {showsPath && (folder || isOfAll) && (
         <Link
           to="/files"
           search={(known) => ({ ...known, vault: file.vault, prefix: folder || undefined })}

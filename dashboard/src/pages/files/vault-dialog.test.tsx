@@ -4,19 +4,41 @@ import { expect, it } from "vitest";
 import { visit } from "@/demo/visit";
 
 it("the dialog of a new vault shows what makes the same one in a shell", async () => {
-  await visit("/files#new-vault", { listVaults: () => ({ items: [] }) });
-  const dialog = within(await screen.findByRole("dialog", { name: "Make a vault" }));
+  await visit("/files");
+  await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
+  const dialog = within(await screen.findByRole("dialog", { name: "Create a vault" }));
   await userEvent.type(dialog.getByLabelText("Name"), "my notes");
-  await userEvent.click(dialog.getByLabelText(/^Website/));
+  await userEvent.click(dialog.getByLabelText(/^Host a website/));
   expect(dialog.getByText("wcdn vaults create 'my notes' --site")).toBeTruthy();
   expect(dialog.getByText("wcdn vaults create 'my notes' --encrypted")).toBeTruthy();
 });
 
 it("the dialog of a vault shows what changes it so, once something is changed", async () => {
   await visit("/files?vault=talks");
-  await userEvent.click(await screen.findByRole("button", { name: "Change…" }));
-  const dialog = within(await screen.findByRole("dialog", { name: "talks" }));
+  await userEvent.click(await screen.findByRole("button", { name: "Edit vault…" }));
+  const dialog = within(await screen.findByRole("dialog", { name: "Edit vault talks" }));
   expect(dialog.queryByText(/wcdn vaults/)).toBeNull();
-  await userEvent.selectOptions(dialog.getByLabelText("Access by name"), "links only");
+  await userEvent.selectOptions(dialog.getByLabelText("Access"), "private");
   expect(dialog.getByText("wcdn vaults update talks --access private")).toBeTruthy();
+});
+
+it("converts the retention to days as it is typed", async () => {
+  await visit("/files");
+  await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
+  const dialog = within(await screen.findByRole("dialog"));
+  expect(dialog.getByText(/^364 days on mainnet.*default$/)).toBeTruthy();
+  await userEvent.type(dialog.getByLabelText(/^Retention/), "2");
+  expect(dialog.getByText("28 days on mainnet, 2 days on testnet (2 epochs)")).toBeTruthy();
+});
+
+it("edits the quota in GiB, and keeps the exact value until it is changed", async () => {
+  await visit("/files?vault=releases");
+  await userEvent.click(await screen.findByRole("button", { name: "Edit vault…" }));
+  const dialog = within(await screen.findByRole("dialog"));
+  const quota = dialog.getByLabelText<HTMLInputElement>("Storage quota (GiB)");
+  expect(quota.value).toBe("26.08");
+  expect(dialog.queryByText(/wcdn vaults/)).toBeNull();
+  await userEvent.clear(quota);
+  await userEvent.type(quota, "1");
+  expect(dialog.getByText(/--max-bytes 1073741824B$/)).toBeTruthy();
 });

@@ -10,6 +10,7 @@ import { FormDialog } from "@/ui/form-dialog";
 import { Tick } from "@/ui/tick";
 import { toast } from "@/ui/toast";
 import { ABOUT_FILES } from "./change";
+import { Retention } from "./retention";
 import { useShow } from "./search";
 import {
   differing,
@@ -20,7 +21,7 @@ import {
 } from "./vault-line";
 import { words } from "./words";
 
-const GB = 1_000_000_000;
+const GIB = 2 ** 30;
 
 export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void }) {
   const show = useShow();
@@ -29,7 +30,9 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
   const [site, setSite] = useState(vault?.site ?? false);
   const [renew, setRenew] = useState(vault?.renew ?? false);
   const [epochs, setEpochs] = useState(String(vault?.epochs ?? ""));
-  const [most, setMost] = useState(vault?.maxBytes ? String(vault.maxBytes / GB) : "");
+  const quota = vault?.maxBytes ? String(Number((vault.maxBytes / GIB).toPrecision(4))) : "";
+  const [most, setMost] = useState(quota);
+  const enteredBytes = most.trim() ? Math.round(Number(most) * GIB) : null;
   const make = useChange("createVault", { outdates: ABOUT_FILES });
   const change = useChange("updateVault", { outdates: ABOUT_FILES });
 
@@ -37,7 +40,8 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
     name,
     access,
     site,
-    maxBytes: most.trim() ? Math.round(Number(most) * GB) : null,
+    // The field shows a rounded quota, which must not replace the exact one.
+    maxBytes: most === quota ? (vault?.maxBytes ?? null) : enteredBytes,
     // A backend decides these by itself.
     ...(!vault?.backend && { renew, epochs: epochs.trim() ? Number(epochs) : null }),
   };
@@ -62,7 +66,7 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
 
   return (
     <FormDialog
-      title={vault ? visible(vault.name) : words.makeVault}
+      title={vault ? words.changeVaultTitle(visible(vault.name)) : words.makeVault}
       action={vault ? words.save : words.makeVaultAction}
       close={close}
       submit={submit}
@@ -79,7 +83,7 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
           />
         )}
       </Field>
-      <Field label={words.access}>
+      <Field label={words.access} hint={words.accessHint}>
         {(control) => (
           <Select
             {...control}
@@ -103,7 +107,10 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
           <Tick checked={renew} change={setRenew}>
             {words.renewLabel}
           </Tick>
-          <Field label={words.epochsLabel} hint={words.epochsHint}>
+          <Field
+            label={words.epochsLabel}
+            hint={<Retention epochs={Math.max(0, Math.trunc(Number(epochs)))} />}
+          >
             {(control) => (
               <Input
                 {...control}

@@ -118,7 +118,7 @@ function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) 
         [words.files, whole(files)],
         [words.size, text(bytes(size))],
       ]}
-      line={wcdn("vaults rm", [name], { files: true, wait: true })}
+      line={wcdn("vaults delete", [name], { files: true, wait: true })}
     >
       {words.deleteDetail}
     </ConfirmDialog>

@@ -10,7 +10,9 @@ import { Facts } from "@/ui/facts";
 import { Foreign } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { LinkDialog } from "./link-dialog";
+import { Retention } from "./retention";
 import { Share } from "./share";
+import { SiteAddress } from "./site";
 import { VaultDialog } from "./vault-dialog";
 import { EndOfVault } from "./vault-end";
 import { Fullness, renewal } from "./vaults";
@@ -30,7 +32,8 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
               [words.size, <Fullness key="size" of={vault} />],
               [words.access, words.accesses[access] ?? access],
               [words.website, site ? words.yes : words.no],
-              [words.kept, vault.backend ? undefined : epochs ? words.epochs(epochs) : words.usual],
+              [words.siteUrl, site ? <SiteAddress key="site" vault={vault} /> : undefined],
+              [words.kept, vault.backend ? undefined : <Retention key="kept" epochs={epochs} />],
               [words.renewal, renewal(vault)],
               [words.owner, visible(owner)],
               [words.tags, tags.length > 0 ? visible(tags.join(", ")) : undefined],
@@ -44,7 +47,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
             )}
             {mayWrite && (
               <Button onClick={() => setAsked("change")}>
-                <Pencil /> {words.change}
+                <Pencil /> {words.changeVault}
               </Button>
             )}
             <EndOfVault vault={vault} />

@@ -24,6 +24,13 @@ export async function ofDrop({ items, files }: DataTransfer): Promise<Chosen[]> 
   return found.sort((a, b) => a.name.localeCompare(b.name));
 }
 
+/** Removes the folder's name if all files come from one folder. Any other selection is unchanged. */
+export function withoutTopFolder(files: Chosen[]): Chosen[] {
+  const top = files[0]?.name.match(/^[^/]+\//)?.[0];
+  if (!top || !files.every(({ name }) => name.startsWith(top))) return files;
+  return files.map(({ file, name }) => ({ file, name: name.slice(top.length) }));
+}
+
 /** Browsers tell a hundred at a time, and none at the end. */
 async function within(folder: FileSystemDirectoryEntry): Promise<FileSystemEntry[]> {
   const reader = folder.createReader();

@@ -3,6 +3,7 @@ import userEvent from "@testing-library/user-event";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { stored } from "@/demo/holdings";
 import { visit } from "@/demo/visit";
+import { withoutTopFolder } from "./dropped";
 import { kept } from "./kept";
 import { remove, useUploads } from "./queue";
 import { type Listener, sendInstead, type Target } from "./send";
@@ -10,6 +11,8 @@ import { type Listener, sendInstead, type Target } from "./send";
 /** What is being sent, for tests to decide how it ends. */
 const sending = new Map<string, Listener & { to: Target }>();
 const file = (name: string, text = "text") => new File([text], name, { lastModified: 7 });
+const inFolder = (path: string) =>
+  Object.defineProperty(file(path.split("/").at(-1) ?? ""), "webkitRelativePath", { value: path });
 const input = (what: string) => document.querySelector(`[data-choose="${what}"]`) as HTMLElement;
 const states = () => useUploads.getState().uploads.map(({ state }) => state);
 
@@ -58,12 +61,12 @@ describe("the page of uploads", () => {
     await userEvent.upload(input("files"), file("film"));
     sending.get("film")?.began("/api/v1/uploads/upl_1");
     sending.get("film")?.done();
-    await screen.findByText("Not stored yet");
+    await screen.findByText("Stalled");
     expect(screen.getByText(problem)).toBeTruthy();
-    expect(screen.queryByText("Copy link")).toBeNull();
+    expect(screen.queryByText("Copy URL")).toBeNull();
     isRaised = true;
     const later = vi.spyOn(Date, "now").mockReturnValue(Date.now() + 11_000);
-    await screen.findByText("Copy link", {}, { timeout: 5_000 });
+    await screen.findByText("Copy URL", {}, { timeout: 5_000 });
     later.mockRestore();
   });
 
@@ -82,7 +85,7 @@ describe("the page of uploads", () => {
     sending.get("talk")?.began("/api/v1/uploads/upl_1");
     sending.get("talk")?.done();
     await userEvent.click(await screen.findByRole("button", { name: "Retry" }));
-    await userEvent.click(await screen.findByRole("button", { name: "Copy link" }));
+    await userEvent.click(await screen.findByRole("button", { name: "Copy URL" }));
     const [first, , last] = await screen.findAllByRole("menuitem");
     expect(first?.textContent).toContain("Signed URL");
     expect(last?.textContent).toContain("public and permanent");
@@ -94,7 +97,7 @@ describe("the page of uploads", () => {
     await userEvent.upload(input("files"), file("a.exe"));
     sending.get("a.exe")?.ended("refused", "files of this vault are no programs");
     await screen.findByText("files of this vault are no programs");
-    await userEvent.click(screen.getByRole("button", { name: "Try again" }));
+    await userEvent.click(screen.getByRole("button", { name: "Retry upload" }));
     expect(states()).toEqual(["sending"]);
   });
 
@@ -125,17 +128,54 @@ describe("the page of uploads", () => {
     await waitFor(() => expect(input("files")).toBeTruthy());
     const dataTransfer = { types: ["Files"], items: [], files: [file("dropped")] };
     fireEvent.dragOver(document.body, { dataTransfer });
-    expect(screen.getByText(/Drop them to upload them to releases/)).toBeTruthy();
+    expect(screen.getByText(/Drop files to upload them to releases/)).toBeTruthy();
     fireEvent.drop(document.body, { dataTransfer });
     await vi.waitFor(() => expect(sending.has("dropped")).toBe(true));
   });
 
   it("leaves encrypted vaults to the terminal", async () => {
     await visit("/uploads?vault=backups");
-    await screen.findByText(/cannot encrypt yet/);
+    await screen.findByText(/cannot encrypt files/);
     expect(screen.getByText(/wcdn upload --encrypt/).textContent).toContain("--vault=backups");
     const choose = screen.getByRole("button", { name: "Choose files" });
     expect(choose.hasAttribute("disabled")).toBe(true);
-    expect(within(document.body).queryByText(/Drop them/)).toBeNull();
+    expect(within(document.body).queryByText(/Drop files to upload/)).toBeNull();
   });
+
+  it("uploads a folder to the root of a website, then links to the site", async () => {
+    await visit("/uploads?vault=docs", {
+      getUpload: ({ id }) => ({ id, received: 4, file: stored(1, id, 4, { vault: "docs" }) }),
+    });
+    await screen.findByText(/Retention: 364 days on mainnet.*26 epochs/);
+    await userEvent.upload(input("folder"), ["dist/index.html", "dist/js/app.js"].map(inFolder));
+    expect([...sending.keys()]).toEqual(["index.html", "js/app.js"]);
+    const finish = (name: string, id: string) => {
+      const upload = sending.get(name);
+      upload?.began(`/api/v1/uploads/${id}`);
+      upload?.done();
+    };
+    finish("index.html", "upl_1");
+    await screen.findByText("Served in 4 regions");
+    expect(screen.queryByRole("link", { name: "Visit site" })).toBeNull();
+    finish("js/app.js", "upl_2");
+    const link = await screen.findByRole("link", { name: "Visit site" });
+    expect(link.getAttribute("href")).toBe("https://asia-pacific.cdn.example.com/cdn/n/docs/");
+  });
+
+  it("keeps the folder's name in other vaults, unless the option is selected", async () => {
+    await visit("/uploads?vault=releases");
+    const option = await screen.findByLabelText(/^Upload a folder's contents/);
+    await userEvent.upload(input("folder"), inFolder("dist/a"));
+    await userEvent.click(option);
+    await userEvent.upload(input("folder"), inFolder("dist/b"));
+    expect([...sending.keys()]).toEqual(["dist/a", "b"]);
+  });
+
+  it.each([[["index.html", "js/app.js"]], [["css/app.css", "js/app.js"]]])(
+    "keeps the paths of a selection that is not one folder: %s",
+    (names) => {
+      const chosen = names.map((name) => ({ name, file: file(name) }));
+      expect(withoutTopFolder(chosen)).toEqual(chosen);
+    },
+  );
 });

@@ -14,6 +14,7 @@ import { Panel, PanelBody } from "@/ui/panel";
 import { Segments } from "@/ui/segments";
 import { Blank } from "@/ui/state-view";
 import { CopyLinks } from "./copy-links";
+import { FinishedSites } from "./finished-sites";
 import { useFollowed } from "./follow";
 import { pause, remove, resume, useUploads } from "./queue";
 import { progress } from "./sentence";
@@ -49,6 +50,7 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
           choose={choose}
         />
       )}
+      <FinishedSites vaults={vaults.items ?? []} uploads={uploads} />
       <List uploads={uploads} />
     </>
   );
@@ -96,7 +98,7 @@ function List({ uploads }: { uploads: readonly Upload[] }) {
   }
   const served = uploads.filter((it) => stageOf(it) === "served").map(({ id }) => id);
   const number = (of: Stage) => uploads.filter((it) => stageOf(it) === of).length;
-  const name = (of: Stage | "all", count: number) => `${words.filters[of]} ${count}`;
+  const name = (of: Stage | "all", count: number) => `${words.filters[of]} (${count})`;
   return (
     <Panel
       title={words.fileCount(uploads.length)}

@@ -21,28 +21,29 @@ const served = upload({ state: "sent", sent: 1_000, file: stored(1, "a.png", 1_0
 describe("the sentence of uploads", () => {
   it("says for how long the tab has to be there", () => {
     const two = [upload({ perSecond: 80 }), upload({ state: "waiting" })];
-    expect(progress([...two, served]).sentence).toBe(
-      "Keep this tab open for 25 seconds more: 2 files are still being sent.",
-    );
-    expect(progress([upload({})]).sentence).toBe(
-      "Keep this tab open: one file is still being sent.",
-    );
+    expect(progress([...two, served]).sentence).toBe("2 files uploading, about 25 seconds left");
+    expect(progress([upload({})])).toEqual({
+      tone: "ok",
+      sentence: "1 file uploading",
+      detail: "Keep this tab open until the uploads finish.",
+    });
   });
 
   it("names what waits for somebody", () => {
     const refused = upload({ state: "refused", problem: "too large" });
-    expect(progress([refused, served])).toEqual({ tone: "warn", sentence: "One file needs you." });
-    expect(progress([refused, upload({})]).detail).toContain("One file needs you.");
+    expect(progress([refused, served])).toEqual({
+      tone: "warn",
+      sentence: "1 file needs attention",
+    });
+    expect(progress([refused, upload({})]).sentence).toContain("1 file needs attention");
   });
 
   it("says when the tab can be closed", () => {
     const stored = { ...served.file, status: "storing" } as never;
     const going = upload({ state: "sent", file: stored });
-    expect(progress([going, served]).sentence).toBe(
-      "You can close this tab: one file is on the way to every region.",
-    );
-    expect(progress([served]).sentence).toBe("The file is served in every region.");
-    expect(progress([]).sentence).toBe("Nothing is being uploaded.");
+    expect(progress([going, served]).detail).toMatch(/^You can close this tab/);
+    expect(progress([served]).sentence).toBe("1 file uploaded and served in every region");
+    expect(progress([]).sentence).toBe("No uploads in progress");
   });
 });
 
@@ -51,7 +52,7 @@ describe("an upload", () => {
     const file = stored(1, "a.png", 1_000, { served: ["eu-west"] });
     expect(tell(upload({ state: "sent", file }))).toMatchObject({
       title: "Served in 1 of 4 regions",
-      detail: "not yet in asia-pacific, sa-east, us-west",
+      detail: "Waiting for asia-pacific, sa-east, us-west",
       way: [1, 1, 0.25],
     });
     expect(tell(served).title).toBe("Served in 4 regions");
@@ -63,11 +64,11 @@ describe("an upload", () => {
     const nextTryAt = "2026-12-22T03:12:40Z";
     const refused = { status: "received", problem, nextTryAt, needsOperator: true };
     const file = stored(1, "film.mp4", 2e7, refused);
-    expect(reasonOf(file, now)).toBe(`${problem}. It is tried again in 40 seconds.`);
-    expect(reasonOf(file, new Date(nextTryAt))).toBe(`${problem}. It is being tried again.`);
+    expect(reasonOf(file, now)).toBe(`${problem}. Next retry in 40 seconds.`);
+    expect(reasonOf(file, new Date(nextTryAt))).toBe(`${problem}. Retrying now.`);
     const heldUp = upload({ state: "sent", file });
-    expect(tell(heldUp)).toMatchObject({ tone: "warn", title: "Not stored yet" });
-    expect(progress([heldUp]).sentence).toBe("One file needs you.");
+    expect(tell(heldUp)).toMatchObject({ tone: "warn", title: "Stalled" });
+    expect(progress([heldUp]).sentence).toBe("1 file needs attention");
     const failed = { ...file, status: "failed", nextTryAt: null };
     expect(tell(upload({ state: "sent", file: failed }))).toMatchObject({
       tone: "bad",
@@ -82,12 +83,13 @@ describe("an upload", () => {
     const going = upload({ state: "sent", file });
     expect(progress([going])).toEqual({
       tone: "ok",
-      sentence: "You can close this tab: one file is on the way to every region.",
+      sentence: "1 file processing",
+      detail: expect.stringMatching(/^You can close this tab/),
     });
-    expect(tell(going)).toMatchObject({ tone: "ok", title: "Sent" });
+    expect(tell(going)).toMatchObject({ tone: "ok", title: "Uploaded" });
     expect(tell(going).detail).toContain(problem);
     const heldUp = upload({ state: "sent", file: { ...file, needsOperator: true } });
-    expect(progress([heldUp]).sentence).toBe("One file needs you.");
+    expect(progress([heldUp]).sentence).toBe("1 file needs attention");
   });
 
   it("has the speed of the last seconds, not that of the whole time", () => {

@@ -13,20 +13,22 @@ export function progress(uploads: readonly Upload[]): Said {
   const sending = number(({ state }) => state === "sending" || state === "waiting");
   const paused = number(({ state }) => state === "paused");
   const going = number((it) => it.state === "sent" && stageOf(it) === "under way");
-  const need = needing > 0 ? say.need(needing) : "";
-  const tone = needing > 0 ? "warn" : "ok";
-  if (uploads.length === 0) {
-    return { tone: "ok", sentence: say.nothing, detail: say.nothingDetail };
-  }
-  if (sending > 0) {
-    const left = secondsLeft(uploads);
-    const sentence =
-      left === undefined ? say.keepOpenFor(sending) : say.keepOpen(span(left * 1_000), sending);
-    return { tone, sentence, detail: `${say.restGoesOn} ${need}`.trim() };
-  }
-  if (needing > 0)
-    return { tone, sentence: need, ...(paused > 0 && { detail: say.paused(paused) }) };
-  if (paused > 0) return { tone, sentence: say.paused(paused), detail: say.pausedDetail };
-  if (going > 0) return { tone, sentence: say.goesOn(going) };
-  return { tone, sentence: say.served(uploads.length) };
+  if (uploads.length === 0) return { tone: "ok", sentence: say.nothing };
+  const left = secondsLeft(uploads);
+  const parts = [
+    sending > 0 && say.uploading(sending),
+    left !== undefined && say.left(span(left * 1_000)),
+    paused > 0 && say.paused(paused),
+    going > 0 && say.goesOn(going),
+    needing > 0 && say.need(needing),
+  ].filter(Boolean);
+  const detail =
+    (sending > 0 && say.keepOpen) ||
+    (paused > 0 && say.pausedDetail) ||
+    (going > 0 && needing === 0 && say.goesOnDetail);
+  return {
+    tone: needing > 0 ? "warn" : "ok",
+    sentence: parts.join(", ") || say.served(uploads.length),
+    ...(detail && { detail }),
+  };
 }

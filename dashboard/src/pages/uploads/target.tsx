@@ -6,12 +6,15 @@ import { FileUp } from "lucide-react";
 import { useState } from "react";
 import { quoted } from "@/format/shell";
 import { visible } from "@/format/visible";
+import { Retention } from "@/pages/files/retention";
 import { button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Input, Select } from "@/ui/field";
 import { Notice } from "@/ui/notice";
+import { Tick } from "@/ui/tick";
 import { ChooseButton } from "./choose";
 import { DropAnywhere } from "./drop";
+import { withoutTopFolder } from "./dropped";
 import { add, type Chosen } from "./queue";
 import { words } from "./words";
 
@@ -29,9 +32,14 @@ export function Target({ vaults, chosen, choose }: Props) {
   const typed = vaults === undefined && chosen ? { id: chosen, name: chosen } : undefined;
   const vault = known?.encrypted ? undefined : (known ?? typed);
   const path = folder.split("/").filter(Boolean).join("/");
-  const take = (files: Chosen[]) => {
+  // The choice is kept per vault, because websites have a different default.
+  const [choices, setChoices] = useState<ReadonlyMap<string | undefined, boolean>>(new Map());
+  const isContentsOnly = choices.get(vault?.id) ?? known?.site ?? false;
+  const inFolder = (name: string) => (path ? `${path}/${name}` : name);
+  const take = (picked: Chosen[]) => {
     if (!vault) return;
-    const named = files.map(({ file, name }) => ({ file, name: path ? `${path}/${name}` : name }));
+    const files = isContentsOnly ? withoutTopFolder(picked) : picked;
+    const named = files.map(({ file, name }) => ({ file, name: inFolder(name) }));
     add(named, vault);
   };
   if (vaults?.length === 0) return <NoVaults />;
@@ -84,9 +92,21 @@ export function Target({ vaults, chosen, choose }: Props) {
             {words.chooseFolder}
           </ChooseButton>
         </span>
-        {known && !known.encrypted && (
-          <p className="basis-full text-xs text-muted-foreground">{kept(known)}</p>
+        {vault && (
+          <Tick
+            className="basis-full"
+            checked={isContentsOnly}
+            change={(isOn) => setChoices(new Map(choices).set(vault.id, isOn))}
+          >
+            {words.contentsOnly}{" "}
+            <small className="block text-xs wrap-anywhere text-muted-foreground">
+              {words.contentsExample(
+                visible(inFolder(isContentsOnly ? "index.html" : "dist/index.html")),
+              )}
+            </small>
+          </Tick>
         )}
+        {known && !known.encrypted && <StorageTerms of={known} />}
       </section>
       {known?.encrypted && (
         <Notice>
@@ -100,10 +120,18 @@ export function Target({ vaults, chosen, choose }: Props) {
   );
 }
 
-function kept({ epochs, renew, backend }: Vault): string {
-  if (backend) return words.isPublic;
-  const long = epochs ? words.lasts(epochs) : words.lastsDefault;
-  return `${long}, ${renew ? words.renewed : words.notRenewed} ${words.isPublic}`;
+function StorageTerms({ of: { epochs, renew, backend } }: { of: Vault }) {
+  return (
+    <p className="basis-full text-xs text-muted-foreground">
+      {!backend && (
+        <>
+          {words.retention} <Retention epochs={epochs} />.{" "}
+          {renew ? words.renewed : words.notRenewed}{" "}
+        </>
+      )}
+      {words.isPublic}
+    </p>
+  );
 }
 
 function NoVaults() {

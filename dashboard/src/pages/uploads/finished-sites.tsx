@@ -1,0 +1,31 @@
+/** A "Visit site" link for each public website whose uploads have finished. */
+
+import type { Vault } from "@wcdn/client";
+import { useView } from "@/api/view";
+import { named } from "@/format/visible";
+import { siteUrl, VisitSite } from "@/pages/files/site";
+import { Notice } from "@/ui/notice";
+import { stageOf, type Upload } from "./upload";
+import { words } from "./words";
+
+interface Props {
+  vaults: readonly Vault[];
+  uploads: readonly Upload[];
+}
+
+export function FinishedSites({ vaults, uploads }: Props) {
+  const { region } = useView();
+  const sites = vaults.filter(({ site, access }) => site && access === "public");
+  return sites.map(({ id, name }) => {
+    const own = uploads.filter(({ vaultId }) => vaultId === id);
+    const stored = own.flatMap(({ file }) => (file?.status === "certified" ? file : []));
+    const failed = own.filter((upload) => stageOf(upload) === "needs you").length;
+    const url = siteUrl(stored, region);
+    if (!url || stored.length + failed < own.length) return null;
+    return (
+      <Notice key={id} tone={failed > 0 ? "warn" : "ok"} action={<VisitSite url={url} />}>
+        {failed > 0 ? words.siteIncomplete(named(name), failed) : words.siteUploaded(named(name))}
+      </Notice>
+    );
+  });
+}
