@@ -20,21 +20,25 @@ const alert = (id: string, rule: string, summary: string): Alert => ({
 
 const ALERTS: Alert[] = [
   {
-    ...alert("yz", "node-lost", "lost nodes of asia-pacific: 1, above 0 for 2m"),
+    ...alert("yz", "node-lost", "lost edges in asia-pacific: 1, above the threshold of 0 for 2m"),
     subject: "asia-pacific",
     beganAt: new Date(SILENT).toISOString(),
   },
   {
-    ...alert("yw", "certificate-ends", "days of the certificate: 9, below 14"),
+    ...alert(
+      "yw",
+      "certificate-ends",
+      "days until the certificate expires: 9, below the threshold of 14",
+    ),
     beganAt: new Date(EJECTED).toISOString(),
   },
   {
-    ...alert("yv", "origins-failing", "origins that serve: 44 %, below 50 % for 10m"),
+    ...alert("yv", "origins-failing", "healthy origins: 44 %, below the threshold of 50 % for 10m"),
     beganAt: ago(735 * MINUTE),
     endedAt: ago(600 * MINUTE),
   },
   {
-    ...alert("yu", "region-dark", "live nodes of sa-east: 0, below 1 for 30s"),
+    ...alert("yu", "region-dark", "live edges in sa-east: 0, below the threshold of 1 for 30s"),
     severity: "critical",
     subject: "sa-east",
     told: ["ops", "night"],
@@ -42,7 +46,11 @@ const ALERTS: Alert[] = [
     endedAt: ago(3_988 * MINUTE),
   },
   {
-    ...alert("yt", "channel-failing", `channels that fail of ${HOSTILE}: 1, above 0`),
+    ...alert(
+      "yt",
+      "channel-failing",
+      `failing channels for ${HOSTILE}: 1, above the threshold of 0`,
+    ),
     severity: "critical",
     subject: HOSTILE,
     beganAt: ago(9_000 * MINUTE),
@@ -71,7 +79,7 @@ const CAME: readonly AlertRule[] = [
       "region-dark",
       "nodes_live",
       1,
-      "No node of the region takes viewers. Send them to another region meanwhile.",
+      "No node in the region is receiving traffic. Route viewers to another region until it recovers.",
     ),
     by: "region",
     below: true,
@@ -83,7 +91,7 @@ const CAME: readonly AlertRule[] = [
       "node-lost",
       "nodes_lost",
       0,
-      "`wcdn nodes` names it. If it was taken away on purpose, this ends within an hour.",
+      "Run `wcdn nodes` to find the lost node. If it was removed on purpose, run `wcdn nodes forget NODE`.",
     ),
     by: "region",
   },
@@ -92,14 +100,14 @@ const CAME: readonly AlertRule[] = [
       "traffic-gone",
       "requests",
       4,
-      "Far fewer viewers come than at this hour of other weeks. Does DNS still lead to the edges?",
+      "Traffic is far below normal for this hour of the week. Check that DNS still points to the edges.",
     ),
     kind: "anomaly",
     below: true,
     for: "10m",
   },
   {
-    ...rule("disk-full-soon", "disk", 95, "Make room on the file system, or give it more."),
+    ...rule("disk-full-soon", "disk", 95, "Free up disk space, or enlarge the volume."),
     kind: "trend",
     by: "node",
     for: "6h",
@@ -109,7 +117,7 @@ const CAME: readonly AlertRule[] = [
       "keys-guessed",
       "key.refused",
       500,
-      "`wcdn audit --action key.refused` tells from where.",
+      "Run `wcdn audit --action key.refused` to see the source addresses.",
     ),
     kind: "pattern",
     severity: "notice",
@@ -120,7 +128,7 @@ const CAME: readonly AlertRule[] = [
       "certificate-ends",
       "certificate_days",
       14,
-      "Renew the certificate in tls.certificate. The file is read again by itself.",
+      "Renew the certificate in tls.certificate. The file is reloaded automatically.",
     ),
     below: true,
     for: "0s",
@@ -130,7 +138,7 @@ const CAME: readonly AlertRule[] = [
 const rules = remembered((): AlertRule[] => [
   ...CAME,
   {
-    ...rule("slow-eu", "p95", 120, `Ask ${HOSTILE} ${"why-".repeat(60)}`),
+    ...rule("slow-eu", "p95", 120, `Contact ${HOSTILE} ${"why-".repeat(60)}`),
     by: "region",
     builtIn: false,
     enabled: false,
@@ -144,7 +152,7 @@ const channels = remembered((): AlertChannel[] => [
     kind: "pagerduty",
     least: "critical",
     settings: { routing_key: "…" },
-    problem: `it answered 400: ${HOSTILE}`,
+    problem: `PagerDuty returned 400: ${HOSTILE}`,
   },
 ]);
 
@@ -154,7 +162,7 @@ const silences = remembered((): Silence[] => [
     rule: "region-busy",
     subject: "us-west",
     until: ago(-90 * MINUTE),
-    reason: `they come at noon ${HOSTILE}`,
+    reason: `planned load test ${HOSTILE}`,
     createdBy: "ops-oncall",
   },
 ]);
@@ -174,17 +182,22 @@ export const answers: Answers = {
   listRules: () => ({
     items: rules.now,
     figures: [
-      figure("requests", "/s", ["region", "node"], "of viewers, within the last minute"),
-      figure("p95", "ms", ["region", "node"], "how long 95 % of requests waited at the most"),
-      figure("disk", "%", ["region", "node"], "of the file system with a node's state"),
-      figure("nodes_live", "", ["region"], "that follow the log and are not cordoned"),
-      figure("nodes_lost", "", ["region", "node"], "that went within the last hour"),
-      figure("certificate_days", "d", [], "of this control plane"),
+      figure(
+        "requests",
+        "/s",
+        ["region", "node"],
+        "Viewer requests per second over the last minute",
+      ),
+      figure("p95", "ms", ["region", "node"], "95th percentile of request latency"),
+      figure("disk", "%", ["region", "node"], "Usage of the file system that holds a node's state"),
+      figure("nodes_live", "", ["region"], "Nodes that follow the event log and are not cordoned"),
+      figure("nodes_lost", "", ["region", "node"], "Nodes lost in the last hour"),
+      figure("certificate_days", "d", [], "Days until the control plane's certificate expires"),
     ],
   }),
   setRule: ({ body }) => {
     if (!/^[a-z0-9-]+$/.test(body.name)) {
-      throw new Refusal(400, "INVALID", "rule.name: use a-z, 0-9 and “-”");
+      throw new Refusal(400, "INVALID", "rule.name: use lowercase letters, digits and hyphens");
     }
     const set = { ...body, builtIn: false };
     const isKnown = rules.now.some(({ name }) => name === body.name);
@@ -209,7 +222,7 @@ export const answers: Answers = {
   },
   testChannel: ({ id }) =>
     id === "night"
-      ? { delivered: false, answer: `it answered 400: ${HOSTILE}` }
+      ? { delivered: false, answer: `PagerDuty returned 400: ${HOSTILE}` }
       : { delivered: true, answer: "200" },
   listSilences: () => ({ items: silences.now }),
   createSilence: ({ body: { reason, rule = null, subject = null } }) => {

@@ -39,8 +39,8 @@ const keys = remembered((): Key[] => [
   key("m2c7w1x9dp", "docs-bot", {
     scopes: ["files:upload"],
     vaults: ["handbook", HOSTILE],
-    maxFile: 50_000_000,
-    maxBytes: 20_000_000_000,
+    maxFile: 50 * 2 ** 20,
+    maxBytes: 20 * 2 ** 30,
     uploadedBytes: 7_310_000_000,
     expiresAt: ago(-11 * DAY),
     usedAt: ago(6 * MINUTE),
@@ -63,7 +63,7 @@ const keys = remembered((): Key[] => [
 
 const find = (id: string): Key => {
   const found = keys.now.find((it) => it.id === id || it.name === id);
-  if (!found) throw new Refusal(404, "KEY_UNKNOWN", `there is no key ${JSON.stringify(id)}`);
+  if (!found) throw new Refusal(404, "KEY_UNKNOWN", `API key ${JSON.stringify(id)} not found`);
   return found;
 };
 
@@ -73,7 +73,7 @@ const change = (id: string, part: Partial<Key>): Key => {
   return changed;
 };
 
-const text = (id: string) => `wcdn_${id}_made0up0for0the0demo0and0good0nowhere`;
+const text = (id: string) => `wcdn_${id}_demo0secret0that0is0not0valid0anywhere`;
 
 const made = ({ rotateEveryDays: days, ...rest }: NewKey): Key => ({
   ...key(`n${keys.now.length}demo0key`, rest.name),
@@ -91,7 +91,11 @@ export const answers: Answers = {
   getKey: ({ id }) => find(id),
   createKey: ({ body }) => {
     if (keys.now.some(({ name }) => name === body.name))
-      throw new Refusal(409, "KEY_EXISTS", `there was a key ${JSON.stringify(body.name)} already`);
+      throw new Refusal(
+        409,
+        "KEY_EXISTS",
+        `the key name ${JSON.stringify(body.name)} is already taken`,
+      );
     const about = made(body);
     keys.now = [...keys.now, about];
     return { id: about.id, key: text(about.id), about };

@@ -26,8 +26,7 @@ const webhooks = remembered((): Webhook[] => [
   webhook("whk_pager", "pager", { events: ["system.*", "key.expiring"] }),
   webhook("whk_ledger", "ledger", {
     enabled: false,
-    disabledReason:
-      "it has taken nothing for 3 days: ledger.example.com did not answer within 15 s",
+    disabledReason: "no successful delivery for 3 days: ledger.example.com timed out after 15 s",
     failures: 41,
     waiting: 1_204,
     lastSuccessAt: ago(3 * 1_440 * MINUTE),
@@ -62,7 +61,7 @@ const delivery = (at: number, more: Partial<Delivery> = {}): Delivery => ({
 
 const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, at) => {
   if (at === 0) {
-    const problem = "the receiver did not answer within 15 s";
+    const problem = "the endpoint timed out after 15 s";
     const nextTryAt = ago(-4 * MINUTE);
     return delivery(at, {
       state: "waiting",
@@ -80,13 +79,13 @@ const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, at) => {
     status: 500,
     tries: 10,
     answer,
-    problem: "it answered 500",
+    problem: "the endpoint returned 500",
   });
 });
 
 const find = (id: string): Webhook => {
   const found = webhooks.now.find((it) => it.id === id);
-  if (!found) throw new Refusal(404, "WEBHOOK_UNKNOWN", `there is no webhook ${id}`);
+  if (!found) throw new Refusal(404, "WEBHOOK_UNKNOWN", `webhook ${id} not found`);
   return found;
 };
 
@@ -110,7 +109,7 @@ export const answers: Answers = {
   getWebhook: ({ id }) => find(id),
   createWebhook: ({ body }) => {
     if (!body.url.startsWith("https://"))
-      throw new Refusal(400, "INVALID_ARGUMENT", `url: ${body.url} is no https address`);
+      throw new Refusal(400, "INVALID_ARGUMENT", `url: ${body.url} is not an HTTPS URL`);
     const { name, url, events = [], vaults = [] } = body;
     const made = webhook(`whk_${webhooks.now.length}`, name, {
       url,
@@ -156,7 +155,7 @@ export const answers: Answers = {
       networks: [],
     };
     hooks.now = [...hooks.now, hook];
-    return { hook, path: "/api/v1/hooks/made-up-for-the-demo", secret: SECRET };
+    return { hook, path: "/hooks/demo-token", secret: SECRET };
   },
   deleteHook: ({ id }) => {
     hooks.now = hooks.now.filter((it) => it.id !== id);

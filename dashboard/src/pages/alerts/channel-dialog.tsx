@@ -7,7 +7,7 @@ import { Field, Input, Select, TextArea } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { Tick } from "@/ui/tick";
 import { lineOfChannel } from "./line";
-import { SEVERITIES, severityName } from "./severity";
+import { SEVERITIES } from "./severity";
 import { words } from "./words";
 
 /** What each kind can be told; what it cannot do without comes with a star. */
@@ -41,7 +41,7 @@ export function ChannelDialog({ channel, close }: Props) {
     set.mutate({ body: channelOf(fields, channel?.name) }, { onSuccess: close });
   return (
     <FormDialog
-      title={channel ? words.editRule(channel.name) : words.newChannel}
+      title={channel ? words.editChannel(channel.name) : form.channelTitle}
       action={form.saveChannel}
       close={close}
       submit={submit}
@@ -64,7 +64,9 @@ export function ChannelDialog({ channel, close }: Props) {
             onChange={({ target }) => setKind(target.value)}
           >
             {Object.keys(SETTINGS).map((it) => (
-              <option key={it}>{it}</option>
+              <option key={it} value={it}>
+                {words.channelKinds[it]}
+              </option>
             ))}
           </Select>
         )}
@@ -100,14 +102,14 @@ export function ChannelDialog({ channel, close }: Props) {
           <Select {...control} name="least" defaultValue={channel?.least ?? "notice"}>
             {SEVERITIES.map((it) => (
               <option key={it} value={it}>
-                {it === "notice" ? form.everything : words.andWorse(severityName(it))}
+                {words.leastSeverities[it]}
               </option>
             ))}
           </Select>
         )}
       </Field>
       <Tick name="enabled" defaultChecked={channel?.enabled ?? true}>
-        {form.told}
+        {form.enabled}
       </Tick>
     </FormDialog>
   );

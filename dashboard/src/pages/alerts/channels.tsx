@@ -14,7 +14,6 @@ import { Panel } from "@/ui/panel";
 import { Blank, StateView } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
 import { ChannelDialog } from "./channel-dialog";
-import { severityName } from "./severity";
 import { words } from "./words";
 
 export function Channels() {
@@ -37,7 +36,7 @@ export function Channels() {
     <Panel title={words.channels} aside={channels.data?.items.length !== 0 && make}>
       <StateView
         query={channels}
-        what={words.channels}
+        what={words.theChannels}
         empty={({ items }) =>
           items.length === 0 && (
             <Blank icon={BellRing} title={words.noChannels} actions={make}>
@@ -105,7 +104,7 @@ function Channel({ of: channel, edit, remove }: ChannelProps) {
       <div className="min-w-0">
         <span className="flex flex-wrap items-center gap-x-2">
           <b className="font-medium break-all">{name}</b>
-          <span className="text-muted-foreground">{kind}</span>
+          <span className="text-muted-foreground">{words.channelKinds[kind] ?? kind}</span>
           {!enabled && <Tag>{words.off}</Tag>}
         </span>
         {problem ? (
@@ -114,7 +113,7 @@ function Channel({ of: channel, edit, remove }: ChannelProps) {
           </Badge>
         ) : (
           <small className="text-xs text-muted-foreground">
-            {least && least !== "notice" ? words.hears(severityName(least)) : words.hearsAll}
+            {words.leastSeverities[least || "notice"] ?? least}
           </small>
         )}
       </div>

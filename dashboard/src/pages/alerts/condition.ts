@@ -10,12 +10,14 @@ export function told(rule: AlertRule, figures: readonly Figure[]): string {
   const bound = rule.bound.toLocaleString("en", { maximumFractionDigits: 6 });
   const time = rule.for ?? "";
   if (rule.kind === "pattern") return condition.entries(bound, rule.figure, time);
-  const figure = condition.of(rule.figure.replaceAll("_", " "), rule.by ?? "");
+  const figure = condition.of(rule.figure, rule.by ?? "");
   const side = rule.below ? condition.below : condition.above;
   const lasts = /^0?[a-z]*$/.test(time) ? "" : condition.for(time);
   if (rule.kind === "anomaly") return condition.unusual(figure, side, bound) + lasts;
-  const beyond = `${figure} ${side} ${bound}${unit && ` ${unit}`}`;
-  return beyond + (rule.kind === "trend" ? condition.soon(time) : lasts);
+  const threshold = unit ? `${bound} ${unit}` : bound;
+  if (rule.kind === "trend")
+    return condition.forecast(figure, Boolean(rule.below), threshold, time);
+  return `${figure} ${side} ${threshold}${lasts}`;
 }
 
 /** What a form says of a rule. `before` is the rule that it changes. */

@@ -28,7 +28,8 @@ export function Healing() {
         <ul className="grid gap-2">
           {words.heals.map(([what, how]) => (
             <li key={what}>
-              {what} <span className="text-muted-foreground">{how}</span>
+              <b className="font-medium">{what}</b>{" "}
+              <span className="text-muted-foreground">{how}</span>
             </li>
           ))}
         </ul>
@@ -58,7 +59,7 @@ function Steps() {
                 <span className="text-muted-foreground">
                   <Time at={at} />
                 </span>
-                {action.replaceAll(".", " ").replaceAll("_", " ")}
+                {action}
                 <Foreign className="min-w-0" of={target} />
               </li>
             ))}

@@ -15,7 +15,7 @@ export function lineOfRule(rule: AlertRule, before?: AlertRule): string {
   const isOn = rule.enabled ?? true;
   const tell = rule.channels ?? [];
   const isToldOtherwise = tell.join() !== (before?.channels ?? []).join();
-  return wcdn("alerts set", [rule.name || "NAME"], {
+  return wcdn(before ? "alerts update" : "alerts create", [rule.name || "NAME"], {
     ...Object.fromEntries(said),
     ...(isToldOtherwise && (tell.length > 0 ? { channel: tell } : { "any-channel": true })),
     ...(isOn !== (before?.enabled ?? true) && { [isOn ? "enable" : "disable"]: true }),
@@ -25,7 +25,7 @@ export function lineOfRule(rule: AlertRule, before?: AlertRule): string {
 function optionsOf(rule: AlertRule): Record<string, string> {
   return {
     kind: rule.kind,
-    figure: rule.figure,
+    metric: rule.figure,
     by: rule.by ?? "",
     [rule.below ? "below" : "above"]: String(rule.bound),
     for: rule.for || "0s",
@@ -43,11 +43,11 @@ export function lineOfChannel(channel: AlertChannel, before?: AlertChannel): str
   const emptied = Object.keys(former).filter((name) => !(name in channel.settings));
   const isOn = channel.enabled ?? true;
   return wcdn(
-    "alerts channels set",
+    before ? "alerts channels update" : "alerts channels create",
     [channel.name || "NAME", ...settings, ...emptied.map((name) => `${name}=`)],
     {
       kind: isSame ? undefined : channel.kind,
-      least: channel.least === (before?.least ?? "notice") ? undefined : channel.least,
+      "min-severity": channel.least === (before?.least ?? "notice") ? undefined : channel.least,
       ...(isOn !== (before?.enabled ?? true) && { [isOn ? "enable" : "disable"]: true }),
     },
   );

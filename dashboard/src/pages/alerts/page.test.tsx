@@ -6,16 +6,18 @@ import { visit } from "@/demo/visit";
 describe("the page of alerts", () => {
   it("says what to do about what is wrong", async () => {
     await visit("/alerts");
-    const panel = await screen.findByRole("region", { name: "Wrong now" });
-    expect(await within(panel).findByText(/If it was taken away on purpose/)).toBeTruthy();
+    const panel = await screen.findByRole("region", { name: "Firing alerts" });
+    expect(await within(panel).findByText(/If it was removed on purpose/)).toBeTruthy();
   });
 
   it("tells what came of a test", async () => {
     await visit("/alerts");
-    await userEvent.click(await screen.findByRole("button", { name: "Test ops" }));
-    expect(await screen.findByText("It arrived at ops: 200")).toBeTruthy();
-    await userEvent.click(screen.getByRole("button", { name: "Test night" }));
-    expect(await screen.findByText("Nothing arrived at night")).toBeTruthy();
+    await userEvent.click(
+      await screen.findByRole("button", { name: "Send test notification to ops" }),
+    );
+    expect(await screen.findByText("Test notification delivered to ops: 200")).toBeTruthy();
+    await userEvent.click(screen.getByRole("button", { name: "Send test notification to night" }));
+    expect(await screen.findByText("Test notification to night failed")).toBeTruthy();
   });
 
   it("silences an alert with a reason", async () => {
@@ -26,11 +28,13 @@ describe("the page of alerts", () => {
         return { id: "sil_1", reason: body.reason, createdBy: "ops-oncall" };
       },
     });
-    const [first] = await screen.findAllByRole("button", { name: "Silence…" });
+    const [first] = await screen.findAllByRole("button", { name: "Silence alert…" });
     await userEvent.click(first as HTMLElement);
     await userEvent.type(await screen.findByLabelText("Reason"), "new disks");
-    await userEvent.click(screen.getByRole("button", { name: "Silence" }));
-    expect(await screen.findByText("Nobody is told")).toBeTruthy();
+    await userEvent.click(
+      within(screen.getByRole("dialog")).getByRole("button", { name: "Create silence" }),
+    );
+    expect(await screen.findByText("Silence created")).toBeTruthy();
     expect(asked).toEqual([
       { rule: "node-lost", subject: "asia-pacific", for: "2h", reason: "new disks" },
     ]);
@@ -38,7 +42,7 @@ describe("the page of alerts", () => {
 
   it("shows what people wrote as the text that it is", async () => {
     const { container } = await visit("/alerts?id=alr_06h9rvqz6zf12zykve91z3yt");
-    const panel = await screen.findByRole("region", { name: "This alert" });
+    const panel = await screen.findByRole("region", { name: "Selected alert" });
     expect(within(panel).getByRole("heading", { level: 3 }).textContent).toContain("<img src=x");
     expect(container.querySelector("img")).toBeNull();
   });

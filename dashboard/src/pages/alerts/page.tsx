@@ -48,7 +48,7 @@ export function Alerts() {
       <PageHeader
         name={frame.pages.alerts}
         tone={said?.tone ?? "ok"}
-        sentence={said?.sentence ?? frame.pages.alerts}
+        sentence={said?.sentence}
         detail={said?.detail}
       />
       {id && now && all.items && !isOpen && (
@@ -64,7 +64,7 @@ export function Alerts() {
       <Panel title={words.now}>
         <StateView
           query={open}
-          what={frame.pages.alerts}
+          what={words.theAlerts}
           empty={({ items }) =>
             items.length === 0 && (
               <PanelBody className="text-muted-foreground">{words.nothingNow}</PanelBody>
@@ -86,7 +86,7 @@ export function Alerts() {
         <Panel title={words.was}>
           <StateView
             query={{ ...all, data: all.items }}
-            what={words.was}
+            what={words.theAlerts}
             empty={() =>
               ended.length === 0 && (
                 <PanelBody className="text-muted-foreground">{words.nothingWas}</PanelBody>

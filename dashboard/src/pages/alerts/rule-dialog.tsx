@@ -18,8 +18,6 @@ interface Props {
   close: () => void;
 }
 
-const KINDS = ["threshold", "anomaly", "trend", "pattern"];
-
 const { form } = words;
 
 export function RuleDialog({ rule, figures, close }: Props) {
@@ -31,10 +29,10 @@ export function RuleDialog({ rule, figures, close }: Props) {
   });
   const submit = (fields: FormData) =>
     set.mutate({ body: ruleOf(fields, rule) }, { onSuccess: close });
-  const bound = { anomaly: form.spreads, pattern: form.count }[kind] ?? form.bound;
+  const labels = form.kinds[kind as keyof typeof form.kinds] ?? form.kinds.threshold;
   return (
     <FormDialog
-      title={rule ? words.editRule(rule.name) : words.newRule}
+      title={rule ? words.editRule(rule.name) : form.ruleTitle}
       action={form.save}
       close={close}
       submit={submit}
@@ -49,7 +47,7 @@ export function RuleDialog({ rule, figures, close }: Props) {
           )}
         </Field>
       )}
-      <Field label={form.kind}>
+      <Field label={form.kind} hint={labels.hint}>
         {(control) => (
           <Select
             {...control}
@@ -57,9 +55,9 @@ export function RuleDialog({ rule, figures, close }: Props) {
             value={kind}
             onChange={({ target }) => setKind(target.value)}
           >
-            {KINDS.map((it) => (
+            {Object.entries(form.kinds).map(([it, { name }]) => (
               <option key={it} value={it}>
-                {form.kinds[it]}
+                {name}
               </option>
             ))}
           </Select>
@@ -80,7 +78,7 @@ export function RuleDialog({ rule, figures, close }: Props) {
         <OfFigure rule={rule} figures={figures} />
       )}
       <div className="grid grid-cols-2 items-start gap-3">
-        <Field label={bound}>
+        <Field label={labels.bound}>
           {(control) => (
             <Input
               {...control}
@@ -92,7 +90,7 @@ export function RuleDialog({ rule, figures, close }: Props) {
             />
           )}
         </Field>
-        <Field label={form.for} hint={form.forHint}>
+        <Field label={labels.span} hint={labels.spanHint}>
           {(control) => <Input {...control} name="for" defaultValue={rule?.for ?? ""} />}
         </Field>
       </div>
@@ -125,7 +123,7 @@ export function RuleDialog({ rule, figures, close }: Props) {
           <p className="text-xs text-muted-foreground">{form.tellHint}</p>
         </fieldset>
       )}
-      <Field label={form.note}>
+      <Field label={form.note} hint={form.noteHint}>
         {(control) => (
           <TextArea {...control} name="note" maxLength={500} defaultValue={rule?.note} />
         )}
@@ -155,7 +153,7 @@ function OfFigure({ rule, figures }: Pick<Props, "rule" | "figures">) {
           >
             {figures.map((it) => (
               <option key={it.name} value={it.name}>
-                {it.name.replaceAll("_", " ")}
+                {it.name}
                 {it.unit && ` (${it.unit})`}
               </option>
             ))}

@@ -34,7 +34,7 @@ export function Rules() {
         )
       }
     >
-      <StateView query={rules} what={words.rules}>
+      <StateView query={rules} what={words.theRules}>
         {(data) => <List data={data} edit={mayEdit ? edit : undefined} />}
       </StateView>
       {edited && rules.data && (

@@ -21,15 +21,15 @@ describe("the sentence of alerts", () => {
   it("says when it was quiet again", () => {
     expect(sentence([ended], 1, NOW)).toEqual({
       tone: "ok",
-      sentence: "Nothing is wrong.",
-      detail: "The last alert ended 3 hours ago.",
+      sentence: "No alerts firing",
+      detail: "The last alert resolved 3 hours ago.",
     });
   });
 
   it("says what is wrong if it is one thing", () => {
     expect(sentence([open, ended], 1, NOW)).toEqual({
       tone: "warn",
-      sentence: "One thing is wrong: lost nodes of sa-east: 1, above 0 for 2m.",
+      sentence: "1 alert firing: lost nodes of sa-east: 1, above 0 for 2m",
       detail: "",
     });
   });
@@ -38,14 +38,15 @@ describe("the sentence of alerts", () => {
     const critical = { ...open, severity: "critical", beganAt: "2026-12-22T03:10:00Z" };
     expect(sentence([open, critical, { ...open, silenced: true }], 0, NOW)).toEqual({
       tone: "bad",
-      sentence: "2 things are wrong, the first for 8 minutes.",
-      detail: "One is critical. One more is silenced. Nobody is told: there is no channel.",
+      sentence: "2 alerts firing, the oldest for 8 minutes",
+      detail:
+        "1 alert is critical. 1 more alert is silenced. No notification channel is set up, so no notifications are sent.",
     });
   });
 
   it("does not call silence health", () => {
     expect(sentence([{ ...open, silenced: true }], 1, NOW).sentence).toBe(
-      "One thing is wrong, and silenced.",
+      "1 alert firing, silenced",
     );
   });
 });
@@ -56,20 +57,20 @@ describe("a rule in words", () => {
 
   it("has its unit, its place and its time", () => {
     expect(told({ ...rule, by: "region", for: "2m" }, figures)).toBe(
-      "error rate of a region above 5 % for 2m",
+      "error_rate per region is above 5 % for 2m",
     );
-    expect(told({ ...rule, below: true, for: "0s" }, figures)).toBe("error rate below 5 %");
+    expect(told({ ...rule, below: true, for: "0s" }, figures)).toBe("error_rate is below 5 %");
   });
 
   it("tells kinds apart", () => {
     expect(told({ ...rule, kind: "anomaly", for: "10m" }, figures)).toBe(
-      "error rate 5 spreads above the usual for 10m",
+      "error_rate is above its baseline by 5 deviations for 10m",
     );
     expect(told({ ...rule, kind: "trend", for: "6h" }, figures)).toBe(
-      "error rate above 5 % within 6h, as it goes on",
+      "error_rate is forecast to exceed 5 % within 6h",
     );
     expect(told({ ...rule, kind: "pattern", figure: "key.refused", for: "10m" }, figures)).toBe(
-      "5 of key.refused within 10m",
+      "5 or more key.refused audit entries within 10m",
     );
   });
 });

@@ -41,7 +41,7 @@ export function Silences({ make }: { make: () => void }) {
     >
       <StateView
         query={silences}
-        what={words.silences}
+        what={words.theSilences}
         empty={({ items }) =>
           items.length === 0 && (
             <PanelBody className="text-muted-foreground">{words.noSilences}</PanelBody>

@@ -4,12 +4,12 @@ import { Link } from "@tanstack/react-router";
 import type { Key } from "@wcdn/client";
 import type { ReactNode } from "react";
 import { useSession } from "@/api/session";
-import { whole } from "@/format/numbers";
 import { Id } from "@/ui/copy";
 import { Facts } from "@/ui/facts";
 import { Bytes, Time } from "@/ui/figure";
 import { Foreign } from "@/ui/foreign";
-import { rights } from "./scopes";
+import { ScopeLabel } from "./scope-label";
+import { describeScope, rights } from "./scopes";
 import { words } from "./words";
 
 const { about } = words;
@@ -25,10 +25,10 @@ export function AboutKey({ of: key }: { of: Key }) {
     <Facts
       of={[
         [about.id, <Id key="id" of={key.id} />],
-        [about.may, lines(rights(key.scopes))],
+        [about.may, scopeList(key.scopes)],
         [about.where, lines(bounds(key))],
         [about.networks, lines(key.networks.length > 0 ? key.networks : [about.anywhere])],
-        [about.perMinute, key.perMinute ? whole(key.perMinute) : undefined],
+        [about.perMinute, key.perMinute ? about.perMinuteOf(key.perMinute) : undefined],
         [about.maxFile, size(key.maxFile)],
         [about.uploaded, hasUploads ? uploaded(key) : undefined],
         [about.created, when(key.createdAt, by)],
@@ -59,6 +59,18 @@ function isAhead(at: string | null | undefined): boolean {
 function bounds({ vaults, owners, memberOnly }: Key): readonly string[] {
   const all = [...vaults, ...owners.map(about.ownedBy), ...(memberOnly ? [about.shared] : [])];
   return all.length > 0 ? all : [about.allVaults];
+}
+
+function scopeList(scopes: readonly string[]): ReactNode {
+  return (
+    <ul className="grid gap-1">
+      {rights(scopes).map((scope) => (
+        <li key={scope}>
+          <ScopeLabel name={scope}>{describeScope(scope)}</ScopeLabel>
+        </li>
+      ))}
+    </ul>
+  );
 }
 
 function lines(of: readonly string[]): ReactNode {

@@ -7,6 +7,7 @@ import { Segments } from "@/ui/segments";
 import { Several } from "@/ui/several";
 import { Tick } from "@/ui/tick";
 import type { Draft, Problems } from "./draft";
+import { ScopeLabel } from "./scope-label";
 import { SCOPES, type Scope } from "./scopes";
 import { words } from "./words";
 
@@ -74,12 +75,11 @@ function Rights({ draft, change, own, problem }: RightsProps) {
             return (
               <Tick
                 key={scope}
-                title={scope}
                 checked={isImplied || draft.scopes.includes(scope)}
                 disabled={isImplied}
                 change={(isOn) => turn(scope, isOn)}
               >
-                {words.scopes[scope]}
+                <ScopeLabel name={scope}>{words.scopes[scope]}</ScopeLabel>
               </Tick>
             );
           })}

@@ -64,12 +64,16 @@ export const columnsFor = (own: string | undefined): readonly Column<Key>[] => [
   },
 ];
 
+const SCOPES_SHOWN = 2;
+
 function Rights({ of }: { of: readonly string[] }) {
-  const [first = "", ...others] = rights(of);
+  if (of.includes("*")) return words.form.everything;
+  const scopes = rights(of);
+  const hidden = scopes.length - SCOPES_SHOWN;
   return (
-    <span title={[first, ...others].join("\n")} className="line-clamp-1">
-      {first}
-      {others.length > 0 && <Quiet> {words.more(others.length)}</Quiet>}
+    <span title={scopes.join("\n")}>
+      <span className="font-mono text-xs">{scopes.slice(0, SCOPES_SHOWN).join(", ")}</span>
+      {hidden > 0 && <Quiet> {words.more(hidden)}</Quiet>}
     </span>
   );
 }

@@ -26,7 +26,9 @@ describe("a new key", () => {
     const draft = { ...EMPTY, perMinute: "-4", maxFile: "much", maxBytes: "0 GB" };
     expect(Object.keys(keyFrom(draft).problems)).toEqual(["perMinute", "maxFile", "maxBytes"]);
     for (const text of ["1.5gb", "1500 MB"]) expect(sizeFrom(text)).toBe(1_500_000_000);
-    for (const text of ["", "5", "1.2.3 MB", "9999999 PB"]) expect(sizeFrom(text)).toBeUndefined();
+    for (const text of ["1000 MiB", "1,000mib"]) expect(sizeFrom(text)).toBe(1_000 * 2 ** 20);
+    for (const text of ["", "5", "1,5 GB", "5 iB", "1.2.3 MB", "9999999 PB"])
+      expect(sizeFrom(text)).toBeUndefined();
   });
 });
 
@@ -44,7 +46,7 @@ describe("a key that is changed", () => {
       uploadedBytes: 0,
       maxFile: 48_234_567,
     });
-    expect(before).toMatchObject({ maxFile: "48.2 MB", isAll: false, perMinute: "" });
+    expect(before).toMatchObject({ maxFile: "46 MiB", isAll: false, perMinute: "" });
     expect(patchFrom({ ...before, vaults: [] }, before).patch).toEqual({ vaults: [] });
     expect(patchFrom({ ...before, isAll: true, maxFile: "" }, before).patch).toEqual({
       maxFile: null,

@@ -35,12 +35,12 @@ export const EMPTY: Draft = {
 
 export type Problems = { [field: string]: string };
 
-const UNITS: Record<string, number> = { B: 1, KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12, PB: 1e15 };
-
-/** "50 MB" in bytes; undefined if it is no size. */
+/** Parses a size in binary or decimal units, such as "50 MiB" or "50 MB", to bytes. */
 export function sizeFrom(text: string): number | undefined {
-  const [, value = "", unit = ""] = /^([\d.]+)\s*([kmgtp]?b)$/i.exec(text.trim()) ?? [];
-  const size = Math.round(Number(value) * (UNITS[unit.toUpperCase()] ?? 0));
+  const ungrouped = text.trim().replace(/,(?=\d{3}(?!\d))/g, "");
+  const [, value, prefix, binary] = /^([\d.]+)\s*(?:([kmgtp])(i)?)?b$/i.exec(ungrouped) ?? [];
+  const power = prefix ? "kmgtp".indexOf(prefix.toLowerCase()) + 1 : 0;
+  const size = Math.round(Number(value) * (binary ? 1_024 : 1_000) ** power);
   return Number.isSafeInteger(size) && size > 0 ? size : undefined;
 }
 

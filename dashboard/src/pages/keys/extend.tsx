@@ -29,7 +29,7 @@ export function ExtendKey({ of: key, close }: { of: Key; close: () => void }) {
       action={extend.action}
       run={() => change.mutate({ id: key.id, ifMatch: "*", body }, { onSuccess: close })}
       isRunning={change.isPending}
-      line={`wcdn keys set ${key.id} --expires ${days === "" ? "never" : `${days}d`}`}
+      line={`wcdn keys update ${key.id} --expires ${days === "" ? "never" : `${days}d`}`}
     >
       <Field label={words.form.ends}>
         {(control) => (

@@ -12,9 +12,9 @@ export function lineToMake(draft: Draft): string {
     vault: key.vaults,
     network: key.networks,
     "rotate-every": days(draft.rotate) || undefined,
-    "ends-if-not-rotated": key.endsIfNotRotated,
+    "expire-if-not-rotated": key.endsIfNotRotated,
     expires: (!key.endsIfNotRotated && days(draft.ends)) || undefined,
-    "per-minute": key.perMinute,
+    "rate-limit": key.perMinute,
     "max-file": key.maxFile && `${key.maxFile}B`,
     "max-bytes": key.maxBytes && `${key.maxBytes}B`,
   });
@@ -28,13 +28,13 @@ export function lineToChange({ id }: Pick<Key, "id">, draft: Draft, before: Draf
     if (value === undefined || problems[field]) return undefined;
     return value === null ? "0" : `${value}${unit}`;
   };
-  return wcdn("keys set", [id], {
+  return wcdn("keys update", [id], {
     scope: patch.scopes,
     vault: patch.vaults,
     "any-vault": patch.vaults?.length === 0,
     network: patch.networks,
     "any-network": patch.networks?.length === 0,
-    "per-minute": limit("perMinute", ""),
+    "rate-limit": limit("perMinute", ""),
     "max-file": limit("maxFile", "B"),
     "max-bytes": limit("maxBytes", "B"),
   });

@@ -34,7 +34,7 @@ export function OpenedKey({ id, keys, close }: Props) {
   const leave = () => setAsked(undefined);
   return (
     <Panel
-      title={found ? <Foreign fit="lines" of={found.name} /> : words.theKey}
+      title={found ? <Foreign fit="lines" of={found.name} /> : words.key}
       aside={<CloseButton close={close} />}
     >
       <StateView query={{ ...query, data: found }} what={words.theKey}>

@@ -9,12 +9,12 @@ const press = async (name: string | RegExp) =>
 describe("the page of keys", () => {
   it("shows the text of a new key until somebody says that it is stored", async () => {
     await visit("/keys");
-    await press("New key…");
+    await press("Create API key…");
     await userEvent.type(screen.getByLabelText("Name"), "nightly");
-    await userEvent.click(screen.getByLabelText("Pin and unpin blobs"));
-    expect(screen.getByLabelText<HTMLInputElement>("See what is pinned").disabled).toBe(true);
-    await press("Make key");
-    const once = await screen.findByRole("dialog", { name: "The text of nightly" });
+    await userEvent.click(screen.getByLabelText("pins:write Pin and unpin blobs"));
+    expect(screen.getByLabelText<HTMLInputElement>("pins:read View pins").disabled).toBe(true);
+    await press("Create key");
+    const once = await screen.findByRole("dialog", { name: "Secret for API key nightly" });
     expect(within(once).getByText(/^wcdn_/)).toBeTruthy();
     await userEvent.keyboard("{Escape}");
     expect(within(once).getByText(/^wcdn_/)).toBeTruthy();
@@ -24,9 +24,9 @@ describe("the page of keys", () => {
 
   it("says what ends with a key, and names those that go on", async () => {
     await visit("/keys?id=80zvfasma4");
-    await press("Revoke…");
-    const question = await screen.findByRole("dialog", { name: "Revoke ci-deploy?" });
-    const reach = await within(question).findByText("Hooks that end");
+    await press("Revoke key…");
+    const question = await screen.findByRole("dialog", { name: "Revoke API key ci-deploy?" });
+    const reach = await within(question).findByText("Purge hooks");
     await waitFor(() => expect(reach.nextSibling?.textContent).toBe("1"));
     await press("Revoke key");
     expect(await screen.findByText("old-laptop", { selector: "b *" })).toBeTruthy();
@@ -36,5 +36,12 @@ describe("the page of keys", () => {
     const { container } = await visit("/keys?id=q9r3k5t7vb");
     expect((await screen.findAllByText(/<img src=x/)).length).toBeGreaterThan(1);
     expect(container.querySelector("img")).toBeNull();
+  });
+
+  it("shows scopes by name, with their descriptions in the details", async () => {
+    await visit("/keys?id=80zvfasma4");
+    await within(await screen.findByRole("table")).findByText("cache:purge, cache:preload");
+    const scope = await screen.findByText("cache:purge");
+    expect(scope.closest("li")?.textContent).toBe("cache:purge Purge blobs from every edge");
   });
 });

@@ -40,7 +40,7 @@ export function Keys() {
       <PageHeader
         name={frame.pages.keys}
         tone={said?.tone ?? "ok"}
-        sentence={said?.sentence ?? frame.pages.keys}
+        sentence={said?.sentence}
         detail={said?.detail}
         actions={
           <Button kind="main" onClick={() => setMaking(true)}>

@@ -1,4 +1,4 @@
-/** What scopes let a key do, in sentences. */
+/** The scopes of API keys and their descriptions. */
 
 import { impliedBy } from "@/api/scopes";
 import { words } from "./words";
@@ -8,11 +8,14 @@ export type Scope = keyof typeof words.scopes;
 /** In the order in which a form offers them: by what they are about. */
 export const SCOPES = Object.keys(words.scopes) as Scope[];
 
-/** What a key may do, a sentence each; what another sentence has in it is left out. */
+/** Returns the names of a key's scopes, without those that another one implies. */
 export function rights(scopes: readonly string[]): string[] {
-  if (scopes.includes("*")) return [words.everything];
+  if (scopes.includes("*")) return ["*"];
   const implied = new Set(scopes.flatMap(impliedBy));
-  const told = scopes.filter((scope) => !implied.has(scope));
-  // One that a later control plane has is told by its name.
-  return told.map((scope) => words.scopes[scope as Scope] ?? scope);
+  return scopes.filter((scope) => !implied.has(scope));
+}
+
+/** Undefined for a scope that only a newer control plane has. */
+export function describeScope(scope: string): string | undefined {
+  return scope === "*" ? words.everything : words.scopes[scope as Scope];
 }

@@ -24,34 +24,32 @@ describe("the sentence of keys", () => {
   it("is quiet when none waits, and remarks on those that nobody uses", () => {
     expect(keysSaid([key("a"), key("b")], NOW)).toEqual({
       tone: "ok",
-      sentence: "2 keys are good, and none waits for you.",
+      sentence: "2 active keys",
     });
     expect(keysSaid([key("a"), key("b", { usedAt: day(-100) })], NOW).detail).toMatch(
-      /^One of them was not used for 90 days/,
+      /^1 key has not been used for 90 days/,
     );
   });
 
   it("names the one that ends, before the one that is to be rotated", () => {
     const late = key("late", { rotateAt: day(-3) });
-    expect(keysSaid([late], NOW).sentence).toBe(
-      "One key is good. late was to be rotated 3 days ago.",
-    );
+    expect(keysSaid([late], NOW).sentence).toBe("1 active key, rotation of late is 3 days overdue");
     expect(keysSaid([late, key("ci", { expiresAt: day(2) })], NOW)).toMatchObject({
       tone: "warn",
-      sentence: "2 keys are good. ci ends in 2 days.",
-      detail: "late was to be rotated 3 days ago.",
+      sentence: "2 active keys, ci expires in 2 days, rotation of late is 3 days overdue",
+      detail: "Requests with an expired key are rejected.",
     });
   });
 
   it("does not count those that ended", () => {
     const over = [key("a", { revokedAt: day(-1) }), key("b", { expiresAt: day(-1) })];
-    expect(keysSaid(over, NOW).sentence).toBe("No key is good.");
+    expect(keysSaid(over, NOW).sentence).toBe("No active keys");
   });
 });
 
 describe("what a key may do", () => {
   it("is told without what is in it anyway", () => {
-    expect(rights(["pins:read", "pins:write"])).toEqual(["Pin and unpin blobs"]);
+    expect(rights(["pins:read", "pins:write"])).toEqual(["pins:write"]);
     expect(rights(["later:scope"])).toEqual(["later:scope"]);
     expect(has(["files:write"], "files:upload")).toBe(true);
     expect(has(["pins:read"], "pins:write")).toBe(false);

@@ -37,19 +37,16 @@ const { say } = words;
 export function keysSaid(keys: readonly Key[], now = Date.now()): Said {
   const good = keys.filter((key) => !isOver(key, now));
   if (good.length === 0) return { tone: "warn", sentence: say.none };
-  const begun = say.good(good.length);
   const ending = endingSaid(good, now);
   const overdue = overdueSaid(good, now);
-  if (ending) {
-    const detail = overdue ?? say.endingDetail(good.filter((key) => endsSoon(key, now)).length);
-    return { tone: "warn", sentence: `${begun}. ${ending}`, detail };
-  }
-  if (overdue) return { tone: "warn", sentence: `${begun}. ${overdue}` };
   const idle = good.filter((key) => isIdle(key, now)).length;
+  const detail = [ending && say.endingDetail, idle > 0 && say.unused(idle)]
+    .filter(Boolean)
+    .join(" ");
   return {
-    tone: "ok",
-    sentence: begun + say.quiet,
-    ...(idle > 0 && { detail: say.unused(idle) }),
+    tone: ending || overdue ? "warn" : "ok",
+    sentence: [say.good(good.length), ending, overdue].filter(Boolean).join(", "),
+    ...(detail && { detail }),
   };
 }
 

@@ -10,7 +10,7 @@ import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Time } from "@/ui/figure";
 import { Foreign } from "@/ui/foreign";
-import { Panel } from "@/ui/panel";
+import { Panel, PanelFoot } from "@/ui/panel";
 import { Blank, StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { MakeHook } from "./make-hook";
@@ -77,9 +77,7 @@ export function Hooks() {
         what={hooks.theHooks}
         empty={({ items }) =>
           items.length === 0 && (
-            <Blank icon={WebhookIcon} title={hooks.none} line="wcdn hooks create cms">
-              {hooks.noneDetail}
-            </Blank>
+            <Blank icon={WebhookIcon} title={hooks.none} line="wcdn hooks create cms" />
           )
         }
       >
@@ -92,6 +90,7 @@ export function Hooks() {
           />
         )}
       </StateView>
+      <PanelFoot>{hooks.explanation}</PanelFoot>
       {isMaking && <MakeHook close={() => setMaking(false)} />}
       {ending && <DeleteHook of={ending} close={() => setEnding(undefined)} />}
     </Panel>

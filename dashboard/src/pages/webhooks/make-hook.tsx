@@ -42,6 +42,7 @@ export function MakeHook({ close }: { close: () => void }) {
       isReady={name.trim() !== ""}
       line={wcdn("hooks create", [name.trim() || "NAME"], { all, force })}
     >
+      <p>{hooks.explanation}</p>
       <Field label={form.name} hint={form.nameHint} problem={told(make.error).name}>
         {(control) => (
           <Input

@@ -7,6 +7,7 @@ import { useMay } from "@/api/session";
 import { wcdn } from "@/format/shell";
 import { named } from "@/format/visible";
 import { told } from "@/pages/keys/draft";
+import { ScopeLabel } from "@/pages/keys/scope-label";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { Segments } from "@/ui/segments";
@@ -44,7 +45,7 @@ export function WebhookForm({ of: known, close, made }: Props) {
   };
   const wanted = { event: isAll ? [] : events, vault: vaults };
   const line = known
-    ? wcdn("webhooks set", [known.id], {
+    ? wcdn("webhooks update", [known.id], {
         name: name.trim() === known.name ? undefined : name.trim(),
         url: url.trim() === known.url ? undefined : url.trim(),
         ...wanted,
@@ -130,13 +131,12 @@ function Wanted({ isAll, setAll, events, change }: WantedProps) {
             {Object.entries(words.classes).map(([name, what]) => (
               <Tick
                 key={name}
-                title={name}
                 checked={events.includes(name)}
                 change={(isOn) =>
                   change(isOn ? [...events, name] : events.filter((it) => it !== name))
                 }
               >
-                {what}
+                <ScopeLabel name={name}>{what}</ScopeLabel>
               </Tick>
             ))}
           </div>

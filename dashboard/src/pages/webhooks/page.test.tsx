@@ -10,8 +10,8 @@ const press = async (name: string | RegExp) =>
 describe("the page of webhooks", () => {
   it("says why one was disabled, and what waits for it", async () => {
     await visit("/webhooks?id=ledger");
-    expect(await screen.findByText(/did not answer within 15 s/)).toBeTruthy();
-    expect(screen.getByRole("button", { name: "Switch on, and send 1,204" })).toBeTruthy();
+    expect(await screen.findByText(/timed out after 15 s/)).toBeTruthy();
+    expect(screen.getByRole("button", { name: "Enable and send 1,204 events" })).toBeTruthy();
   });
 
   it("changes where events go, and which", async () => {
@@ -22,8 +22,8 @@ describe("the page of webhooks", () => {
         throw new Refusal(400, "INVALID_ARGUMENT", "url: nobody is there");
       },
     });
-    await press("Change…");
-    const url = await screen.findByLabelText("Address");
+    await press("Edit webhook…");
+    const url = await screen.findByLabelText("Endpoint URL");
     await userEvent.clear(url);
     await userEvent.type(url, "https://b.example/");
     await press("Save webhook");
@@ -46,11 +46,13 @@ describe("the page of webhooks", () => {
 
   it("shows the path and the secret of a new hook once", async () => {
     await visit("/webhooks");
-    await press("New hook…");
+    const panel = within(await screen.findByRole("region", { name: "Purge hooks" }));
+    expect(panel.getByText(/^A purge hook is a secret URL/)).toBeTruthy();
+    await press("Create purge hook…");
     await userEvent.type(screen.getByLabelText("Name"), "shop");
-    await press("Make hook");
+    await press("Create purge hook");
     expect(await screen.findByText(/^whsec_/)).toBeTruthy();
     await press("I have stored it");
-    expect(await screen.findByRole("button", { name: "Delete hook shop" })).toBeTruthy();
+    expect(await screen.findByRole("button", { name: "Delete purge hook shop" })).toBeTruthy();
   });
 });

@@ -38,7 +38,7 @@ export function Webhooks() {
       <PageHeader
         name={frame.pages.webhooks}
         tone={said?.tone ?? "ok"}
-        sentence={said?.sentence ?? frame.pages.webhooks}
+        sentence={said?.sentence}
         detail={said?.detail}
         actions={
           <Button kind="main" onClick={() => setMaking(true)}>

@@ -18,11 +18,9 @@ const webhook = (name: string, more: Partial<Webhook> = {}): Webhook => ({
 
 describe("the sentence of webhooks", () => {
   it("is quiet when receivers take what they get", () => {
-    expect(webhooksSaid([]).sentence).toBe("No system is told of what happens.");
-    expect(webhooksSaid([webhook("a")]).sentence).toBe("One webhook takes what happens.");
-    expect(webhooksSaid([webhook("a"), webhook("b")]).sentence).toBe(
-      "2 webhooks take what happens.",
-    );
+    expect(webhooksSaid([]).sentence).toBe("No webhooks");
+    expect(webhooksSaid([webhook("a")]).sentence).toBe("1 active, none failing");
+    expect(webhooksSaid([webhook("a"), webhook("b")]).sentence).toBe("2 active, none failing");
   });
 
   it("names the one that was disabled, before those that fail", () => {
@@ -31,18 +29,19 @@ describe("the sentence of webhooks", () => {
     const failing = webhook("late", { failures: 3, waiting: 1 });
     expect(webhooksSaid([failing, webhook("cms", disabled)], NOW)).toEqual({
       tone: "warn",
-      sentence: "cms is disabled, and has taken nothing for 3 days.",
-      detail: "12 messages wait until it is switched on.",
+      sentence: "0 active, 1 failing, 1 auto-disabled",
+      detail:
+        "Webhook cms was disabled automatically; its last successful delivery was 3 days ago. 12 deliveries are on hold until you enable the webhook.",
     });
-    expect(webhooksSaid([failing], NOW).sentence).toBe(
-      "late does not take its messages: 3 failures so far.",
+    expect(webhooksSaid([failing], NOW).detail).toBe(
+      "Webhook late has failed 3 times in a row. 1 delivery is pending. Retries continue for 3 days.",
     );
   });
 
   it("does not blame one that somebody switched off", () => {
     expect(webhooksSaid([webhook("a", { enabled: false })])).toEqual({
       tone: "ok",
-      sentence: "Every webhook is switched off.",
+      sentence: "0 active, 1 disabled",
     });
   });
 });

@@ -19,37 +19,26 @@ const { say } = words;
 export function webhooksSaid(webhooks: readonly Webhook[], now = Date.now()): Said {
   if (webhooks.length === 0) return { tone: "ok", sentence: say.none };
   const of = (state: State) => webhooks.filter((it) => stateOf(it) === state);
-  const disabled = of("disabled");
+  const [disabled, failing] = [of("disabled"), of("failing")];
+  const counts = (["on", "failing", "disabled", "off"] as const)
+    .filter((state) => state === "on" || of(state).length > 0)
+    .map((state) => say.counts[state](of(state).length));
+  const sentence = counts.join(", ");
   const [ended] = disabled;
   if (ended) {
     const { name, lastSuccessAt: at } = ended;
-    const waiting = sum(disabled);
-    return {
-      tone: "warn",
-      sentence:
-        disabled.length === 1
-          ? say.disabled(named(name), at ? span(now - Date.parse(at)) : "")
-          : say.someDisabled(disabled.length, webhooks.length),
-      ...(waiting > 0 && { detail: say.disabledWaiting(waiting) }),
-    };
+    const which = say.disabled(named(name), at ? span(now - Date.parse(at)) : "");
+    const waiting = ended.waiting > 0 ? ` ${say.disabledWaiting(ended.waiting)}` : "";
+    return { tone: "warn", sentence, detail: which + waiting };
   }
-  const failing = of("failing");
   const [first] = failing;
   if (first) {
-    const waiting = sum(failing);
+    const waiting = first.waiting > 0 ? ` ${say.waiting(first.waiting)}` : "";
     return {
       tone: "warn",
-      sentence:
-        failing.length === 1
-          ? say.failing(named(first.name), first.failures)
-          : say.someFailing(failing.length, webhooks.length),
-      ...(waiting > 0 && { detail: say.waiting(waiting) }),
+      sentence,
+      detail: say.failing(named(first.name), first.failures) + waiting,
     };
   }
-  const on = of("on").length;
-  return { tone: "ok", sentence: on > 0 ? say.well(on) : say.off };
-}
-
-function sum(webhooks: readonly Webhook[]): number {
-  return webhooks.reduce((sum, { waiting }) => sum + waiting, 0);
+  return { tone: "ok", sentence: of("on").length > 0 ? `${sentence}, ${say.well}` : sentence };
 }
