@@ -60,7 +60,7 @@ pub(crate) fn of_tree(root: u32) -> f64 {
 /// Seconds of processor time that this process has used, and those that it started and waited for.
 pub(crate) fn of_this_and_ended() -> anyhow::Result<(f64, f64)> {
     let stat = fs::read_to_string("/proc/self/stat").context("cannot read /proc/self/stat")?;
-    let (used, ended) = own_and_ended_ticks(&stat).context("cannot make sense of it")?;
+    let (used, ended) = own_and_ended_ticks(&stat).context("cannot parse /proc/self/stat")?;
     Ok((used as f64 / TICKS, ended as f64 / TICKS))
 }
 
@@ -86,7 +86,7 @@ fn numbers(stat: &str) -> Option<Vec<u64>> {
 /// Seconds that one processor has been busy.
 pub(crate) fn busy(processor: usize) -> anyhow::Result<f64> {
     let stat = fs::read_to_string("/proc/stat").context("cannot read /proc/stat")?;
-    busy_in(&stat, processor).with_context(|| format!("there is no processor {processor}"))
+    busy_in(&stat, processor).with_context(|| format!("CPU {processor} does not exist"))
 }
 
 fn busy_in(stat: &str, processor: usize) -> Option<f64> {
@@ -116,7 +116,7 @@ pub(crate) fn away_from<T: Send>(
     processor: usize,
     work: impl FnOnce() -> anyhow::Result<T> + Send,
 ) -> anyhow::Result<T> {
-    let mut set = sched_getaffinity(None).context("cannot tell the processors")?;
+    let mut set = sched_getaffinity(None).context("cannot read the CPU affinity")?;
     set.unset(processor);
     within(&set, work)
 }
@@ -126,7 +126,7 @@ fn within<T: Send>(
     work: impl FnOnce() -> anyhow::Result<T> + Send,
 ) -> anyhow::Result<T> {
     let pinned = || {
-        sched_setaffinity(None, set).context("cannot choose a processor")?;
+        sched_setaffinity(None, set).context("cannot set the CPU affinity")?;
         work()
     };
     thread::scope(|scope| scope.spawn(pinned).join().expect("what is measured does not panic"))

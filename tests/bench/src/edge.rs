@@ -72,7 +72,7 @@ impl Edge {
             has_ended = process.has_ended();
             has_ended || Viewer::text(admin, "/readyz").is_ok()
         })?;
-        ensure!(!has_ended, "{command:?} ended before it was ready");
+        ensure!(!has_ended, "{command:?} exited before it was ready");
         Ok(Self { process, port, admin, _home: home })
     }
 

@@ -25,7 +25,7 @@ pub(crate) fn run(url: &str, seconds: u32) -> anyhow::Result<Load> {
         .context("cannot run h2load; `make bench` installs it")?;
     let text = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.success(), "h2load failed: {}", String::from_utf8_lossy(&output.stderr));
-    parse(&text).with_context(|| format!("{url} answered with errors:\n{text}"))
+    parse(&text).with_context(|| format!("{url} returned errors:\n{text}"))
 }
 
 /// Nothing where a single request failed, other statuses than those of success included.

@@ -123,7 +123,7 @@ impl Field {
             match target.start(&around) {
                 Ok(started) => running.push(started),
                 Err(error) if target.is_peer() => {
-                    eprintln!("{} is left out: {error:#}", target.name());
+                    eprintln!("skipping {}: {error:#}", target.name());
                     let why = format!("{error:#}");
                     absences.extend(plan.rows.iter().map(|row| Absence {
                         row: *row,
@@ -136,7 +136,7 @@ impl Field {
         }
         for (started, body) in running.iter().flat_map(|it| bodies.values().map(move |b| (it, b))) {
             let name = started.target().name();
-            started.warm(body).with_context(|| format!("{name} cannot be warmed"))?;
+            started.warm(body).with_context(|| format!("cannot warm the cache of {name}"))?;
         }
         Ok(Self { origin, certificate, bodies, running, absences })
     }

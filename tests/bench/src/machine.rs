@@ -7,10 +7,10 @@ use std::{fs, thread};
 pub(crate) fn description() -> String {
     let info = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let model = info.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
-    let model = model.map_or("unknown processor", |(_, name)| name);
+    let model = model.map_or("unknown CPU", |(_, name)| name);
     let cores = thread::available_parallelism().map_or(0, usize::from);
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-    let kdamond = kdamond_cores().map(|cores| format!("; kdamond on processor {cores}"));
+    let kdamond = kdamond_cores().map(|cores| format!("; kdamond on CPU {cores}"));
     format!(
         "{model}, {cores} cores, Linux {}; loopback{}",
         kernel.trim(),

@@ -36,39 +36,39 @@ use crate::{
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Times the edge: hot hits beside nginx, Varnish, HAProxy, Traffic Server and a bare HTTP server
-/// as the ceiling, and what was promised of its speed, each figure beside its target.
+/// Benchmark WCDN: compare cache hits with nginx, Varnish, HAProxy, Traffic Server and a bare HTTP server, and measure
+/// other scenarios against their performance targets.
 #[derive(Debug, Parser)]
 #[command(args_conflicts_with_subcommands = true)]
 struct Args {
-    /// What to measure, instead of all.
+    /// Scenarios to run [default: all].
     #[arg(value_enum)]
     scenarios: Vec<Scenario>,
-    /// Rounds of hits; each goes over all cells once, and the median over rounds is shown.
+    /// Rounds of the `hits` scenario. Each round runs every workload on every server; the report shows the median.
     #[arg(long, default_value_t = 3)]
     rounds: usize,
-    /// Seconds of load for each cell and round.
+    /// Seconds of load for each workload, server and round.
     #[arg(long, default_value_t = 3)]
     seconds: u32,
-    /// Connections of the client.
+    /// Number of concurrent client connections.
     #[arg(long, default_value_t = 64)]
     connections: u32,
-    /// Kinds of hits: by the size of the body, or what else is asked for.
+    /// Workloads of the `hits` scenario: body sizes and request types.
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Row::ALL)]
     rows: Vec<Row>,
-    /// Who takes part.
+    /// Servers to compare in the `hits` scenario.
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Target::ALL)]
     targets: Vec<Target>,
     /// Files in the larger store of `scale`, a multiple of 50,000 [default: 5,000,000, or 50,000 with --quick].
     #[arg(long, value_name = "COUNT")]
     files: Option<u32>,
-    /// One short round of everything, to see that it works.
+    /// Run one short round of each scenario, as a smoke test.
     #[arg(long)]
     quick: bool,
-    /// Write every single result of hits to this file.
+    /// Write the raw measurements of the `hits` scenario to this file as JSON.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write what was measured to `performance.md` and `performance.svg` in this folder.
+    /// Write the report to `performance.md` and `performance.svg` in this directory.
     #[arg(long, value_name = "DIR")]
     write: Option<PathBuf>,
     #[command(subcommand)]
@@ -78,55 +78,55 @@ struct Args {
 /// What can be measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Scenario {
-    /// Hot hits, beside other caches.
+    /// Memory cache hits, compared with other caches.
     Hits,
-    /// How long the id of a blob takes, and how much memory.
+    /// Time and memory needed to compute a blob ID.
     Id,
-    /// Memory for each byte cached.
+    /// Memory used per cached byte.
     Memory,
-    /// The share of hits where some blobs are asked for more often than others.
+    /// Cache hit rate under a Zipf popularity distribution.
     Zipf,
-    /// Hits at half of the most an edge can do, in quiet and during misses.
+    /// Hit latency at half of peak throughput, with and without concurrent misses.
     Half,
-    /// Misses, beside other caches.
+    /// Cache misses, compared with other caches.
     Cold,
-    /// Misses that are proved: many small ones, and a large one.
+    /// Verified cache misses: many small blobs, and one large blob.
     Proof,
-    /// Memory for viewers of a blob that no edge can hold.
+    /// Memory per viewer of a blob that is too large to cache whole.
     Huge,
-    /// Instructions of a hot hit.
+    /// CPU instructions per cache hit.
     Instructions,
-    /// Hits in the region's Redis, and in memory while it is dead.
+    /// Hits in the regional Redis, and memory hits while Redis is down.
     Redis,
-    /// Five hundred viewers of one cold blob.
+    /// 500 concurrent viewers of one uncached blob.
     Herd,
-    /// How long a byte of a streamed blob stays in the edge.
+    /// Latency that the edge adds to a streamed blob.
     FirstByte,
-    /// Misses while one of three origins is slow at times.
+    /// Miss latency while one of three origins is intermittently slow.
     Hedge,
-    /// Memory while blobs come as fast as they can.
+    /// Memory use under a flood of cache misses.
     Storm,
-    /// Reading through the owner of a region, and three hundred viewers of one cold blob at nine nodes.
+    /// Latency of fetching through a peer edge, and 300 viewers of one uncached blob on nine edges.
     Region,
-    /// How fast a purge is everywhere, and known to be.
+    /// Time until every edge has applied and acknowledged a purge.
     Propagation,
-    /// Ten thousand purges a second, and hits beside them.
+    /// 10,000 purges per second, and their effect on cache hits.
     Flood,
-    /// How fast a purge is acknowledged by two control planes on PostgreSQL.
+    /// Purge latency with two control planes on PostgreSQL.
     Replicas,
-    /// How fast a long audit log is read, from either store.
+    /// Query latency of a large audit log, on SQLite and PostgreSQL.
     Audit,
-    /// Ten thousand events a second, to a webhook, from either store.
+    /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
     Events,
-    /// Uploads, beside the bare publisher and beside another server of tus.
+    /// Uploads, compared with a direct upload to the publisher and with the reference tus server.
     Uploads,
-    /// How fast a million files are listed, from either store.
+    /// Listing latency with one million files, on SQLite and PostgreSQL.
     Files,
     /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
     Scale,
-    /// Hits by a name and by a link, beside those by an id; and memory for a million names.
+    /// Hits by named URL and signed URL compared with blob URL, and memory for one million file names.
     Names,
-    /// What a hundred nodes tell in a day of a million blobs, into either store.
+    /// Ingestion of a day of analytics from 100 edges and one million blobs, on SQLite and PostgreSQL.
     Traffic,
 }
 

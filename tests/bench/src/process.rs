@@ -60,7 +60,7 @@ pub(crate) fn resident(pid: u32, field: &str) -> anyhow::Result<f64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
     let line = status.lines().find_map(|line| line.strip_prefix(field));
     let kib = line.and_then(|line| line.split_whitespace().next()?.parse::<f64>().ok());
-    Ok(kib.with_context(|| format!("no {field} of process {pid}"))? / 1_024.0)
+    Ok(kib.with_context(|| format!("cannot read {field} of process {pid}"))? / 1_024.0)
 }
 
 /// The number that this program writes in another role, in a process of its own.
@@ -69,12 +69,12 @@ pub(crate) fn number_of(role: &str, arguments: &[u64]) -> anyhow::Result<f64> {
     let output = command.arg(role).args(arguments.iter().map(u64::to_string)).output()?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let text = String::from_utf8(output.stdout)?;
-    text.trim().parse().with_context(|| format!("no number: {text}"))
+    text.trim().parse().with_context(|| format!("expected a number: {text}"))
 }
 
 /// Returns once somebody listens at a port.
 pub(crate) fn wait_until_it_listens(port: u16, name: &str) -> anyhow::Result<()> {
-    wait_until(&format!("{name} listens"), || TcpStream::connect(("127.0.0.1", port)).is_ok())
+    wait_until(&format!("{name} is listening"), || TcpStream::connect(("127.0.0.1", port)).is_ok())
 }
 
 /// Returns once something holds.
@@ -85,7 +85,7 @@ pub(crate) fn wait_until(what: &str, mut holds: impl FnMut() -> bool) -> anyhow:
         }
         pause(Duration::from_millis(50));
     }
-    bail!("not within 20 s: {what}")
+    bail!("timed out after 20 s waiting until {what}")
 }
 
 #[allow(clippy::disallowed_methods, reason = "this program has no executor to block")]

@@ -31,32 +31,31 @@ pub(crate) struct Report<'a> {
 
 /// Nothing in it depends on what was measured.
 const METHOD: &str = "\
-## How it was measured\n\n\
-All targets run in one session before one origin, over loopback. The server has core 0 and one worker; \
-the client (wrk, or h2load for HTTP/2) and the origin have core 1. Each target has every body in memory \
-before it is timed, and its answer to each row was compared with what it should be: the status, the \
-protocol, the bytes. A cell is a second that does not count, then the seconds that do. A round goes \
-through all cells in turn, so that a drifting machine hurts all alike; what is shown is the median over \
-rounds.\n\n\
-Processor time is that of the server and its children, from `/proc`. At 1 and 10 KiB ratios are of it, \
-beside HAProxy with whichever of its two buffer sizes is cheaper. Elsewhere they are of requests a second, \
-beside the peer that does most of them, where the edge used at least 95 % of its core; where it did not, the \
-client was the bottleneck, and they are of requests for a second of processor time, beside the peer that does \
-most of those. The bare hyper server only sends and is no peer. A cell in which something else used over \
-a tenth of the server's core is measured again, twice at most; if that does not help, it does not count unless \
-all rounds are like it.\n\n\
-The edge runs with its defaults. The peers are tuned for this: nginx with `tcp_nopush off` and `proxy_force_ranges on`, Varnish with \
-its store in memory, HAProxy with one thread and with buffers of 16 and of 64 KiB, Traffic Server (`ats`) \
-with one event thread and a RAM cache for everything. Files of caches are in memory (`/dev/shm`). 304 is asked for with \
-the ETag that the target gives; the range is in the middle of the body. TLS is 1.3 with \
-`TLS_AES_128_GCM_SHA256`, the only suite the client offers, and one ECDSA P-256 certificate for all; \
-connections stay, so that handshakes do not count. HTTP/2 is 16 connections of 8 streams without TLS.\n\n";
+## Method\n\n\
+All servers run in one session against one origin, over loopback. The server has one worker on core 0. The \
+client (wrk, or h2load for HTTP/2) and the origin run on core 1. Before timing starts, each server has every \
+body in memory, and its status, protocol and response body are checked for each workload. Each measurement \
+follows one second of warm-up. A round measures every workload on every server in turn, so that drift in machine \
+speed affects all servers equally. The tables show the median across rounds.\n\n\
+CPU time covers the server and its child processes, and is read from `/proc`. At 1 and 10 KiB, the ratio \
+compares CPU time with the more efficient of the two HAProxy configurations. For other workloads, it compares \
+requests per second with the fastest other cache, provided that the edge used at least 95% of its core. \
+Otherwise the client was the bottleneck, and the ratio compares requests per CPU-second with the most efficient \
+other cache. The bare hyper server is a baseline and is excluded from ratios. If other processes use over 10% of \
+the server's core, the measurement is repeated up to twice. A measurement that is still noisy is discarded, \
+unless every round is noisy.\n\n\
+The edge uses its default settings. The other caches are tuned: nginx with `tcp_nopush off` and \
+`proxy_force_ranges on`, Varnish with in-memory storage, HAProxy with one thread and 16 or 64 KiB buffers, and \
+Traffic Server (`ats`) with one event thread and a RAM cache that holds every body. Cache files are in memory \
+(`/dev/shm`). Conditional requests use the server's own ETag. Range requests read from the middle of the body. \
+TLS runs use TLS 1.3, `TLS_AES_128_GCM_SHA256` and the same ECDSA P-256 certificate, with persistent connections \
+to exclude handshakes. HTTP/2 runs use 16 connections with 8 streams each, without TLS.\n\n";
 
 const LIMITS: &str = "\
-## What it does not tell\n\n\
-Loopback has no latency and no loss. There is one hot key in each row, no access log, and a client on the \
-same machine. Latencies are those of a closed loop, which always saturates. Ratios within this run can be \
-compared; figures of two runs or of two machines cannot.\n";
+## Limitations\n\n\
+Loopback has no latency or packet loss. Each cache hit workload requests a single object, access logging is off, \
+and the client shares the machine. Cache hit latencies come from a closed loop, so they are measured at \
+saturation. Compare ratios within this run only, not absolute values across runs or machines.\n";
 
 impl<'a> Report<'a> {
     pub(crate) fn new(plan: &'a Plan) -> Self {
@@ -81,8 +80,8 @@ impl<'a> Report<'a> {
         writeln!(page, "# Performance\n")?;
         writeln!(
             page,
-            "What one run of `wcdn-bench --write` measured, and nothing else: it writes this page.\n\
-             {day}; {machine}.\n"
+            "This page is generated by `wcdn-bench --write docs/internals` from a single run.\nRun: {day}; \
+             {machine}.\n"
         )?;
         if !self.hits.is_empty() {
             self.summary(&mut page)?;
@@ -103,16 +102,20 @@ impl<'a> Report<'a> {
     /// A line for each row of hits.
     fn summary(&self, page: &mut String) -> fmt::Result {
         let Plan { rounds, seconds, connections, .. } = self.plan;
-        writeln!(page, "## Hot hits beside others\n\n![Ratios as bars](performance.svg)\n")?;
         writeln!(
             page,
-            "Rounds: {rounds}; seconds of a cell: {seconds}; connections of wrk: {connections}. The \
-             chart has every ratio such that longer is better. Where a server is done before wrk is, requests a \
-             second are wrk's limit, and processor time tells more.\n"
+            "## Cache hits compared with other caches\n\n![Bar chart of the ratios](performance.svg)\n"
         )?;
         writeln!(
             page,
-            "| | CPU-ms/1k | peer | its CPU-ms/1k | ratio of | ratio | target | | req/s ratio |"
+            "Rounds: {rounds}; seconds per measurement: {seconds}; wrk connections: {connections}. In the \
+             chart, a longer bar is better. When wrk is the bottleneck, CPU time is more meaningful than \
+             requests per second.\n"
+        )?;
+        writeln!(
+            page,
+            "| workload | edge CPU-ms/1k | compared with | its CPU-ms/1k | metric | ratio | target | result | \
+             req/s ratio |"
         )?;
         writeln!(page, "|---|--:|---|--:|---|--:|--:|---|--:|")?;
         for outcome in &self.hits {
@@ -129,10 +132,13 @@ impl<'a> Report<'a> {
             let (name, advantage, peer) =
                 (outcome.row.name(), verdict.advantage(), verdict.peer.name());
             if advantage < 1.0 {
-                writeln!(lines, "- {name}: {advantage:.2}x of what {peer} does")?;
+                writeln!(lines, "- {name}: {advantage:.2}x the performance of {peer}")?;
             } else if !verdict.is_met() {
                 let (ratio, bound) = (verdict.ratio, verdict.promise.bound());
-                writeln!(lines, "- {name}: ahead of {peer}, but {ratio:.2}x misses {bound}")?;
+                writeln!(
+                    lines,
+                    "- {name}: ahead of {peer}, but {ratio:.2}x misses the target of {bound}"
+                )?;
             }
         }
         for failure in &self.failures {
@@ -145,17 +151,17 @@ impl<'a> Report<'a> {
                 }
             }
         }
-        let lines = if lines.is_empty() { "Nothing in this run.\n" } else { &lines };
-        writeln!(page, "## What is not ahead, or missed its target\n\n{lines}")
+        let lines = if lines.is_empty() { "None in this run.\n" } else { &lines };
+        writeln!(page, "## Missed targets and slower results\n\n{lines}")
     }
 
     /// Every target in every row.
     fn details(&self, page: &mut String) -> fmt::Result {
         writeln!(
             page,
-            "## Every target\n\n`core` is how much of its core the server used: where that is little, \
-             the client was the bottleneck, or others were. `spread` is from the least to the most CPU-ms of a round, \
-             as a share of the median.\n"
+            "## Cache hits by server\n\n`core` is the server's utilization of its core. A low value means \
+             that the client or another process was the bottleneck. `spread` is the range of CPU time across \
+             rounds, as a percentage of the median.\n"
         )?;
         for outcome in &self.hits {
             writeln!(
@@ -169,7 +175,7 @@ impl<'a> Report<'a> {
             }
             writeln!(page)?;
             for (target, why) in &outcome.absent {
-                writeln!(page, "Without {}: {why}.\n", target.name())?;
+                writeln!(page, "Skipped {}: {why}.\n", target.name())?;
             }
         }
         Ok(())
@@ -180,7 +186,7 @@ impl<'a> Report<'a> {
         if self.figures.is_empty() {
             return Ok(());
         }
-        writeln!(page, "## What else was promised\n")?;
+        writeln!(page, "## Other scenarios\n")?;
         for figures in &self.figures {
             writeln!(
                 page,
@@ -207,9 +213,9 @@ impl<'a> Report<'a> {
         let spreads = all().filter_map(|(row, standing)| Some((row, standing, standing.spread?)));
         if let Some((row, standing, spread)) = spreads.max_by(|a, b| a.2.total_cmp(&b.2)) {
             let (name, row, spread) = (standing.target.name(), row.name(), spread * 100.0);
-            writeln!(page, "The widest spread over rounds is {spread:.0} %: {name}, {row}.")?;
+            writeln!(page, "The widest spread across rounds is {spread:.0} %: {name}, {row}.")?;
         } else {
-            writeln!(page, "With one round there is no telling how far figures spread.")?;
+            writeln!(page, "The spread is unknown because only one round was run.")?;
         }
         let cells = all().count();
         let excluded: usize = all().map(|(_, standing)| standing.excluded).sum();
@@ -217,8 +223,9 @@ impl<'a> Report<'a> {
         let fetched = all().filter(|(_, standing)| standing.fetched).count();
         writeln!(
             page,
-            "Cells that do not count, since something else used over a tenth of the server's core: \
-             {excluded}. Of {cells} lines, {disturbed} have no others and are marked `~`; {fetched} are marked `!`, since the origin was asked meanwhile.\n"
+            "Measurements discarded because other processes used over 10% of the server's core: {excluded}. \
+             Of {cells} results, {disturbed} had only noisy measurements (marked `~`), and {fetched} included \
+             origin fetches (marked `!`).\n"
         )
     }
 }
@@ -227,7 +234,7 @@ impl<'a> Report<'a> {
 fn summary_of(page: &mut String, outcome: &Outcome) -> fmt::Result {
     let name = outcome.row.name();
     let Some(verdict) = outcome.verdict else {
-        return writeln!(page, "| {name} | | | | nothing to compare with | | | | |");
+        return writeln!(page, "| {name} | | | | no comparison available | | | | |");
     };
     let cpu = |target| {
         let found = outcome.standings.iter().find(|standing| standing.target == target);
@@ -285,8 +292,8 @@ mod tests {
         report.figures.push(figures);
         let page = report.page().unwrap();
         let place = |text: &str| page.find(text).unwrap_or_else(|| panic!("no {text}: {page}"));
-        let details = place("## Every target");
-        assert!(place("- 1 MiB: 0.50x of what varnish does") < details);
+        let details = place("## Cache hits by server");
+        assert!(place("- 1 MiB: 0.50x the performance of varnish") < details);
         assert!(place("- herd: fetches: 2, target ≤ 1") < details);
         place("| fetches | 2 | ≤ 1 | **missed** |");
         place("| varnish |");

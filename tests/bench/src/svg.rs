@@ -49,10 +49,10 @@ fn draw(text: &mut String, bars: &[(&str, Verdict)]) -> fmt::Result {
     write!(
         text,
         "{STYLE}<rect class=\"ground\" width=\"{WIDTH}\" height=\"{height}\"/>\n\
-         <text x=\"16\" y=\"26\">Hot hits for a second of processor time: the edge, \
-         as a multiple of its peer</text>\n\
-         <text class=\"quiet\" x=\"16\" y=\"46\">The dashed line is the peer named at the right, \
-         the stroke in each row is the target.</text>\n"
+         <text x=\"16\" y=\"26\">Cache hit performance of the edge, \
+         relative to other caches</text>\n\
+         <text class=\"quiet\" x=\"16\" y=\"46\">Dashed line: the cache named on the right. \
+         Solid mark: the target. Longer is better.</text>\n"
     )?;
     for (n, (name, verdict)) in bars.iter().enumerate() {
         bar(text, TOP + STEP * n as f64, name, *verdict, at)?;
@@ -100,7 +100,7 @@ fn spoken(bars: &[(&str, Verdict)]) -> String {
     let bars = bars.iter().map(|(name, verdict)| {
         format!("{name} {:.2} times {}", verdict.advantage(), verdict.peer.name())
     });
-    format!("Hits for a second of processor time: {}", bars.collect::<Vec<_>>().join(", "))
+    format!("Cache hit performance of the edge: {}", bars.collect::<Vec<_>>().join(", "))
 }
 
 #[cfg(test)]

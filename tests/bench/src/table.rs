@@ -11,9 +11,9 @@ pub(crate) fn text(outcomes: &[Outcome]) -> String {
         one(&mut text, outcome).expect("writing to a string succeeds");
     }
     text.push_str(
-        "Medians over rounds; ratios of CPU-ms are to the cheapest of the other caches in this run.\n\
-         ~: something else used over a tenth of the server's core in every round. Server on core 0, one worker;\n\
-         client and origin on core 1.\n",
+        "Values are medians across rounds. The ratio is CPU time relative to the most efficient other \
+         cache.\n~: other processes used over 10% of the server's core in every round.\nThe server runs one \
+         worker on core 0; the client and the origin run on core 1.\n",
     );
     text
 }
@@ -21,7 +21,7 @@ pub(crate) fn text(outcomes: &[Outcome]) -> String {
 fn one(text: &mut String, outcome: &Outcome) -> fmt::Result {
     writeln!(
         text,
-        "hot hits: {}\n  {:<12} {:<8} {:>9} {:>11} {:>7} {:>7} {:>6} {:>9} {:>9}",
+        "cache hits: {}\n  {:<12} {:<8} {:>9} {:>11} {:>7} {:>7} {:>6} {:>9} {:>9}",
         outcome.row.name(),
         "",
         "version",
@@ -57,7 +57,7 @@ fn remarks(text: &mut String, outcome: &Outcome) -> fmt::Result {
         writeln!(text, "  {}: {}", standing.target.name(), standing.mark())?;
     }
     for (target, why) in &outcome.absent {
-        writeln!(text, "  {} is left out: {why}", target.name())?;
+        writeln!(text, "  skipped {}: {why}", target.name())?;
     }
     if let Some(verdict) = outcome.verdict {
         let met = if verdict.is_met() { "met" } else { "missed" };

@@ -31,11 +31,11 @@ pub(crate) enum Target {
     Nginx,
     Varnish,
     Haproxy,
-    /// HAProxy with buffers of 64 KiB: slower for small bodies, faster for large ones.
+    /// HAProxy with 64 KiB buffers: slower for small bodies, faster for large ones.
     Haproxy64k,
     /// Apache Traffic Server.
     TrafficServer,
-    /// A server that only sends: no cache can be faster in the same language.
+    /// A bare hyper server that sends fixed bodies, as a baseline.
     Ceiling,
 }
 
@@ -227,7 +227,7 @@ impl Running {
     pub(crate) fn warm(&self, body: &Body) -> anyhow::Result<()> {
         for _ in 0..2 {
             let got = get(self.ports.plain, &self.target.path(body))?;
-            ensure!(got == body.bytes, "{} serves something else", self.target.name());
+            ensure!(got == body.bytes, "{} returned the wrong content", self.target.name());
         }
         Ok(())
     }
@@ -263,7 +263,10 @@ fn get(port: u16, path: &str) -> anyhow::Result<Vec<u8>> {
     write!(stream, "GET {path} HTTP/1.1\r\nhost: bench\r\nconnection: close\r\n\r\n")?;
     let mut answer = Vec::new();
     stream.read_to_end(&mut answer)?;
-    let end = answer.windows(4).position(|four| four == b"\r\n\r\n").context("no head")?;
+    let end = answer
+        .windows(4)
+        .position(|four| four == b"\r\n\r\n")
+        .context("the response headers are incomplete")?;
     ensure!(answer.starts_with(b"HTTP/1.1 200"), "{}", String::from_utf8_lossy(&answer[..end]));
     Ok(answer.split_off(end + 4))
 }

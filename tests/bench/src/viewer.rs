@@ -60,7 +60,7 @@ impl Viewer {
         came: impl FnMut(u64, Instant),
     ) -> anyhow::Result<Answer> {
         let answer = self.try_get(path, came)?;
-        ensure!(answer.status == 200, "{path} is answered {}", answer.status);
+        ensure!(answer.status == 200, "{path} returned status {}", answer.status);
         Ok(answer)
     }
 
@@ -72,7 +72,10 @@ impl Viewer {
     ) -> anyhow::Result<Answer> {
         self.ask(path)?;
         let (answer, mut here) = self.head()?;
-        let length: u64 = answer.header("content-length").parse().context("no length")?;
+        let length: u64 = answer
+            .header("content-length")
+            .parse()
+            .context("the response has no valid Content-Length")?;
         loop {
             if here > 0 {
                 came(here, Instant::now());
@@ -81,7 +84,7 @@ impl Viewer {
                 return Ok(answer);
             }
             let read = self.stream.read(&mut self.buffer)?;
-            ensure!(read > 0, "{path} broke off after {here} of {length} bytes");
+            ensure!(read > 0, "{path} was truncated after {here} of {length} bytes");
             here += read as u64;
         }
     }
@@ -90,8 +93,11 @@ impl Viewer {
     pub(crate) fn body(&mut self, path: &str) -> anyhow::Result<Vec<u8>> {
         self.ask(path)?;
         let (answer, here) = self.head()?;
-        ensure!(answer.status == 200, "{path} is answered {}", answer.status);
-        let length: usize = answer.header("content-length").parse().context("no length")?;
+        ensure!(answer.status == 200, "{path} returned status {}", answer.status);
+        let length: usize = answer
+            .header("content-length")
+            .parse()
+            .context("the response has no valid Content-Length")?;
         let here = usize::try_from(here)?;
         let begin = answer.head.len() + 4;
         let mut body = self.buffer[begin..begin + here].to_vec();
@@ -112,7 +118,8 @@ impl Viewer {
         write!(stream, "GET {path} HTTP/1.1\r\nhost: bench\r\nconnection: close\r\n\r\n")?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer)?;
-        let (head, body) = answer.split_once("\r\n\r\n").context("no head")?;
+        let (head, body) =
+            answer.split_once("\r\n\r\n").context("the response headers are incomplete")?;
         ensure!(head.starts_with("HTTP/1.1 200"), "{path}: {head}");
         Ok(body.to_owned())
     }
@@ -122,13 +129,13 @@ impl Viewer {
         let mut end = 0;
         loop {
             let read = self.stream.read(&mut self.buffer[end..])?;
-            ensure!(read > 0, "no answer");
+            ensure!(read > 0, "the connection closed before a response");
             end += read;
             let head = self.buffer[..end].windows(4).position(|four| four == b"\r\n\r\n");
             if let Some(head) = head {
                 let text = String::from_utf8_lossy(&self.buffer[..head]).into_owned();
                 let status = text.split(' ').nth(1).and_then(|status| status.parse().ok());
-                let status = status.context("no status")?;
+                let status = status.context("the response has no status code")?;
                 return Ok((Answer { status, head: text }, (end - head - 4) as u64));
             }
         }

@@ -68,8 +68,8 @@ fn read(command: &mut Command, url: &str) -> anyhow::Result<Load> {
     let output = command.arg(url).output().context("cannot run wrk; `make bench` installs it")?;
     let text = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.success(), "wrk failed: {}", String::from_utf8_lossy(&output.stderr));
-    ensure!(!text.contains("Non-2xx"), "{url} answered with errors:\n{text}");
-    parse(&text).with_context(|| format!("cannot read what wrk said:\n{text}"))
+    ensure!(!text.contains("Non-2xx"), "{url} returned errors:\n{text}");
+    parse(&text).with_context(|| format!("cannot parse the output of wrk:\n{text}"))
 }
 
 fn parse(text: &str) -> Option<Load> {

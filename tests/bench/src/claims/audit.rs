@@ -22,19 +22,19 @@ const CALLS: usize = 256;
 /// Lists as operators ask for them: all, what one filter finds often, rarely, and never.
 const LISTS: [(&str, &str); 14] = [
     ("all", "audit"),
-    ("of an action that is nearly all", "audit?action=purge"),
-    ("of an action that is rare", "audit?action=control_plane.start"),
-    ("of a class", "audit?class=system"),
-    ("of a target that there is not", "audit?target=nothing"),
-    ("of an outcome", "audit?outcome=refused"),
-    ("of an outcome that there is not", "audit?outcome=failed"),
-    ("of an outcome that all have", "audit?outcome=done"),
-    ("of an action with an outcome", "audit?action=key.used&outcome=refused"),
-    ("of a topic with an outcome", "audit?action=key.&outcome=refused"),
-    ("of a time that has all", "audit?from=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z"),
-    ("of a time long ago", "audit?until=2020-01-01T00:00:00Z"),
-    ("of a time to come", "audit?from=2100-01-01T00:00:00Z"),
-    ("of a key that did nothing", "audit?key=idle"),
+    ("common action", "audit?action=purge"),
+    ("rare action", "audit?action=control_plane.start"),
+    ("one class", "audit?class=system"),
+    ("target with no matches", "audit?target=nothing"),
+    ("one outcome", "audit?outcome=refused"),
+    ("outcome with no matches", "audit?outcome=failed"),
+    ("most common outcome", "audit?outcome=done"),
+    ("action and outcome", "audit?action=key.used&outcome=refused"),
+    ("action prefix and outcome", "audit?action=key.&outcome=refused"),
+    ("time range with all entries", "audit?from=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z"),
+    ("time range in the distant past", "audit?until=2020-01-01T00:00:00Z"),
+    ("time range in the future", "audit?from=2100-01-01T00:00:00Z"),
+    ("unused API key", "audit?key=idle"),
 ];
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
@@ -50,19 +50,20 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 async fn of_store(store: &str, control_planes: u16, entries: usize) -> anyhow::Result<Figures> {
     let topology = Topology { control_plane: true, control_planes, ..Topology::for_tests() };
     let cluster = Box::pin(Cluster::start(&topology)).await?;
-    let control_plane = cluster.control_plane().context("there is a control plane")?;
+    let control_plane = cluster.control_plane().context("the cluster has no control plane")?;
     let (client, url) = (Client::default(), format!("http://{}/api/v1/keys", control_plane.http));
     let making = client.request(Method::POST, &url).header("x-api-key", &control_plane.key);
     let making = making.header("content-type", "application/json");
     let made = making.body(r#"{"name": "idle", "scopes": ["cache:read"]}"#).send().await;
-    ensure!(made.status.is_success(), "no key: {}", made.status);
+    ensure!(made.status.is_success(), "cannot create an API key: {}", made.status);
     let operator = Operator::new(control_plane.grpc, &control_plane.key);
     stream::iter(0..entries)
         .for_each_concurrent(CALLS, async |_| {
             operator.begin_purge(&[any_blob()]).await;
         })
         .await;
-    let mut figures = Figures::new(format!("audit: pages of 100 of {entries} entries on {store}"));
+    let mut figures =
+        Figures::new(format!("audit: latency per page of 100, {entries} entries on {store}"));
     let (http, key) = (control_plane.http, control_plane.key.clone());
     let reading = tokio::task::spawn_blocking(move || {
         LISTS.map(|(what, list)| pages::read(http, &key, list).map(|took| (what, took)))

@@ -58,7 +58,7 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
                 match server.and_then(|server| calm(&server, &origin, seconds)) {
                     Ok(cold) => colds.push(cold),
                     Err(error) if *target == Target::Edge => return Err(error),
-                    Err(error) => eprintln!("{} is left out: {error:#}", target.name()),
+                    Err(error) => eprintln!("skipping {}: {error:#}", target.name()),
                 }
             }
         }
@@ -99,7 +99,7 @@ fn run(server: &Contender, origin: &Origin, number: u64, seconds: u32) -> anyhow
 fn load(url: &str, run: u64, seconds: u32) -> anyhow::Result<wrk::Load> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("cold.lua");
-    let path = url.splitn(4, '/').nth(3).context("a URL has a path")?;
+    let path = url.splitn(4, '/').nth(3).context("the URL has no path")?;
     fs::write(&file, script(&format!("/{path}"), run))?;
     wrk::run_script(url, &file, CONNECTIONS, seconds)
 }
@@ -120,7 +120,7 @@ fn script(path: &str, run: u64) -> String {
 }
 
 fn figures(runs: Vec<(Target, Vec<Cold>)>) -> anyhow::Result<Figures> {
-    let title = "cold: misses of 10 KiB, one core, nothing checked, 64 connections";
+    let title = "cold: 10 KiB misses, one core, verification off, 64 connections";
     let mut figures = Figures::new(title);
     let middle = |colds: &[Cold], of: fn(&Cold) -> f64| {
         quantile(&mut colds.iter().map(of).collect::<Vec<_>>(), 0.5)
@@ -132,10 +132,10 @@ fn figures(runs: Vec<(Target, Vec<Cold>)>) -> anyhow::Result<Figures> {
         let name = MATCHED.name();
         let mut ratio = |what: &str, of: fn(&Cold) -> f64| {
             let ratio = middle(edge, of) / middle(matched, of);
-            figures.at_least(format!("{what}, edge to {name}"), ratio, 1.0, Unit::Times);
+            figures.at_least(format!("{what}, edge relative to {name}"), ratio, 1.0, Unit::Times);
         };
-        ratio("requests for a CPU-second", |cold| cold.per_cpu_second);
-        ratio("requests a second", |cold| cold.per_second);
+        ratio("requests per CPU-second", |cold| cold.per_cpu_second);
+        ratio("requests per second", |cold| cold.per_second);
     }
     let mut foreign = 0.0_f64;
     for (target, colds) in &ran {
@@ -143,10 +143,10 @@ fn figures(runs: Vec<(Target, Vec<Cold>)>) -> anyhow::Result<Figures> {
         let speed = middle(colds, |cold| cold.per_second);
         figures.note(format!("{name}: misses"), speed, Unit::PerSecond);
         let worth = middle(colds, |cold| cold.per_cpu_second);
-        figures.note(format!("{name}: misses for a CPU-second"), worth, Unit::Count);
+        figures.note(format!("{name}: misses per CPU-second"), worth, Unit::Count);
         figures.note(format!("{name}: p99"), middle(colds, |cold| cold.p99_ms), Unit::Millis);
         foreign = colds.iter().map(|cold| cold.foreign).fold(foreign, f64::max);
     }
-    figures.note("of the servers' core: others, the most", foreign * 100.0, Unit::Percent);
+    figures.note("other processes on the server's core, max", foreign * 100.0, Unit::Percent);
     Ok(figures)
 }

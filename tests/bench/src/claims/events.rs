@@ -86,7 +86,7 @@ async fn of_store(
         ..Topology::for_tests()
     };
     let cluster = Box::pin(Cluster::start(&topology)).await?;
-    let control_plane = cluster.control_plane().context("there is a control plane")?;
+    let control_plane = cluster.control_plane().context("the cluster has no control plane")?;
     let receiver = Receiver::start(|_| (StatusCode::NO_CONTENT, "")).await;
     let mut stage = Stage { control_plane, receiver, store, seconds };
     stage.has_webhook().await?;
@@ -111,7 +111,7 @@ impl Stage<'_> {
             client.request(Method::POST, &url).header("x-api-key", &self.control_plane.key);
         let asking = asking.header("content-type", "application/json").body(webhook.to_string());
         let reply = asking.send().await;
-        ensure!(reply.status.is_success(), "no webhook: {reply:?}");
+        ensure!(reply.status.is_success(), "cannot create the webhook: {reply:?}");
         Ok(())
     }
 
@@ -126,7 +126,7 @@ impl Stage<'_> {
             }
             anyhow::Ok(began.elapsed())
         };
-        self.measured("entries of the audit log", count, began, writing).await
+        self.measured("audit log entries", count, began, writing).await
     }
 
     /// As somebody sends them: one in each call.
@@ -149,11 +149,11 @@ impl Stage<'_> {
         let writing = async {
             let mut calls = stream::iter(calls).buffer_unordered(CALLS);
             while let Some(called) = calls.next().await {
-                called.context("an event is refused")?;
+                called.context("an event was rejected")?;
             }
             anyhow::Ok(began.elapsed())
         };
-        self.measured("events of somebody's own, one in each call", count, began, writing).await
+        self.measured("custom events, one per call", count, began, writing).await
     }
 
     /// Writes, and receives meanwhile, until all is there.
@@ -182,14 +182,14 @@ impl Stage<'_> {
         figures.at_least("written", per_second(written), PER_SECOND, Unit::PerSecond);
         figures.at_least("delivered", per_second(delivered), PER_SECOND, Unit::PerSecond);
         let behind = delivered.saturating_sub(written).as_secs_f64();
-        figures.note("from the last one written until all had arrived", behind, Unit::Seconds);
+        figures.note("time from the last write to the last delivery", behind, Unit::Seconds);
         let lost = count - arrived.ids.len() as u64;
         figures.at_most("lost", lost as f64, 0.0, Unit::Count);
-        figures.at_most("before an earlier one", arrived.disordered as f64, 0.0, Unit::Count);
-        figures.note("sent twice", arrived.twice as f64, Unit::Count);
+        figures.at_most("delivered out of order", arrived.disordered as f64, 0.0, Unit::Count);
+        figures.note("delivered twice", arrived.twice as f64, Unit::Count);
         // With whoever writes and whoever receives: all of it is one process.
         let most = resident(this, "VmHWM:")?;
-        figures.note("memory that all of it took", most - before, Unit::MiB);
+        figures.note("memory growth of the whole process", most - before, Unit::MiB);
         Ok(figures)
     }
 }

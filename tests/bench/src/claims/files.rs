@@ -16,10 +16,10 @@ const P99: f64 = 10.0;
 /// Lists as people ask for them. Names are `0000/0000042.png`: a thousand in a folder.
 const LISTS: [(&str, &str); 5] = [
     ("all", "files"),
-    ("of the vault", "files?vault=bench"),
-    ("of a folder", "files?vault=bench&prefix=0012/"),
-    ("with something in their names", "files?vault=bench&q=77"),
-    ("in the trash, where nothing is", "files?trashed=true"),
+    ("one vault", "files?vault=bench"),
+    ("one folder", "files?vault=bench&prefix=0012/"),
+    ("name search", "files?vault=bench&q=77"),
+    ("empty trash", "files?trashed=true"),
 ];
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
@@ -35,9 +35,10 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 async fn list(store: &str, control_planes: u16, files: u32) -> anyhow::Result<Figures> {
     let topology = Topology { control_plane: true, control_planes, ..Topology::for_tests() };
     let cluster = Box::pin(Cluster::start(&topology)).await?;
-    let control_plane = cluster.control_plane().context("there is a control plane")?;
+    let control_plane = cluster.control_plane().context("the cluster has no control plane")?;
     control_plane.internals().add_files("bench", files).await?;
-    let mut figures = Figures::new(format!("files: pages of 100 of {files} files on {store}"));
+    let mut figures =
+        Figures::new(format!("files: latency per page of 100, {files} files on {store}"));
     let (http, key) = (control_plane.http, control_plane.key.clone());
     let reading = tokio::task::spawn_blocking(move || {
         LISTS.map(|(what, list)| pages::read(http, &key, list).map(|took| (what, took)))

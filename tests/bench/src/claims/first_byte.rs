@@ -44,12 +44,12 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
         // The last one waits until the whole blob has been checked.
         later.extend(&lags[1..lags.len() - 1]);
     }
-    let title = "first-byte: a cold blob of 8 MiB, from the origin's write to the viewer's read";
+    let title = "first-byte: latency from origin write to viewer read, uncached 8 MiB blob";
     let mut figures = Figures::new(title);
     figures.at_most("first byte, p50", quantile(&mut first, 0.5), 5.0, Unit::Millis);
-    figures.at_most("first byte, worst", quantile(&mut first, 1.0), 5.0, Unit::Millis);
-    figures.note("first byte of later pieces, p50", quantile(&mut later, 0.5), Unit::Millis);
-    figures.note("first byte of later pieces, p99", quantile(&mut later, 0.99), Unit::Millis);
+    figures.at_most("first byte, max", quantile(&mut first, 1.0), 5.0, Unit::Millis);
+    figures.note("first byte of later chunks, p50", quantile(&mut later, 0.5), Unit::Millis);
+    figures.note("first byte of later chunks, p99", quantile(&mut later, 0.99), Unit::Millis);
     Ok(vec![figures])
 }
 

@@ -64,9 +64,9 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
         let operators = Operators::new(fleet.control_plane.grpc, fleet.control_plane.key())?;
         let stage = Stage { fleet, operators, runtime, seconds };
         Ok(vec![
-            stage.flood("one id in each call", 1, Some(ASKED))?,
-            stage.flood("one id in each call, as fast as they go", 1, None)?,
-            stage.flood("ten ids in each call", 10, Some(ASKED / 10.0))?,
+            stage.flood("one ID per call", 1, Some(ASKED))?,
+            stage.flood("one ID per call, unthrottled", 1, None)?,
+            stage.flood("ten IDs per call", 10, Some(ASKED / 10.0))?,
         ])
     })
 }
@@ -92,21 +92,25 @@ impl Stage {
             anyhow::Ok((purged?, hits?))
         })?;
         let used = self.used()?;
-        let mut figures = Figures::new(format!("flood: three edges, purges, {what}"));
+        let mut figures = Figures::new(format!("flood: purges on three edges, {what}"));
         purges(&mut figures, ids, purged);
         hits(&mut figures, &quiet, &during);
         let fetches = self.fleet.origin.requests() - fetches;
-        figures.note("fetches of the hot blob meanwhile", fetches as f64, Unit::Count);
+        figures.note(
+            "origin fetches of the cached blob during purges",
+            fetches as f64,
+            Unit::Count,
+        );
         let mut share = |who: &str, before: f64, after: f64| {
             let share = (after - before) / f64::from(self.seconds) * 100.0;
-            figures.note(format!("of a core: {who}"), share, Unit::Percent);
+            figures.note(format!("CPU, share of one core: {who}"), share, Unit::Percent);
         };
-        share("the control plane", before.control_plane, used.control_plane);
-        share("an edge without viewers", before.edge, used.edge);
-        share("those who purge", before.operators, used.operators);
-        figures.note("memory of the control plane, before", start, Unit::MiB);
+        share("control plane", before.control_plane, used.control_plane);
+        share("edge without viewers", before.edge, used.edge);
+        share("purge clients", before.operators, used.operators);
+        figures.note("control plane memory, before", start, Unit::MiB);
         let most = control_plane.resident("VmHWM:")?;
-        figures.note("memory of the control plane, the most", most, Unit::MiB);
+        figures.note("control plane memory, peak", most, Unit::MiB);
         Ok(figures)
     }
 
@@ -132,27 +136,40 @@ impl Stage {
 fn purges(figures: &mut Figures, ids: u64, purged: Purged) {
     let Purged { calls_per_second, millis: mut took, everywhere_after } = purged;
     let per_second = calls_per_second * ids as f64;
-    figures.at_least("ids purged, acknowledged", per_second, PER_SECOND, Unit::PerSecond);
+    figures.at_least("IDs purged and acknowledged", per_second, PER_SECOND, Unit::PerSecond);
     if ids > 1 {
-        figures.note("changes, acknowledged", calls_per_second, Unit::PerSecond);
+        figures.note("changes acknowledged", calls_per_second, Unit::PerSecond);
     }
-    figures.note("acknowledged after, p50", quantile(&mut took, 0.5), Unit::Millis);
-    figures.note("acknowledged after, p99", quantile(&mut took, 0.99), Unit::Millis);
+    figures.note("purge call latency, p50", quantile(&mut took, 0.5), Unit::Millis);
+    figures.note("purge call latency, p99", quantile(&mut took, 0.99), Unit::Millis);
     let after = millis(everywhere_after);
-    figures.note("from the last one until all edges have all", after, Unit::Millis);
+    figures.note("time from the last call to its complete receipt", after, Unit::Millis);
 }
 
 fn hits(figures: &mut Figures, quiet: &Hits, during: &Hits) {
     let (before, meanwhile) = (quiet.load, during.load);
-    figures.note("hits of 10 KiB on one edge, quiet", before.per_second, Unit::PerSecond);
-    figures.note("hits of 10 KiB on one edge meanwhile", meanwhile.per_second, Unit::PerSecond);
+    figures.note("10 KiB hits on one edge, baseline", before.per_second, Unit::PerSecond);
+    figures.note("10 KiB hits on one edge, during purges", meanwhile.per_second, Unit::PerSecond);
     let left = meanwhile.per_second / before.per_second * 100.0;
-    figures.at_least("hits meanwhile, of quiet", left, HITS_LEFT, Unit::Percent);
+    figures.at_least(
+        "hit throughput during purges, relative to baseline",
+        left,
+        HITS_LEFT,
+        Unit::Percent,
+    );
     let worth = |hits: &Hits| hits.load.requests as f64 / hits.used;
     let left = worth(during) / worth(quiet) * 100.0;
-    figures.note("the same for equal processor time", left, Unit::Percent);
-    figures.note("of their core: others, quiet", quiet.foreign * 100.0, Unit::Percent);
-    figures.note("of their core: others meanwhile", during.foreign * 100.0, Unit::Percent);
-    figures.note("a hit after, p99, quiet", before.p99_ms, Unit::Millis);
-    figures.note("a hit after, p99, meanwhile", meanwhile.p99_ms, Unit::Millis);
+    figures.note("hits per CPU-second during purges, relative to baseline", left, Unit::Percent);
+    figures.note(
+        "other processes on the edge's core, baseline",
+        quiet.foreign * 100.0,
+        Unit::Percent,
+    );
+    figures.note(
+        "other processes on the edge's core, during purges",
+        during.foreign * 100.0,
+        Unit::Percent,
+    );
+    figures.note("hit latency p99, baseline", before.p99_ms, Unit::Millis);
+    figures.note("hit latency p99, during purges", meanwhile.p99_ms, Unit::Millis);
 }

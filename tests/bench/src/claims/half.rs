@@ -121,14 +121,17 @@ fn warm(edge: &Edge, hot: &str) -> anyhow::Result<()> {
     let mut viewer = Viewer::connect(edge.port)?;
     viewer.get(hot)?;
     let again = viewer.get(hot)?;
-    ensure!(again.header("x-cache") == "HIT", "the edge does not keep the hot blob");
+    ensure!(again.header("x-cache") == "HIT", "the edge did not cache the test blob");
     Ok(())
 }
 
 fn round(edge: &Edge, plan: &Plan<'_>, cold: &[String]) -> anyhow::Result<Round> {
     // Checks that were put off during the last storm: some dozens, of a thread that yields to all others.
     let is_quiet = || edge.metric("wcdn_verify_queue", "").is_ok_and(|waiting| waiting == 0.0);
-    ensure!((0..6).any(|_| wait_until("all is checked", is_quiet).is_ok()), "checks do not end");
+    ensure!(
+        (0..6).any(|_| wait_until("the verification queue is empty", is_quiet).is_ok()),
+        "the verification queue did not drain"
+    );
     let mut client = Client::connect(plan)?;
     let (began, before) = (Instant::now(), waited(edge.process().pid())?);
     let quiet = client.ask()?;
@@ -182,7 +185,7 @@ fn waited(pid: u32) -> anyhow::Result<f64> {
     for thread in fs::read_dir(format!("/proc/{pid}/task"))? {
         let text = fs::read_to_string(thread?.path().join("schedstat"))?;
         let second = text.split(' ').nth(1).and_then(|field| field.parse::<u64>().ok());
-        nanos += second.context("a schedstat has three numbers")?;
+        nanos += second.context("cannot parse schedstat")?;
     }
     Ok(nanos as f64 / 1e9)
 }
@@ -201,42 +204,47 @@ fn rage(
         let number = usize::try_from(next.fetch_add(1, Relaxed))?;
         let Some(path) = cold.get(number) else { break };
         let answer = viewer.get(path)?;
-        ensure!(answer.header("x-source") == "walrus", "{path} was no miss");
+        ensure!(answer.header("x-source") == "walrus", "{path} was not a cache miss");
         misses.fetch_add(1, Relaxed);
     }
     Ok(Instant::now())
 }
 
 fn figures(most: f64, rounds: &[Round], (checked, lasted): (f64, f64)) -> Figures {
-    let title = "half: hits of 10 KiB at half of the most, open loop, one core for the edge";
+    let title = "half: 10 KiB hits at half of peak throughput, open loop, edge on one core";
     let mut figures = Figures::new(title);
     let middle =
         |of: &dyn Fn(&Round) -> f64| quantile(&mut rounds.iter().map(of).collect::<Vec<_>>(), 0.5);
-    figures.note("the most, 64 connections", most, Unit::PerSecond);
+    figures.note("peak throughput, 64 connections", most, Unit::PerSecond);
     let rate = middle(&|round| round.quiet.per_second);
-    figures.note("half of it, as it was", rate, Unit::PerSecond);
+    figures.note("achieved rate at half load", rate, Unit::PerSecond);
     figures.note("p50", middle(&|round| of(&round.quiet, 0.5)), Unit::Millis);
     let quiet = middle(&|round| of(&round.quiet, 0.99));
     figures.at_most("p99", quiet, P99, Unit::Millis);
     let waited = middle(&|round| round.waited);
-    figures.note("the edge waited for its processor, of the time", waited, Unit::Percent);
+    figures.note("share of time the edge waited for the CPU", waited, Unit::Percent);
     let rate = middle(&|round| round.storm.misses_per_second);
-    figures.note("misses during the storm", rate, Unit::PerSecond);
+    figures.note("miss rate during the miss storm", rate, Unit::PerSecond);
     let stormed = middle(&|round| round.storm.lasted);
-    figures.note("the storm lasted, of the time of hits", stormed, Unit::Percent);
+    figures.note("share of the run covered by the storm", stormed, Unit::Percent);
     let rate = middle(&|round| round.during.per_second);
-    figures.note("hits during the storm, as it was", rate, Unit::PerSecond);
-    figures.note("p50 meanwhile", middle(&|round| of(&round.during, 0.5)), Unit::Millis);
+    figures.note("achieved hit throughput during the storm", rate, Unit::PerSecond);
+    figures.note("p50 during the storm", middle(&|round| of(&round.during, 0.5)), Unit::Millis);
     let during = middle(&|round| of(&round.during, 0.99));
-    figures.note("p99 meanwhile", during, Unit::Millis);
+    figures.note("p99 during the storm", during, Unit::Millis);
     let share = middle(&|round| interrupted(&round.quiet));
-    figures.note("requests not counted, client interrupted", share, Unit::Percent);
+    figures.note("samples dropped (client preempted), baseline", share, Unit::Percent);
     let share = middle(&|round| interrupted(&round.during));
-    figures.note("the same meanwhile", share, Unit::Percent);
-    figures.at_most("p99, meanwhile to quiet", during / quiet, DURING, Unit::Times);
-    let title = format!("blobs checked in {FULL_SECONDS} s of hits that take the whole core");
+    figures.note("samples dropped (client preempted), during the storm", share, Unit::Percent);
+    figures.at_most(
+        "p99 during the storm, relative to baseline",
+        during / quiet,
+        DURING,
+        Unit::Times,
+    );
+    let title = format!("blobs verified in {FULL_SECONDS} s while hits saturate the core");
     figures.at_least(title, checked, CHECKED, Unit::Count);
-    figures.note("misses lasted, of that time", lasted, Unit::Percent);
+    figures.note("share of that time with misses in flight", lasted, Unit::Percent);
     figures
 }
 

@@ -62,17 +62,23 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let mut ill = self::misses(edge.port, third)?;
     let hedges = hedges(&edge)? - before;
 
-    let title = "hedge: misses, three origins of 20 to 50 ms; one begins to add 2 s to a tenth";
+    let title =
+        "hedge: miss latency, three origins at 20 to 50 ms, one delaying 10% of responses by 2 s";
     let mut figures = Figures::new(title);
     let (usual, p99) = (quantile(&mut well, 0.99), quantile(&mut ill, 0.99));
-    figures.note("p50, all well", quantile(&mut well, 0.5), Unit::Millis);
-    figures.note("p50, one ill", quantile(&mut ill, 0.5), Unit::Millis);
-    figures.note("p99, all well", usual, Unit::Millis);
-    figures.note("p99, one ill", p99, Unit::Millis);
-    figures.at_most("p99, one ill to all well", p99 / usual, 1.3, Unit::Times);
-    figures.note("worst, one ill", quantile(&mut ill, 1.0), Unit::Millis);
-    figures.note("requests that the ill one let wait", waits.load(Relaxed) as f64, Unit::Count);
-    figures.at_most("hedges to misses, one ill", hedges / misses as f64, 0.1, Unit::Times);
+    figures.note("p50, all origins healthy", quantile(&mut well, 0.5), Unit::Millis);
+    figures.note("p50, one slow origin", quantile(&mut ill, 0.5), Unit::Millis);
+    figures.note("p99, all origins healthy", usual, Unit::Millis);
+    figures.note("p99, one slow origin", p99, Unit::Millis);
+    figures.at_most("p99 with one slow origin, relative to healthy", p99 / usual, 1.3, Unit::Times);
+    figures.note("max, one slow origin", quantile(&mut ill, 1.0), Unit::Millis);
+    figures.note("requests that the slow origin delayed", waits.load(Relaxed) as f64, Unit::Count);
+    figures.at_most(
+        "hedged requests per miss, one slow origin",
+        hedges / misses as f64,
+        0.1,
+        Unit::Times,
+    );
     Ok(vec![figures])
 }
 
@@ -128,7 +134,7 @@ fn one_by_one(port: u16, paths: &[String]) -> anyhow::Result<Vec<f64>> {
         let began = Instant::now();
         let answer = viewer.get(path)?;
         times.push(millis(began.elapsed()));
-        ensure!(answer.header("x-source") == "walrus", "{path} was no miss");
+        ensure!(answer.header("x-source") == "walrus", "{path} was not a cache miss");
     }
     Ok(times)
 }

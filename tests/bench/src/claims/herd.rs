@@ -58,7 +58,8 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 
 /// The edge with as many threads as it takes.
 fn alone(bodies: &[Body]) -> anyhow::Result<Figures> {
-    let title = format!("herd: {VIEWERS} viewers at once, a cold 1 MiB blob, an origin of 0.5 s");
+    let title =
+        format!("herd: {VIEWERS} concurrent viewers, uncached 1 MiB blob, 0.5 s origin latency");
     let mut figures = Figures::new(title);
     let origin = origin(bodies)?;
     let halves = bodies.split_at(bodies.len() / 2);
@@ -67,8 +68,13 @@ fn alone(bodies: &[Body]) -> anyhow::Result<Figures> {
         let edge = Edge::start(&setup)?;
         let herds = herds(&origin, edge.port, "/cdn/", bodies)?;
         let fetches = middle(&herds, 1.0, |herd| herd.fetches);
-        figures.at_most(format!("fetches of a blob, verify {name}"), fetches, 1.0, Unit::Count);
-        let what = format!("until all have it, verify {name}");
+        figures.at_most(
+            format!("origin fetches per blob, verify {name}"),
+            fetches,
+            1.0,
+            Unit::Count,
+        );
+        let what = format!("time to serve all viewers, verify {name}");
         let total = middle(&herds, 0.5, |herd| herd.total);
         if tables == UNCHECKED {
             figures.at_most(what, total, MOST, Unit::Seconds);
@@ -81,7 +87,7 @@ fn alone(bodies: &[Body]) -> anyhow::Result<Figures> {
 
 /// One core for the server and the other for viewers and the origin. Informative: nothing was promised.
 fn beside_others(bodies: &[Body]) -> anyhow::Result<Figures> {
-    let mut figures = Figures::new("herd: the same, one core for each server, beside others");
+    let mut figures = Figures::new("herd: comparison with other caches, one core per server");
     let (origin, certificate) = (origin(bodies)?, Certificate::new()?);
     let around = Surroundings { origin: origin.port, sizes: &[SIZE], certificate: &certificate };
     for target in ALL {
@@ -91,13 +97,13 @@ fn beside_others(bodies: &[Body]) -> anyhow::Result<Figures> {
         match herds {
             Ok(herds) => {
                 let fetches = middle(&herds, 1.0, |herd| herd.fetches);
-                figures.note(format!("{name}: fetches of a blob, the most"), fetches, Unit::Count);
+                figures.note(format!("{name}: origin fetches per blob, max"), fetches, Unit::Count);
                 let first = middle(&herds, 0.5, |herd| herd.first_byte);
-                figures.note(format!("{name}: until half have a byte"), first, Unit::Seconds);
+                figures.note(format!("{name}: median time to first byte"), first, Unit::Seconds);
                 let total = middle(&herds, 0.5, |herd| herd.total);
-                figures.note(format!("{name}: until all have it"), total, Unit::Seconds);
+                figures.note(format!("{name}: time to serve all viewers"), total, Unit::Seconds);
             }
-            Err(error) if target.is_peer() => eprintln!("{name} is left out: {error:#}"),
+            Err(error) if target.is_peer() => eprintln!("skipping {name}: {error:#}"),
             Err(error) => return Err(error),
         }
     }
@@ -133,7 +139,7 @@ fn herds(origin: &Origin, port: u16, folder: &str, bodies: &[Body]) -> anyhow::R
             let times = herd(port, &path)?;
             let fetches = (origin.requests() - before) as f64;
             let served = Viewer::connect(port)?.body(&path)?;
-            ensure!(served == body.bytes, "{path} is something else");
+            ensure!(served == body.bytes, "{path} returned the wrong content");
             Ok(Herd { fetches, first_byte: times.start, total: times.end })
         })
         .collect()
@@ -155,7 +161,7 @@ fn herd(port: u16, path: &str) -> anyhow::Result<Range<f64>> {
                     viewer.watch(path, |_, now| {
                         first.get_or_insert(now);
                     })?;
-                    first.context("an answer without a byte")
+                    first.context("the response body is empty")
                 })
             })
             .collect();

@@ -38,13 +38,13 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
         })
         .await;
         let id = fleet.store(bytes(1, total)).await;
-        let standin = fleet.cluster.standin().context("the fleet has a Walrus of its own")?;
+        let standin = fleet.cluster.standin().context("the cluster has no Walrus simulator")?;
         let mut tables = format!("[cache]\nmemory = \"{GIVEN} MiB\"\n[walrus]\n");
         let nodes: Vec<_> = standin.storage_node_urls.iter().map(ToString::to_string).collect();
         writeln!(tables, "storage_nodes = {nodes:?}")?;
         let ports = standin.aggregator_urls.iter().map(|url| url.port());
         let ports: Option<Vec<u16>> = ports.collect();
-        anyhow::Ok((fleet, id, tables, ports.context("an aggregator without a port")?))
+        anyhow::Ok((fleet, id, tables, ports.context("an aggregator URL has no port")?))
     })?;
     let edge = Edge::start(&Setup { origins, tables: &tables, is_pinned: false })?;
     // One viewer fills the cache, and has made what is made once, whoever else comes.
@@ -63,17 +63,13 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let time = began.elapsed().as_secs_f64();
     let further = (edge.process().resident("VmHWM:")? - alone) / (VIEWERS - 1) as f64;
     runtime.block_on(fleet.stop());
-    let title = format!("huge: {VIEWERS} viewers at places of a blob of {} GiB", total >> 30);
+    let title =
+        format!("huge: {VIEWERS} viewers at different offsets of a {} GiB blob", total >> 30);
     let mut figures = Figures::new(title);
     let each = GIVEN as f64 / VIEWERS as f64 + further;
-    figures.at_most(
-        "a share of the cache, and growth by each further viewer",
-        each,
-        MOST,
-        Unit::MiB,
-    );
+    figures.at_most("memory per viewer: cache share plus growth", each, MOST, Unit::MiB);
     let rate = (VIEWERS * SCENE / MIB) as f64 / time;
-    figures.note("MiB that they read, proved", rate, Unit::PerSecond);
+    figures.note("verified MiB read", rate, Unit::PerSecond);
     Ok(vec![figures])
 }
 
@@ -88,6 +84,6 @@ fn watch(
     let range = format!("bytes={first}-{}", first + length - 1);
     let mut viewer = Viewer::connect(port)?.with_header("range", &range);
     let answer = viewer.try_get(path, |_, _| pause(thought))?;
-    ensure!(answer.status == 206, "{range} is answered {}", answer.status);
+    ensure!(answer.status == 206, "{range} returned status {}", answer.status);
     Ok(())
 }

@@ -34,7 +34,7 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 }
 
 fn times(rounds: usize) -> anyhow::Result<Figures> {
-    let mut figures = Figures::new("id: time of an id on 1000 shards, one thread, p50");
+    let mut figures = Figures::new("id: time to compute a blob ID, 1000 shards, one thread, p50");
     let blobs = TIMED.map(|(size, name)| (body::bytes(size, 0), name));
     for (engine, engine_name, targets) in ENGINES {
         if !engine.is_here() {
@@ -42,7 +42,7 @@ fn times(rounds: usize) -> anyhow::Result<Figures> {
         }
         for (n, (blob, size)) in blobs.iter().enumerate() {
             let took = quantile(&mut rounds_of(engine, blob, rounds)?, 0.5);
-            let what = format!("{size} by {engine_name}");
+            let what = format!("{size}, {engine_name}");
             match targets {
                 Some(targets) => figures.at_most(what, took, targets[n], Unit::Millis),
                 None => figures.note(what, took, Unit::Millis),
@@ -50,7 +50,7 @@ fn times(rounds: usize) -> anyhow::Result<Figures> {
         }
     }
     if cfg!(target_arch = "x86_64") {
-        figures.note("clock of the core", clock(), Unit::GHz);
+        figures.note("CPU clock", clock(), Unit::GHz);
     }
     Ok(figures)
 }
@@ -81,7 +81,7 @@ fn rounds_of(engine: Engine, blob: &Bytes, rounds: usize) -> anyhow::Result<Vec<
 
 /// In a process of its own for each, or what one freed would serve the next.
 fn memory(rounds: usize) -> anyhow::Result<Figures> {
-    let title = "id: resident memory of an id beyond its blob, by the best engine, worst";
+    let title = "id: peak resident memory in addition to the blob, fastest engine";
     let mut figures = Figures::new(title);
     for (size, name, most) in HELD {
         let all: anyhow::Result<Vec<f64>> =
@@ -100,7 +100,7 @@ pub(crate) fn identify(size: usize) -> anyhow::Result<()> {
     let before = resident("VmRSS:")?;
     let hashes = SliverHashes::compute(Encoding::PUBLIC, std::slice::from_ref(&blob))?;
     let after = resident("VmHWM:")?;
-    ensure!(hashes.length() == blob.len() as u64, "hashes of something else");
+    ensure!(hashes.length() == blob.len() as u64, "the hashes do not match the length of the blob");
     println!("{}", after - before);
     Ok(())
 }

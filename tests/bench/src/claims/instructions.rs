@@ -20,16 +20,21 @@ const REQUESTS: usize = 6_000;
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let requests = if is_quick { REQUESTS / 6 } else { REQUESTS };
-    let title = format!("instructions: a hot hit of 1 KiB, {requests} more on one connection");
+    let title =
+        format!("instructions: 1 KiB cache hit, {requests} additional requests on one connection");
     let mut figures = Figures::new(title);
     let (few, many) = (count(requests, false)?, count(2 * requests, false)?);
     let each = (many - few) / requests as f64;
     // No promise but a mark: a change of the hit path that costs shows here, whatever the machine.
-    figures.note("in user space, for each", each, Unit::Count);
-    figures.note("those of a start, a miss and a stop", few - each * requests as f64, Unit::Count);
+    figures.note("user-space instructions per hit", each, Unit::Count);
+    figures.note(
+        "instructions for startup, one miss and shutdown",
+        few - each * requests as f64,
+        Unit::Count,
+    );
     let counted = (count(2 * requests, true)? - count(requests, true)?) / requests as f64;
-    figures.note("for each that is counted for control planes", counted, Unit::Count);
-    figures.at_most("of one that is not counted", counted / each, 1.03, Unit::Times);
+    figures.note("instructions per hit with analytics", counted, Unit::Count);
+    figures.at_most("with analytics, relative to without", counted / each, 1.03, Unit::Times);
     Ok(vec![figures])
 }
 
@@ -71,12 +76,12 @@ fn count(hits: usize, is_followed: bool) -> anyhow::Result<f64> {
     viewer.get(&path)?;
     for _ in 0..hits {
         let answer = viewer.get(&path)?;
-        ensure!(answer.header("x-cache") == "HIT", "{path} is not kept");
+        ensure!(answer.header("x-cache") == "HIT", "{path} was not cached");
     }
     // It says what it counted when it ends.
     drop((viewer, edge));
-    let text = fs::read_to_string(&log).context("valgrind says nothing")?;
+    let text = fs::read_to_string(&log).context("cannot read the valgrind log")?;
     let counted =
         text.lines().find_map(|line| line.split_once("Collected :")?.1.trim().parse().ok());
-    counted.with_context(|| format!("valgrind counted nothing:\n{text}"))
+    counted.with_context(|| format!("the valgrind log has no instruction count:\n{text}"))
 }

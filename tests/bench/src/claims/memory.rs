@@ -33,17 +33,17 @@ const MIB: f64 = 1_048_576.0;
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let rounds = if is_quick { 1 } else { 3 };
-    let title = "memory: resident bytes for each byte cached, blobs of 10 KiB, 100 MB of them";
+    let title = "memory: resident bytes per cached byte, 100 MB of 10 KiB blobs";
     let mut figures = Figures::new(title);
     let grown: anyhow::Result<Vec<Grown>> = (0..rounds).map(|_| fill()).collect();
     let grown = grown?;
     let worst = |of: fn(&Grown) -> f64| grown.iter().map(of).fold(0.0, f64::max);
     let per_byte = worst(|grown| grown.resident / grown.cached);
-    figures.at_most("growth of the process by bytes of bodies, worst", per_byte, MOST, Unit::Times);
+    figures.at_most("process growth per body byte, max", per_byte, MOST, Unit::Times);
     let accounted = worst(|grown| grown.accounted / grown.cached);
-    figures.note("wcdn_cache_bytes by bytes of bodies", accounted, Unit::Times);
-    figures.note("growth of the process", worst(|grown| grown.resident), Unit::MiB);
-    figures.note("resident before", worst(|grown| grown.before), Unit::MiB);
+    figures.note("wcdn_cache_bytes per body byte", accounted, Unit::Times);
+    figures.note("process growth", worst(|grown| grown.resident), Unit::MiB);
+    figures.note("resident memory at the start", worst(|grown| grown.before), Unit::MiB);
     Ok(vec![figures])
 }
 
@@ -70,8 +70,11 @@ fn fill() -> anyhow::Result<Grown> {
     let after = settled(&edge)?;
     // Entries that are not checked live for a minute: all must still be there.
     let held = edge.metric("wcdn_cache_entries", "")?;
-    ensure!(began.elapsed() < Duration::from_secs(50), "it took too long: entries expire");
-    ensure!(held >= (BEFORE + COUNT) as f64, "only {held} entries are held");
+    ensure!(
+        began.elapsed() < Duration::from_secs(50),
+        "filling the cache took so long that entries may have expired"
+    );
+    ensure!(held >= (BEFORE + COUNT) as f64, "only {held} entries are cached");
     Ok(Grown {
         before: before.0,
         resident: after.0 - before.0,

@@ -56,10 +56,10 @@ fn hits(is_quick: bool) -> anyhow::Result<Figures> {
     let runtime = Builder::new_multi_thread().enable_all().build()?;
     let topology = Topology { control_plane: true, ..Topology::for_tests() };
     let region = runtime.block_on(Box::pin(ProcessCluster::start(&topology)))?;
-    let edge = region.edges().first().context("there is an edge")?;
+    let edge = region.edges().first().context("the cluster has no edge")?;
     let paths = runtime.block_on(addresses(&region))?;
     let port = edge.url.rsplit(':').next().and_then(|port| port.parse().ok());
-    let mut viewer = Viewer::connect(port.context("an edge has a port")?)?;
+    let mut viewer = Viewer::connect(port.context("the edge URL has no port")?)?;
     for path in &paths {
         let is_hit = |viewer: &mut Viewer| {
             let answer = viewer.try_get(path, |_, _| ());
@@ -78,10 +78,10 @@ fn hits(is_quick: bool) -> anyhow::Result<Figures> {
     }
     runtime.block_on(region.stop());
     let [by_id, by_name, by_link] = costs.map(|mut costs| quantile(&mut costs, 0.5));
-    let mut figures = Figures::new("names: processor time of a thousand hot hits of 1 KiB");
-    figures.note("by their id", by_id, Unit::Millis);
-    figures.at_most("by their name, of that", by_name / by_id, 1.10, Unit::Times);
-    figures.note("by a link, of that", by_link / by_id, Unit::Times);
+    let mut figures = Figures::new("names: CPU time per 1000 cache hits of 1 KiB");
+    figures.note("blob URL", by_id, Unit::Millis);
+    figures.at_most("named URL, relative to blob URL", by_name / by_id, 1.10, Unit::Times);
+    figures.note("signed URL, relative to blob URL", by_link / by_id, Unit::Times);
     Ok(figures)
 }
 
@@ -95,10 +95,10 @@ async fn addresses(region: &ProcessCluster) -> anyhow::Result<[String; 3]> {
         ask(region, "vaults", JSON, made).await?;
         sent = ask(region, "files", FORM, form(vault, "hot", &content)).await?;
     }
-    let id = sent["files"][0]["blobId"].as_str().context("an upload without an id")?;
+    let id = sent["files"][0]["blobId"].as_str().context("the upload response has no blob ID")?;
     let asked = json!({"vault": "closed", "path": "hot"}).to_string();
     let link = ask(region, "links", JSON, asked).await?;
-    let link = link["path"].as_str().context("a link without a path")?;
+    let link = link["path"].as_str().context("the signed URL response has no path")?;
     Ok([format!("/cdn/{id}"), "/cdn/n/open/hot".to_owned(), link.to_owned()])
 }
 
@@ -138,11 +138,11 @@ impl Cost {
 fn memory(count: u32) -> anyhow::Result<Figures> {
     let grown = |memory| number_of("remember", &[count.into(), memory]);
     let (bounded, all) = (grown(CONFIGURED.into())?, grown(ENOUGH.into())?);
-    let mut figures = Figures::new(format!("names: resident memory for {count} of them"));
+    let mut figures = Figures::new(format!("names: resident memory for {count} file names"));
     let most = f64::from(CONFIGURED);
-    figures.at_most("where they may have 64 MiB, as configured", bounded, most, Unit::MiB);
-    figures.note("where there is room for all", all, Unit::MiB);
-    figures.at_most("bytes of each", all * MIB / f64::from(count), OF_NAME, Unit::Count);
+    figures.at_most("with the 64 MiB limit", bounded, most, Unit::MiB);
+    figures.note("with enough memory for all names", all, Unit::MiB);
+    figures.at_most("bytes per name", all * MIB / f64::from(count), OF_NAME, Unit::Count);
     Ok(figures)
 }
 

@@ -22,7 +22,7 @@ pub(super) fn read(http: SocketAddr, key: &str, list: &str) -> anyhow::Result<Ve
         let body = viewer.body(&path)?;
         took.push(millis(began.elapsed()));
         let page: serde_json::Value = serde_json::from_slice(&body)?;
-        ensure!(page["items"].is_array(), "{path} is answered without entries");
+        ensure!(page["items"].is_array(), "the response to {path} has no items");
         token = page["next"].as_str().unwrap_or_default().to_owned();
     }
     Ok(took)

@@ -49,9 +49,10 @@ async fn small(fleet: &Fleet, is_quick: bool) -> anyhow::Result<Figures> {
     let proved = asked.buffer_unordered(VIEWERS).filter(|proved| std::future::ready(*proved));
     let proved = proved.count().await as f64;
     let rate = count as f64 / began.elapsed().as_secs_f64();
-    let mut figures = Figures::new("proof: misses of 10 kB, three aggregators, storage nodes");
-    figures.at_least("a second", rate, 300.0, Unit::PerSecond);
-    figures.at_most("that were not proved", count as f64 - proved, 0.0, Unit::Count);
+    let mut figures =
+        Figures::new("proof: verified 10 kB misses, three aggregators, hashes from storage nodes");
+    figures.at_least("verified misses", rate, 300.0, Unit::PerSecond);
+    figures.at_most("unverified misses", count as f64 - proved, 0.0, Unit::Count);
     Ok(figures)
 }
 
@@ -67,15 +68,14 @@ async fn large(fleet: &Fleet, is_quick: bool) -> anyhow::Result<Figures> {
         firsts.push(first);
         wholes.push(whole);
     }
-    let title =
-        "proof: a miss of 100 MiB, three aggregators of 4 MiB/s, 16 % of storage nodes down";
+    let title = "proof: one 100 MiB miss, three aggregators at 4 MiB/s, 16% of storage nodes down";
     let mut figures = Figures::new(title);
     figures.at_most("first byte, p50", quantile(&mut firsts, 0.5), 2.0, Unit::Seconds);
     // Where the first row is on a node that is down.
-    figures.note("first byte, worst", quantile(&mut firsts, 1.0), Unit::Seconds);
-    figures.at_most("whole, worst", quantile(&mut wholes, 1.0), 12.0, Unit::Seconds);
+    figures.note("first byte, max", quantile(&mut firsts, 1.0), Unit::Seconds);
+    figures.at_most("complete download, max", quantile(&mut wholes, 1.0), 12.0, Unit::Seconds);
     let alone = LARGE as f64 / f64::from(1 << 20) / READ_MIB_S;
-    figures.note("one aggregator reads it in", alone, Unit::Seconds);
+    figures.note("read time of a single aggregator", alone, Unit::Seconds);
     Ok(figures)
 }
 
@@ -88,9 +88,12 @@ async fn read(fleet: &Fleet, id: &BlobId, expected: &Bytes) -> anyhow::Result<(f
         let frame = frame?;
         let Some(data) = frame.data_ref() else { continue };
         first.get_or_insert_with(|| began.elapsed().as_secs_f64());
-        ensure!(expected[at..].starts_with(data), "{url} is something else at {at}");
+        ensure!(
+            expected[at..].starts_with(data),
+            "{url} returned the wrong content at offset {at}"
+        );
         at += data.len();
     }
     ensure!(at == expected.len(), "{url} ended after {at} bytes");
-    Ok((first.context("an answer without a byte")?, began.elapsed().as_secs_f64()))
+    Ok((first.context("the response body is empty")?, began.elapsed().as_secs_f64()))
 }

@@ -54,7 +54,7 @@ async fn all(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
         }
     }
     tables.push(figures);
-    let mut figures = Figures::new("propagation: on loopback");
+    let mut figures = Figures::new("propagation: loopback");
     let most = sizes.last().copied().unwrap_or(10);
     let promise =
         Promise { complete_p99: Some(5.0), receipt_p99: Some(12.0), ..Promise::default() };
@@ -101,16 +101,16 @@ async fn cell(
             None => figures.note(what, value, Unit::Millis),
         }
     };
-    row("complete p50", quantile(&mut complete, 0.5), None);
-    row("complete p99", quantile(&mut complete, 0.99), promise.complete_p99);
-    row("complete max", quantile(&mut complete, 1.0), promise.complete_max);
+    row("applied p50", quantile(&mut complete, 0.5), None);
+    row("applied p99", quantile(&mut complete, 0.99), promise.complete_p99);
+    row("applied max", quantile(&mut complete, 1.0), promise.complete_max);
     row("receipt p50", quantile(&mut receipt, 0.5), None);
     row("receipt p99", quantile(&mut receipt, 0.99), promise.receipt_p99);
-    row("timers late, p99", late, None);
+    row("timer delay p99", late, None);
     let bytes = per_node(cluster.bytes_sent()? - sent);
-    figures.note(format!("{what}: sent by a node"), bytes / 1e3, Unit::KilobytesPerSecond);
+    figures.note(format!("{what}: traffic sent per node"), bytes / 1e3, Unit::KilobytesPerSecond);
     let cores = per_node(cpu::of_tree(process::id()) - used) * 100.0;
-    figures.note(format!("{what}: of a core, network and all"), cores, Unit::Percent);
+    figures.note(format!("{what}: CPU per node, with network simulation"), cores, Unit::Percent);
     cluster.stop().await;
     Ok(())
 }
@@ -132,9 +132,14 @@ async fn partition(nodes: usize, seconds: u64) -> anyhow::Result<Figures> {
     cluster.wan()?.heal();
     let healed = Instant::now();
     let took = cluster.applied(last.0, healed).await?;
-    let title = format!("propagation: half of {nodes} nodes cut off for {seconds} s");
+    let title = format!("propagation: half of {nodes} nodes partitioned for {seconds} s");
     let mut figures = Figures::new(title);
-    figures.at_most("from the healing to the same everywhere", millis(took), 150.0, Unit::Millis);
+    figures.at_most(
+        "time to converge after the partition heals",
+        millis(took),
+        150.0,
+        Unit::Millis,
+    );
     cluster.stop().await;
     Ok(figures)
 }
@@ -150,9 +155,9 @@ async fn idle(nodes: usize, seconds: u64) -> anyhow::Result<Figures> {
     let per_node = |sum: f64| sum / began.elapsed().as_secs_f64() / (nodes + 1) as f64;
     let bytes = per_node(cluster.bytes_sent()? - sent);
     let cores = per_node(cpu::of_tree(process::id()) - used) * 100.0;
-    let mut figures = Figures::new(format!("propagation: {nodes} nodes, and nothing happens"));
-    figures.at_most("sent by a node", bytes / 1e3, 10.0, Unit::KilobytesPerSecond);
-    figures.at_most("of a core, for a node", cores, 0.2, Unit::Percent);
+    let mut figures = Figures::new(format!("propagation: {nodes} idle nodes"));
+    figures.at_most("traffic sent per node", bytes / 1e3, 10.0, Unit::KilobytesPerSecond);
+    figures.at_most("CPU per node, share of one core", cores, 0.2, Unit::Percent);
     cluster.stop().await;
     Ok(figures)
 }

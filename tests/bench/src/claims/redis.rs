@@ -104,12 +104,12 @@ fn regional(region: &Region, size: usize, count: u64) -> anyhow::Result<Figures>
     let half = paced::read(reader.port, rest, VIEWERS, Some(full.per_second / 2.0))?;
     let (mut times, others) = from_redis(&half.reads)?;
     let kib = size / 1_024;
-    let mut figures = Figures::new(format!("redis: hits of {kib} KiB in the region's Redis"));
-    figures.note("full load", full.per_second, Unit::PerSecond);
-    figures.note("half load, as it was", half.per_second, Unit::PerSecond);
+    let mut figures = Figures::new(format!("redis: {kib} KiB hits in the regional Redis"));
+    figures.note("throughput at full load", full.per_second, Unit::PerSecond);
+    figures.note("achieved rate at half load", half.per_second, Unit::PerSecond);
     figures.at_most("p50 at half load", quantile(&mut times, 0.5), 1.0, Unit::Millis);
     figures.at_most("p99 at half load", quantile(&mut times, 0.99), 2.0, Unit::Millis);
-    figures.note("answers that were no hits in Redis", others as f64, Unit::Count);
+    figures.note("responses not served from Redis", others as f64, Unit::Count);
     Ok(figures)
 }
 
@@ -130,7 +130,12 @@ fn wait_until_written(edge: &Edge) -> anyhow::Result<()> {
 fn from_redis(reads: &[Read]) -> anyhow::Result<(Vec<f64>, usize)> {
     let times: Vec<f64> =
         reads.iter().filter(|read| read.source == "redis").map(|read| read.millis).collect();
-    ensure!(times.len() * 10 > reads.len() * 9, "{} of {} from Redis", times.len(), reads.len());
+    ensure!(
+        times.len() * 10 > reads.len() * 9,
+        "only {} of {} responses came from Redis",
+        times.len(),
+        reads.len()
+    );
     let others = reads.len() - times.len();
     Ok((times, others))
 }
@@ -154,15 +159,14 @@ fn hot(region: &mut Region, is_quick: bool) -> anyhow::Result<Figures> {
     let middle = |loads: &[wrk::Load], of: fn(&wrk::Load) -> f64| {
         quantile(&mut loads.iter().map(of).collect::<Vec<_>>(), 0.5)
     };
-    let mut figures =
-        Figures::new("redis: hot hits of 10 KiB in memory, with Redis alive and dead");
+    let mut figures = Figures::new("redis: 10 KiB memory hits with Redis up and down");
     let ratio = middle(&alive, |load| load.per_second) / middle(&dead, |load| load.per_second);
-    figures.note("req/s alive", middle(&alive, |load| load.per_second), Unit::PerSecond);
-    figures.note("req/s dead", middle(&dead, |load| load.per_second), Unit::PerSecond);
-    figures.at_most("time for a request, dead to alive", ratio, 1.1, Unit::Times);
+    figures.note("throughput, Redis up", middle(&alive, |load| load.per_second), Unit::PerSecond);
+    figures.note("throughput, Redis down", middle(&dead, |load| load.per_second), Unit::PerSecond);
+    figures.at_most("time per request, down relative to up", ratio, 1.1, Unit::Times);
     let ratio = middle(&dead, |load| load.p50_ms) / middle(&alive, |load| load.p50_ms);
-    figures.at_most("p50, dead to alive", ratio, 1.1, Unit::Times);
+    figures.at_most("p50, down relative to up", ratio, 1.1, Unit::Times);
     let ratio = middle(&dead, |load| load.p99_ms) / middle(&alive, |load| load.p99_ms);
-    figures.at_most("p99, dead to alive", ratio, 1.1, Unit::Times);
+    figures.at_most("p99, down relative to up", ratio, 1.1, Unit::Times);
     Ok(figures)
 }

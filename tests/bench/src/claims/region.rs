@@ -41,19 +41,25 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 /// The first byte of cold blobs, at their owner and at another node of the region. First of such whose
 /// rest does not come: what is sent meanwhile takes the processors that it needs itself.
 async fn first_bytes(fleet: &Fleet, is_quick: bool) -> anyhow::Result<Figures> {
-    let title = "region: first byte of a cold blob of 2 MiB, at its owner and through it";
+    let title =
+        "region: time to first byte of an uncached 2 MiB blob, at the owning edge and via a peer";
     let mut figures = Figures::new(title);
     fleet.fault_all(json!({ "stall_at": BEGINNING })).await;
     let [local, remote] = by_turns(fleet, 0, is_quick).await?;
-    figures.note("at its owner, p50", local.p50, Unit::Millis);
-    figures.note("through its owner, p50", remote.p50, Unit::Millis);
-    figures.at_most("what reading through adds, p50", remote.p50 - local.p50, 1.0, Unit::Millis);
+    figures.note("at the owner, p50", local.p50, Unit::Millis);
+    figures.note("via a peer, p50", remote.p50, Unit::Millis);
+    figures.at_most(
+        "latency added by the peer hop, p50",
+        remote.p50 - local.p50,
+        1.0,
+        Unit::Millis,
+    );
     fleet.fault_all(json!({})).await;
     let [local, remote] = by_turns(fleet, 5_000, is_quick).await?;
-    figures.note("while all of it is sent: at its owner, p50", local.p50, Unit::Millis);
-    figures.note("at its owner, p99", local.p99, Unit::Millis);
-    figures.note("through its owner, p50", remote.p50, Unit::Millis);
-    figures.note("through its owner, p99", remote.p99, Unit::Millis);
+    figures.note("full body sent: at the owner, p50", local.p50, Unit::Millis);
+    figures.note("full body sent: at the owner, p99", local.p99, Unit::Millis);
+    figures.note("full body sent: via a peer, p50", remote.p50, Unit::Millis);
+    figures.note("full body sent: via a peer, p99", remote.p99, Unit::Millis);
     Ok(figures)
 }
 
@@ -68,7 +74,9 @@ async fn by_turns(fleet: &Fleet, seeds: u64, is_quick: bool) -> anyhow::Result<[
     let (mut at_owner, mut through) = (Vec::new(), Vec::new());
     for seed in seeds..seeds + 2 * rounds {
         let id = fleet.store(bytes(seed, SIZE)).await;
-        let [owner, other, _] = owners(&id)[..] else { anyhow::bail!("three nodes") };
+        let [owner, other, _] = owners(&id)[..] else {
+            anyhow::bail!("expected three nodes in the region")
+        };
         let (edge, times, source) = match seed % 2 {
             0 => (owner, &mut at_owner, "walrus"),
             _ => (other, &mut through, "peer"),
@@ -87,9 +95,13 @@ async fn first_byte(fleet: &Fleet, edge: usize, id: &BlobId, source: &str) -> an
     let url = fleet.edge(edge, &format!("/cdn/{id}"));
     let began = Instant::now();
     let (_, headers, mut body) = fleet.client.request(Method::GET, &url).open().await?;
-    body.frame().await.context("no first byte")??;
+    body.frame().await.context("the response body is empty")??;
     let took = millis(began.elapsed());
-    ensure!(headers["x-source"] == source, "{url} from {:?}", headers["x-source"]);
+    ensure!(
+        headers["x-source"] == source,
+        "{url} came from an unexpected source: {:?}",
+        headers["x-source"]
+    );
     // The rest, if there is any; who leaves has the fill given up.
     drop(timeout(REST, body.collect()).await);
     Ok(took)
@@ -106,7 +118,7 @@ async fn herd(fleet: &Fleet, is_quick: bool) -> anyhow::Result<Figures> {
             let url = fleet.edge(viewer % NODES, &format!("/cdn/{id}"));
             let (_, _, body) = fleet.client.request(Method::GET, &url).open().await?;
             let length = body.collect().await?.to_bytes().len();
-            ensure!(length == SIZE, "{length} bytes");
+            ensure!(length == SIZE, "unexpected body length: {length} bytes");
             Ok(())
         });
         try_join_all(viewers).await?;
@@ -114,10 +126,10 @@ async fn herd(fleet: &Fleet, is_quick: bool) -> anyhow::Result<Figures> {
         most = most.max(fleet.fetches(&id).await);
     }
     let title = format!(
-        "region: {VIEWERS} viewers at once of a cold blob of 2 MiB, nine nodes in three regions"
+        "region: {VIEWERS} concurrent viewers, uncached 2 MiB blob, nine nodes in three regions"
     );
     let mut figures = Figures::new(title);
-    figures.at_most("fetches of a blob", most as f64, 3.0, Unit::Count);
-    figures.note("until all have it, p50", quantile(&mut times, 0.5), Unit::Seconds);
+    figures.at_most("origin fetches per blob", most as f64, 3.0, Unit::Count);
+    figures.note("time to serve all viewers, p50", quantile(&mut times, 0.5), Unit::Seconds);
     Ok(figures)
 }

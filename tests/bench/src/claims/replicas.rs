@@ -46,24 +46,20 @@ async fn purges(seconds: u32) -> anyhow::Result<Vec<Figures>> {
     let mut acknowledged: Vec<f64> = join_all(calls).await.into_iter().map(millis).collect();
     let took = began.elapsed().as_secs_f64();
     let mut figures =
-        Figures::new("replicas: purges at two control planes on PostgreSQL, 200 a second");
-    figures.note(
-        "from the call to the acknowledgement, p50",
-        quantile(&mut acknowledged, 0.5),
-        Unit::Millis,
-    );
+        Figures::new("replicas: 200 purges per second, two control planes on PostgreSQL");
+    figures.note("purge call latency, p50", quantile(&mut acknowledged, 0.5), Unit::Millis);
     let p99 = quantile(&mut acknowledged, 0.99);
-    figures.at_most("from the call to the acknowledgement, p99", p99, P99, Unit::Millis);
-    figures.note("the longest", quantile(&mut acknowledged, 1.0), Unit::Millis);
+    figures.at_most("purge call latency, p99", p99, P99, Unit::Millis);
+    figures.note("purge call latency, max", quantile(&mut acknowledged, 1.0), Unit::Millis);
     figures.note("purges", acknowledged.len() as f64 / took, Unit::PerSecond);
     let mut known = known(&operators, if seconds > 2 { 100 } else { 20 }).await;
     figures.note(
-        "known to the other one, after the call, p50",
+        "time until the other replica sees the purge, p50",
         quantile(&mut known, 0.5),
         Unit::Millis,
     );
     figures.note(
-        "known to the other one, after the call, p99",
+        "time until the other replica sees the purge, p99",
         quantile(&mut known, 0.99),
         Unit::Millis,
     );

@@ -69,12 +69,17 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     storm.is_over.store(true, Relaxed);
     let grown = edge.process().resident("VmHWM:")? - start;
     let (blobs, refused) = (storm.blobs.load(Relaxed), storm.refused.load(Relaxed));
-    let mut figures = Figures::new("storm: unique blobs of 1 KiB to 2 MiB, 64 viewers, 64 MiB");
-    figures.at_most("wcdn_cache_bytes, the most", held?, MOST, Unit::MiB);
-    figures.note("resident beyond its start, the most", grown, Unit::MiB);
-    figures.note("resident at the start", start, Unit::MiB);
+    let mut figures =
+        Figures::new("storm: unique blobs of 1 KiB to 2 MiB, 64 viewers, 64 MiB cache");
+    figures.at_most("wcdn_cache_bytes, peak", held?, MOST, Unit::MiB);
+    figures.note("resident memory growth, peak", grown, Unit::MiB);
+    figures.note("resident memory at the start", start, Unit::MiB);
     figures.note("blobs served", blobs as f64 / time.as_secs_f64(), Unit::PerSecond);
-    figures.note("refused for lack of room", refused as f64 / time.as_secs_f64(), Unit::PerSecond);
+    figures.note(
+        "requests rejected for lack of memory",
+        refused as f64 / time.as_secs_f64(),
+        Unit::PerSecond,
+    );
     Ok(vec![figures])
 }
 

@@ -56,7 +56,7 @@ async fn of_store(store: &str, control_planes: u16, minutes: u64) -> anyhow::Res
         ..Topology::for_tests()
     };
     let cluster = Box::pin(Cluster::start(&topology)).await?;
-    let control_plane = cluster.control_plane().context("there is a control plane")?;
+    let control_plane = cluster.control_plane().context("the cluster has no control plane")?;
     let internals = &control_plane.internals();
     let now_ms = u64::try_from(Timestamp::now().as_millisecond())?;
     let first_ms = (now_ms / MINUTE_MS - minutes) * MINUTE_MS;
@@ -65,7 +65,10 @@ async fn of_store(store: &str, control_planes: u16, minutes: u64) -> anyhow::Res
     for minute in 0..minutes {
         let telling = (0..NODES).map(|node| async move {
             let taken = internals.take_traffic(told(node, minute, first_ms)).await;
-            ensure!(taken == Some(minute + 1), "minute {minute} of node {node}: {taken:?}");
+            ensure!(
+                taken == Some(minute + 1),
+                "the record for minute {minute} of node {node} was not stored: {taken:?}"
+            );
             anyhow::Ok(())
         });
         try_join_all(telling).await?;
@@ -78,12 +81,16 @@ async fn of_store(store: &str, control_planes: u16, minutes: u64) -> anyhow::Res
     let mut asked = spawn_blocking(move || top(port, &key)).await??;
     cluster.stop().await;
     let (records, blobs) = (NODES * minutes, BLOBS.min(NODES * minutes * OF_RECORD));
-    let title = format!("traffic: {records} records of {NODES} nodes, {blobs} blobs, on {store}");
+    let title = format!("traffic: {records} records from {NODES} nodes, {blobs} blobs, on {store}");
     let mut figures = Figures::new(title);
-    figures.at_least("counted", records as f64 / took, PER_SECOND, Unit::PerSecond);
-    figures.at_most("memory that all of it took", most - before, MEMORY, Unit::MiB);
-    figures.note("size of the store", size as f64 / MIB, Unit::MiB);
-    figures.note("what was asked for most, p50", quantile(&mut asked, 0.5), Unit::Millis);
+    figures.at_least("ingested", records as f64 / took, PER_SECOND, Unit::PerSecond);
+    figures.at_most("memory growth of the whole process", most - before, MEMORY, Unit::MiB);
+    figures.note("database size", size as f64 / MIB, Unit::MiB);
+    figures.note(
+        "query for the most requested content, p50",
+        quantile(&mut asked, 0.5),
+        Unit::Millis,
+    );
     Ok(figures)
 }
 
@@ -134,7 +141,7 @@ fn top(port: u16, key: &str) -> anyhow::Result<Vec<f64>> {
         let list: Value = serde_json::from_slice(&body)?;
         ensure!(
             list["items"].as_array().is_some_and(|items| !items.is_empty()),
-            "nothing is known"
+            "the analytics query returned no items"
         );
     }
     Ok(took)

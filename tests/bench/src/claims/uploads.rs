@@ -75,7 +75,7 @@ async fn until_idle(plane: &Plane) -> anyhow::Result<()> {
             sleep(Duration::from_millis(100)).await;
         }
     });
-    waiting.await.context("Walrus does not get what was uploaded")
+    waiting.await.context("timed out waiting for the uploads to reach Walrus")
 }
 
 fn large(runtime: &Runtime, plane: &Plane, size: usize, rounds: u64) -> anyhow::Result<Figures> {
@@ -92,15 +92,23 @@ fn large(runtime: &Runtime, plane: &Plane, size: usize, rounds: u64) -> anyhow::
             let began = Instant::now();
             let taken = upload(&client, plane, form).await;
             ours.push(began.elapsed().as_secs_f64());
-            ensure!(stored.is_success() && taken.is_success(), "{stored}, {taken}");
+            ensure!(
+                stored.is_success() && taken.is_success(),
+                "an upload failed: publisher {stored}, control plane {taken}"
+            );
             until_idle(plane).await
         })?;
     }
     let (bare, ours) = (quantile(&mut bare, 0.5), quantile(&mut ours, 0.5));
-    let mut figures = Figures::new(format!("uploads: one of {} MiB", size / MIB));
-    figures.note("the bare publisher, until it has stored it", bare, Unit::Seconds);
-    figures.note("the control plane, until it has it, with its id", ours, Unit::Seconds);
-    figures.at_most("of the publisher's time", ours / bare, OF_PUBLISHER, Unit::Times);
+    let mut figures = Figures::new(format!("uploads: one {} MiB file", size / MIB));
+    figures.note("direct to the publisher, until stored", bare, Unit::Seconds);
+    figures.note("to the control plane, until the blob ID is returned", ours, Unit::Seconds);
+    figures.at_most(
+        "control plane time, relative to the publisher",
+        ours / bare,
+        OF_PUBLISHER,
+        Unit::Times,
+    );
     Ok(figures)
 }
 
@@ -115,10 +123,10 @@ fn many(runtime: &Runtime, plane: &Plane) -> anyhow::Result<Figures> {
     let took = began.elapsed().as_secs_f64();
     let most = plane.process.resident("VmHWM:")?;
     let refused = answers.iter().filter(|status| !status.is_success()).count();
-    let mut figures = Figures::new(format!("uploads: {AT_ONCE} of 1 MiB at once"));
+    let mut figures = Figures::new(format!("uploads: {AT_ONCE} concurrent 1 MiB files"));
     figures.at_most("refused", refused as f64, 0.0, Unit::Count);
-    figures.at_most("memory that they took", most - before, MEMORY, Unit::MiB);
-    figures.note("until the last one was answered", took, Unit::Seconds);
+    figures.at_most("memory growth", most - before, MEMORY, Unit::MiB);
+    figures.note("time until the last response", took, Unit::Seconds);
     runtime.block_on(until_idle(plane))?;
     Ok(figures)
 }
@@ -142,13 +150,22 @@ fn by_tus(runtime: &Runtime, plane: &Plane, size: usize, rounds: u64) -> anyhow:
     let [[reference, reference_before, reference_last], [ours, before, last]] =
         measured.map(|each| each.map(|mut values| quantile(&mut values, 0.5)));
     let mut figures =
-        Figures::new(format!("uploads: {} MiB by tus, 8 MiB in each request", size / MIB));
-    figures.note("MiB that @tus/server takes", reference, Unit::PerSecond);
-    figures.note("the same before the last request", reference_before, Unit::PerSecond);
-    figures.note("its last request", reference_last, Unit::Millis);
-    figures.note("MiB that the control plane takes", ours, Unit::PerSecond);
-    figures.note("the same before the last request, each synced", before, Unit::PerSecond);
-    figures.note("its last request, until the file has its id", last, Unit::Millis);
-    figures.at_least("of the speed of @tus/server", ours / reference, OF_REFERENCE, Unit::Times);
+        Figures::new(format!("uploads: {} MiB over tus, 8 MiB per request", size / MIB));
+    figures.note("@tus/server: MiB uploaded", reference, Unit::PerSecond);
+    figures.note(
+        "@tus/server: MiB uploaded, excluding the last request",
+        reference_before,
+        Unit::PerSecond,
+    );
+    figures.note("@tus/server: last request", reference_last, Unit::Millis);
+    figures.note("control plane: MiB uploaded", ours, Unit::PerSecond);
+    figures.note("control plane: MiB synced, excluding the last request", before, Unit::PerSecond);
+    figures.note("control plane: last request, including the blob ID", last, Unit::Millis);
+    figures.at_least(
+        "throughput relative to @tus/server",
+        ours / reference,
+        OF_REFERENCE,
+        Unit::Times,
+    );
     Ok(figures)
 }

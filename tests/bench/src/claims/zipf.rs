@@ -33,14 +33,16 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let blobs = blobs()?;
     let trace: Vec<String> =
         ranks(requests).map(|rank| format!("/cdn/{}", blobs[rank].id)).collect();
-    let title = format!("zipf: {requests} requests for {KEYS} blobs of 10 KiB, s = 1, second half");
+    let title = format!(
+        "zipf: {requests} requests for {KEYS} blobs of 10 KiB, s = 1, second half measured"
+    );
     let mut figures = Figures::new(title);
     let run = run(blobs, &trace)?;
-    figures.at_least("hits, cache.memory of 50 MB", run.hits, LEAST, Unit::Percent);
-    figures.note("entries at the end", run.entries, Unit::Count);
+    figures.at_least("hit rate with cache.memory = 50 MB", run.hits, LEAST, Unit::Percent);
+    figures.note("cache entries at the end", run.entries, Unit::Count);
     #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a count")]
     let best = weight(run.entries as u64) / weight(KEYS) * 100.0;
-    figures.note("the best that so many, never changed, could do", best, Unit::Percent);
+    figures.note("hit rate of the best static cache of that size", best, Unit::Percent);
     figures.note("requests", run.per_second, Unit::PerSecond);
     Ok(vec![figures])
 }

@@ -162,7 +162,7 @@ impl Standing {
     pub(crate) fn mark(&self) -> &'static str {
         match (self.is_disturbed(), self.fetched) {
             (_, true) => "! not all hits",
-            (true, _) => "~ disturbed",
+            (true, _) => "~ noisy",
             _ => "",
         }
     }

@@ -72,9 +72,17 @@ impl Examiner {
             _ => (StatusCode::OK, body.bytes.clone()),
         };
         let version = if row == Row::H2c { Version::HTTP_2 } else { Version::HTTP_11 };
-        ensure!(answer.status == status, "it answers {} in the place of {status}", answer.status);
-        ensure!(answer.version == version, "it answers by {:?}", answer.version);
-        ensure!(answer.body == bytes, "it sends other bytes");
+        ensure!(
+            answer.status == status,
+            "the server returns {} instead of {status}",
+            answer.status
+        );
+        ensure!(
+            answer.version == version,
+            "the server responds with the wrong protocol, {:?}",
+            answer.version
+        );
+        ensure!(answer.body == bytes, "the server returns the wrong content");
         Ok(question)
     }
 
@@ -82,8 +90,8 @@ impl Examiner {
     fn tag(&self, url: &str) -> anyhow::Result<String> {
         let question = Question { url: url.to_owned(), header: None };
         let answer = self.ask(Row::NotModified, &question)?;
-        let tag = answer.headers.get(header::ETAG).context("it gives no ETag")?;
-        Ok(tag.to_str().context("its ETag is no text")?.to_owned())
+        let tag = answer.headers.get(header::ETAG).context("the server sends no ETag")?;
+        Ok(tag.to_str().context("the server's ETag is not valid text")?.to_owned())
     }
 
     fn ask(&self, row: Row, question: &Question) -> anyhow::Result<Answer> {
@@ -97,8 +105,10 @@ impl Examiner {
             if let Some((name, value)) = &question.header {
                 request = request.header(name, value);
             }
-            let (head, body) = request.response().await.context("it does not answer")?.into_parts();
-            let body = body.collect().await.context("its answer breaks off")?.to_bytes();
+            let (head, body) =
+                request.response().await.context("the server does not respond")?.into_parts();
+            let body =
+                body.collect().await.context("the server's response is truncated")?.to_bytes();
             Ok(Answer { status: head.status, version: head.version, headers: head.headers, body })
         })
     }

@@ -19,10 +19,10 @@ pub(crate) enum Row {
     Hot1m,
     #[value(name = "10m")]
     Hot10m,
-    /// The client has it already.
+    /// A conditional request that returns 304.
     #[value(name = "304")]
     NotModified,
-    /// A piece of a large one.
+    /// A 1 KiB range of a 10 MiB blob.
     Range,
     /// HTTP/2 without TLS.
     H2c,
@@ -113,11 +113,11 @@ impl Row {
     pub(crate) const fn impossible_for(self, target: Target) -> Option<&'static str> {
         match (self, target) {
             (Self::NotModified, Target::Haproxy | Target::Haproxy64k) => {
-                Some("its 304 carries the content-length of the body, and wrk does not get past it")
+                Some("its 304 response includes the Content-Length of the body, which stalls wrk")
             }
-            (Self::Tls, Target::Varnish) => Some("it has no TLS of its own"),
+            (Self::Tls, Target::Varnish) => Some("it has no built-in TLS"),
             (Self::NotModified | Self::Range | Self::H2c | Self::Tls, Target::Ceiling) => {
-                Some("it only sends whole bodies, by HTTP/1.1 without TLS")
+                Some("it only serves complete bodies over plain HTTP/1.1")
             }
             _ => None,
         }
@@ -151,9 +151,9 @@ impl Promise {
     /// What the ratio is of.
     pub(crate) const fn of(self) -> &'static str {
         match self.measure {
-            Measure::Cpu => "CPU-ms per 1000 requests, beside HAProxy",
-            Measure::PerSecond => "requests a second, beside the fastest peer",
-            Measure::PerCpuSecond => "requests for a CPU-second, beside the cheapest peer",
+            Measure::Cpu => "CPU-ms per 1000 requests, vs. HAProxy",
+            Measure::PerSecond => "requests per second, vs. the fastest cache",
+            Measure::PerCpuSecond => "requests per CPU-second, vs. the most efficient cache",
         }
     }
 

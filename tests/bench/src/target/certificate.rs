@@ -27,7 +27,7 @@ impl Certificate {
     /// Makes one for 127.0.0.1.
     pub(crate) fn new() -> anyhow::Result<Self> {
         let issued = rcgen::generate_simple_self_signed([Ipv4Addr::LOCALHOST.to_string()])
-            .context("cannot make a certificate")?;
+            .context("cannot generate a certificate")?;
         let (chain, key) = (issued.cert.pem(), issued.signing_key.serialize_pem());
         let made = Self { folder: tempfile::tempdir()?, der: issued.cert.der().clone() };
         fs::write(made.both(), format!("{chain}{key}"))?;

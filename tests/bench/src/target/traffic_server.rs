@@ -70,7 +70,10 @@ pub(super) fn say(
         format!("dest_ip=* ssl_cert_name={} ssl_key_name={}\n", chain.display(), key.display());
     write("ssl_multicert.config", &pair)?;
     let tree = home.join("runroot.yaml");
-    fs::write(&tree, folders(home, program.parent().context("a program is in a folder")?))?;
+    fs::write(
+        &tree,
+        folders(home, program.parent().context("the program path has no parent directory")?),
+    )?;
     command.arg(program).arg(format!("--run-root={}", tree.display()));
     Ok(())
 }

@@ -60,7 +60,7 @@ impl Fleet {
         }
         for edge in &fleet.edges {
             let knows_all = || edge.metric("wcdn_gossip_members_live", "").ok() == Some(4.0);
-            wait_until("every edge knows every member", knows_all)?;
+            wait_until("every edge has discovered all cluster members", knows_all)?;
         }
         fleet.warm()?;
         Ok(fleet)
@@ -92,7 +92,7 @@ impl Fleet {
         let mut viewer = Viewer::connect(port)?;
         viewer.get(&path)?;
         let again = viewer.get(&path)?;
-        ensure!(again.header("x-cache") == "HIT", "the edge does not keep the hot blob");
+        ensure!(again.header("x-cache") == "HIT", "the edge did not cache the test blob");
         Ok(())
     }
 
@@ -138,7 +138,7 @@ impl ControlPlane {
 fn secret(path: &Path, text: &str) -> anyhow::Result<()> {
     fs::write(path, text)?;
     fs::set_permissions(path, fs::Permissions::from_mode(0o600))
-        .with_context(|| format!("cannot close {}", path.display()))
+        .with_context(|| format!("cannot restrict the permissions of {}", path.display()))
 }
 
 fn hex(bytes: &[u8]) -> String {

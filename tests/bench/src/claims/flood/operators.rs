@@ -78,7 +78,8 @@ impl Operators {
 
     async fn connect(&self) -> anyhow::Result<Vec<AdminServiceClient<Channel>>> {
         let connections = (0..CONNECTIONS).map(|_| self.endpoint.connect());
-        let channels = try_join_all(connections).await.context("no control plane")?;
+        let channels =
+            try_join_all(connections).await.context("cannot connect to the control plane")?;
         Ok(channels.into_iter().map(AdminServiceClient::new).collect())
     }
 
@@ -89,7 +90,7 @@ impl Operators {
         let callers = clients.iter().flat_map(|client| std::iter::repeat_n(client, CALLS));
         let calling = try_join_all(callers.map(|client| self.call(client.clone(), &calls)));
         let seen =
-            timeout(plan.time + PATIENCE, calling).await.context("no answer to a purge")??;
+            timeout(plan.time + PATIENCE, calling).await.context("a purge call timed out")??;
         let ended = Instant::now();
         let seconds = (ended - calls.began).as_secs_f64();
         let seq = |change: &Change| change.last.map_or(0, |last| last.seq);
@@ -97,7 +98,9 @@ impl Operators {
         let last = last.context("nothing was purged")?.id.clone();
         let millis: Vec<f64> = seen.into_iter().flat_map(|(millis, _)| millis).collect();
         let everywhere = self.everywhere(clients[0].clone(), last);
-        timeout(PATIENCE, everywhere).await.context("a purge is not everywhere")??;
+        timeout(PATIENCE, everywhere)
+            .await
+            .context("timed out waiting for all edges to apply a purge")??;
         Ok(Purged {
             calls_per_second: millis.len() as f64 / seconds,
             millis,
@@ -115,7 +118,7 @@ impl Operators {
         while let Some(from) = calls.next().await {
             let ids = (0..calls.plan.ids).map(|_| self.id()).collect();
             let request = self.request(PurgeRequest { ids, ..PurgeRequest::default() });
-            let purged = client.purge(request).await.context("a purge is refused")?;
+            let purged = client.purge(request).await.context("a purge was rejected")?;
             took.push(millis(from.elapsed()));
             last = purged.into_inner().change;
         }
@@ -131,9 +134,13 @@ impl Operators {
         let request = self.request(WatchReceiptRequest { change_id });
         let mut receipts = client.watch_receipt(request).await?.into_inner();
         while let Some(answer) = receipts.message().await? {
-            let receipt = answer.receipt.context("no receipt")?;
+            let receipt = answer.receipt.context("the response has no receipt")?;
             if receipt.complete {
-                ensure!(receipt.nodes.len() == 3, "a receipt of {} nodes", receipt.nodes.len());
+                ensure!(
+                    receipt.nodes.len() == 3,
+                    "the receipt lists {} nodes; expected 3",
+                    receipt.nodes.len()
+                );
                 return Ok(());
             }
         }

@@ -95,7 +95,7 @@ impl Client {
         for connection in &mut idle {
             connection.ask(&request, now)?;
             while !connection.is_answered(plan.size)? {
-                ensure!(now.elapsed() < LONGEST, "the edge does not answer");
+                ensure!(now.elapsed() < LONGEST, "the edge did not respond in time");
             }
         }
         Ok(Self {
@@ -122,7 +122,7 @@ impl Client {
         self.last_used = used()?;
         while !self.is_done() {
             self.look_around()?;
-            ensure!(self.last < self.end + LONGEST, "the edge does not answer");
+            ensure!(self.last < self.end + LONGEST, "the edge did not respond in time");
         }
         let (millis, interrupted) = (take(&mut self.millis), take(&mut self.interrupted));
         let per_second = (millis.len() + interrupted) as f64 / began.elapsed().as_secs_f64();
@@ -198,7 +198,7 @@ impl Connection {
     /// Whether all of the answer is here: a hit, or it is an error.
     fn is_answered(&mut self, size: usize) -> anyhow::Result<bool> {
         match self.stream.read(&mut self.buffer[self.filled..]) {
-            Ok(0) => bail!("the edge closes a connection"),
+            Ok(0) => bail!("the edge closed a connection"),
             Ok(read) => self.filled += read,
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
             Err(error) => return Err(error.into()),
@@ -208,9 +208,9 @@ impl Connection {
         }
         let here = &self.buffer[..self.filled];
         let head = here.windows(4).position(|four| four == b"\r\n\r\n");
-        let head = &here[..head.context("no head")?];
+        let head = &here[..head.context("the response headers are incomplete")?];
         let is_hit = head.windows(HIT.len()).any(|bytes| bytes == HIT);
-        ensure!(head.starts_with(b"HTTP/1.1 200 ") && is_hit, "an answer is no hit");
+        ensure!(head.starts_with(b"HTTP/1.1 200 ") && is_hit, "a response was not a cache hit");
         Ok(self.filled == head.len() + 4 + size)
     }
 }

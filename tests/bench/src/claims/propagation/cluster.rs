@@ -109,7 +109,7 @@ impl Sink for Counting {
 impl Catchup for Log {
     async fn catch_up(&self, after: Position) -> Result<CaughtUp, CatchupError> {
         if self.is_away.load(Relaxed) {
-            return Err(CatchupError("the log is away".into()));
+            return Err(CatchupError("the event log is unavailable".into()));
         }
         let frames = self.frames.lock();
         if after.epoch < EPOCH {
@@ -185,7 +185,10 @@ impl Cluster {
             if known.min(issuer) == all && self.issuer.nodes().len() == all - 1 {
                 return Ok(());
             }
-            ensure!(began.elapsed() < ASSEMBLY, "{known} and {issuer} of {all} members found");
+            ensure!(
+                began.elapsed() < ASSEMBLY,
+                "membership did not converge: found {known} and {issuer} of {all} members"
+            );
             sleep(Duration::from_millis(100)).await;
         }
     }
@@ -257,7 +260,7 @@ impl Cluster {
                 }
             }
         };
-        timeout(PATIENCE, everybody).await.context("a receipt did not come")
+        timeout(PATIENCE, everybody).await.context("timed out waiting for a receipt")
     }
 
     /// Takes the log away from edges, or gives it back: a partition cuts every way.
@@ -267,7 +270,7 @@ impl Cluster {
 
     /// What lies between the nodes.
     pub(crate) fn wan(&self) -> anyhow::Result<&Wan> {
-        self.wan.as_ref().context("there is no network between these nodes")
+        self.wan.as_ref().context("this cluster has no simulated network")
     }
 
     /// Bytes that all nodes have sent.

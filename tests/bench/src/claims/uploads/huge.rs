@@ -38,18 +38,25 @@ pub(super) fn measure(runtime: &Runtime, mib: usize) -> anyhow::Result<Figures> 
     line.write_all(head.as_bytes())?;
     line.write_all(begin)?;
     for n in 0..mib {
-        line.write_all(&bytes(100_000 + n as u64, MIB)).with_context(|| format!("at {n} MiB"))?;
+        line.write_all(&bytes(100_000 + n as u64, MIB))
+            .with_context(|| format!("the upload failed at {n} MiB"))?;
     }
     line.write_all(end)?;
     let sent = plane.process.resident("VmHWM:")?;
     let mut answer = [0; 12];
-    line.read_exact(&mut answer).context("no answer")?;
+    line.read_exact(&mut answer).context("no response to the upload")?;
     let took = began.elapsed().as_secs_f64();
     let most = plane.process.resident("VmHWM:")?;
     ensure!(answer == *b"HTTP/1.1 201", "{}", String::from_utf8_lossy(&answer));
-    let mut figures = Figures::new(format!("uploads: one of {mib} MiB, made while it is sent"));
-    figures.note("memory that it took until all of it was sent", sent - before, Unit::MiB);
-    figures.at_most("the same until it had its id", most - before, MEMORY, Unit::MiB);
-    figures.note("until it was answered", took, Unit::Seconds);
+    let mut figures =
+        Figures::new(format!("uploads: one {mib} MiB file, generated while it is sent"));
+    figures.note("memory growth while receiving the file", sent - before, Unit::MiB);
+    figures.at_most(
+        "memory growth including blob ID computation",
+        most - before,
+        MEMORY,
+        Unit::MiB,
+    );
+    figures.note("time until the response", took, Unit::Seconds);
     Ok(figures)
 }

@@ -70,7 +70,7 @@ impl Plane {
         let asking = client.request(Method::POST, &format!("{}/vaults", self.api));
         let asking = asking.header("x-api-key", KEY).header("content-type", "application/json");
         let reply = asking.body(json!({"name": VAULT}).to_string()).send().await;
-        ensure!(reply.status.is_success(), "no vault: {reply:?}");
+        ensure!(reply.status.is_success(), "cannot create the vault: {reply:?}");
         Ok(())
     }
 

@@ -49,7 +49,7 @@ pub(super) async fn upload(
     };
     let creating = ask(Method::POST, endpoint).header("upload-metadata", metadata);
     let created = creating.header("upload-length", &content.len().to_string()).send().await;
-    ensure!(created.status == StatusCode::CREATED, "no upload: {created:?}");
+    ensure!(created.status == StatusCode::CREATED, "cannot create the upload: {created:?}");
     let location = created.header("location");
     let host = endpoint.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
     let url = if location.starts_with('/') { host + location } else { location.to_owned() };
@@ -60,8 +60,14 @@ pub(super) async fn upload(
         let sending = ask(Method::PATCH, &url).header("upload-offset", &at.to_string());
         let sending = sending.header("content-type", "application/offset+octet-stream");
         let sent = sending.body(piece).send().await;
-        ensure!(sent.status == StatusCode::NO_CONTENT, "at {at}: {sent:?}");
-        at = sent.header("upload-offset").parse().context("no offset")?;
+        ensure!(
+            sent.status == StatusCode::NO_CONTENT,
+            "the upload failed at offset {at}: {sent:?}"
+        );
+        at = sent
+            .header("upload-offset")
+            .parse()
+            .context("the response has no valid Upload-Offset")?;
     }
     Ok(last)
 }
