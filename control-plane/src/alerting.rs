@@ -111,7 +111,10 @@ impl Alerting {
             match Rule::parse(stored) {
                 Ok(rule) => drop(rules.insert(name, (rule, false))),
                 // One of a later version, or on something that is no more.
-                Err(_) => tracing::warn!(rule = name, "alert rule is not understood, and left out"),
+                Err(_) => tracing::warn!(
+                    rule = name,
+                    "ignoring an alert rule that this version cannot parse"
+                ),
             }
         }
         Ok(rules)
@@ -149,7 +152,7 @@ impl Alerting {
             id: format!("test-{now}"),
             rule: "test".to_owned(),
             severity: Severity::Notice.into(),
-            summary: format!("this is a test of {by}; nothing is wrong"),
+            summary: format!("test notification sent by {by}; no action is needed"),
             began_at_ms: now,
             ended_at_ms,
             ..Alert::default()
@@ -178,11 +181,12 @@ impl Alerting {
 
     /// Decrypts and parses a channel's settings.
     fn way(&self, channel: &Channel) -> Result<Way, String> {
-        const LOST: &str = "its settings cannot be read, since the cluster has another key by now: \
-            set them again";
+        const LOST: &str = "the channel's settings cannot be decrypted because the cluster key changed; enter the settings again";
         let settings = self.settings(channel).ok_or_else(|| LOST.to_owned())?;
         let way = Way::parse(channel.kind, &settings);
-        way.map_err(|_| "its settings are not understood: set them again".to_owned())
+        way.map_err(|_| {
+            "the channel's stored settings are invalid; enter the settings again".to_owned()
+        })
     }
 
     fn moment(&self) -> Moment {

@@ -80,7 +80,7 @@ impl AuditLog {
         if let (Err(rewritten), 0) = (&seen, before) {
             tracing::error!(
                 error = rewritten as &dyn std::error::Error,
-                "the audit log was rewritten, or brought back without its end; it is not signed any more"
+                "the audit log was modified, or restored without its latest entries; signing has stopped"
             );
         }
         Ok(seen.map(|()| ends))

@@ -174,7 +174,7 @@ impl Background {
             tracing::error!(
                 chore,
                 error = &error as &dyn Error,
-                "store cannot be read or written; tried again"
+                "background database task failed; retrying"
             );
         }
     }

@@ -29,7 +29,8 @@ pub enum CommandError {
     Store(#[from] StoreError),
     /// There is none, and no other was named.
     #[error(
-        "there is no store at {}; name the configuration of the control plane by --config, or go to its folder",
+        "no database found at {}; pass the control plane's configuration with --config, or run the command in \
+         its working directory",
         path.display()
     )]
     NoStore {
@@ -37,14 +38,14 @@ pub enum CommandError {
         path: PathBuf,
     },
     /// There is a key of this name.
-    #[error("there is a key {name:?} already; choose another name")]
+    #[error("an API key named {name:?} already exists; choose another name")]
     NameTaken {
         /// The name.
         name: String,
     },
     /// It is no name.
     #[error(
-        "{name:?} is no name for a key: use 1 to 100 visible characters, of one script in a word"
+        "invalid API key name {name:?}; use 1 to 100 visible characters, and do not mix alphabets within a word"
     )]
     Name {
         /// The name.

@@ -123,7 +123,8 @@ impl Committees {
             jobs.spawn(this.clone().follow_epochs(chain));
         } else if !has_chain {
             tracing::info!(
-                "nobody tells the epoch (walrus.full_node): no file is stored again before its end"
+                "the current Walrus epoch is unknown, so files will not be renewed before they expire; set \
+                 walrus.full_node"
             );
         }
         this
@@ -198,7 +199,7 @@ impl Committees {
                     let error = &error as &dyn Error;
                     tracing::warn!(
                         error,
-                        "cannot read the epoch: no file is stored again meanwhile"
+                        "cannot read the current Walrus epoch; file renewals are paused"
                     );
                     schedule.after_failure()
                 }
@@ -230,7 +231,12 @@ impl Committees {
         });
         if is_new {
             let nodes = read.committee.members().len();
-            tracing::info!(epoch = read.epoch, nodes, left_out, "storage nodes of the network");
+            tracing::info!(
+                epoch = read.epoch,
+                nodes,
+                left_out,
+                "loaded the Walrus storage node committee"
+            );
         }
     }
 
@@ -240,7 +246,10 @@ impl Committees {
         let told: Vec<_> = causes.map(ToString::to_string).collect();
         *self.shared.problem.lock() = told.join(": ");
         self.shared.metrics.failures.inc();
-        tracing::warn!(error, "cannot read who stores blobs; edges go on with those they know");
+        tracing::warn!(
+            error,
+            "cannot read the Walrus storage node committee; edges keep using the last known one"
+        );
     }
 }
 
@@ -288,13 +297,13 @@ fn to_wire(member: &Member) -> edge::StorageNode {
 
 impl CommitteeMetrics {
     fn register(&self, registry: &mut Registry) {
-        let help = "Epoch of the storage nodes that edges are told of; 0 if it is not known";
+        let help = "Walrus epoch of the storage node committee sent to edges; 0 if unknown";
         registry.register("committee_epoch", help, self.epoch.clone());
-        let help = "Storage nodes that edges are told of";
+        let help = "Number of storage nodes in the committee sent to edges";
         registry.register("committee_nodes", help, self.nodes.clone());
-        let help = "When they were read: Unix time";
+        let help = "Unix time at which the storage node committee was last read";
         registry.register_with_unit("committee_read", help, Unit::Seconds, self.read.clone());
-        let help = "Times that they could not be read";
+        let help = "Failed attempts to read the storage node committee";
         registry.register("committee_failures", help, self.failures.clone());
     }
 

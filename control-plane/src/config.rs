@@ -123,13 +123,13 @@ impl Config {
 
 fn not_zero<'a>(problems: &mut Problems, counts: impl IntoIterator<Item = (&'a str, usize)>) {
     for (key, _) in counts.into_iter().filter(|(_, count)| *count == 0) {
-        problems.push(key, "is 0; the least is 1");
+        problems.push(key, "is 0; the minimum is 1");
     }
 }
 
 fn takes_time<'a>(problems: &mut Problems, spans: impl IntoIterator<Item = (&'a str, Span)>) {
     for (key, _) in spans.into_iter().filter(|(_, span)| span.duration().is_zero()) {
-        problems.push(key, "is 0; waiting for no time at all would refuse everything");
+        problems.push(key, "is 0; the duration must be greater than zero");
     }
 }
 

@@ -98,7 +98,7 @@ impl ControlPlane {
         let deadline = self.limits.drain_timeout.duration();
         let calls = drain::finish(&self.serving, deadline).await;
         if calls.cut > 0 {
-            tracing::warn!(after = ?deadline, "drain deadline passed; connections cut");
+            tracing::warn!(after = ?deadline, "drain timeout reached; closing the remaining connections");
         }
         let Services { lifecycle, records, .. } = &*self.services;
         lifecycle.cut.cancel();

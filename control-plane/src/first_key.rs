@@ -35,7 +35,8 @@ pub(crate) async fn make(store: &Store, secrets: &Secrets) -> Result<Option<ApiK
                 Some(known) if known.key.revoked_at_ms > 0 || known.until_ms.is_some() => {
                     tracing::warn!(
                         key = known.key.name,
-                        "a key of keys.fixed_key_file was revoked or rotated, and stays so: write another one"
+                        "an API key in keys.fixed_key_file was revoked or rotated and is not restored; put a \
+                         new key in the file"
                     );
                 }
                 Some(_) => {}
@@ -65,7 +66,10 @@ pub(crate) async fn end_former(
     former.retain(|key| !key.has_ended(now_ms()));
     let Some(keys) = keys else {
         for key in former {
-            tracing::warn!(key = key.name, "a key of a former keys.fixed_key_file is still good");
+            tracing::warn!(
+                key = key.name,
+                "keys.fixed_key_file is no longer set, but an API key created from it is still valid"
+            );
         }
         return Ok(());
     };
@@ -85,22 +89,24 @@ pub(crate) async fn end_former(
         if key.created_at_ms >= newest {
             tracing::warn!(
                 key = key.name,
-                "keys.fixed_key_file does not have this key, which is newer: revoke it if that is meant"
+                "API key is missing from keys.fixed_key_file but newer than the keys in it, so it stays \
+                 valid; revoke it if you meant to remove it"
             );
             continue;
         }
-        let reason = "keys.fixed_key_file no longer has it".to_owned();
+        let reason = "removed from keys.fixed_key_file".to_owned();
         let change = KeyChange::Revoke { id: key.id, replaces: Replaces::Any, reason };
         let by = Author::program(CONFIGURATION);
         match log.append(Request { action: Action::Key(change), by, token: None }).await {
             Ok(_) => tracing::info!(
                 key = key.name,
-                "keys.fixed_key_file has another key: this one ended"
+                "revoked an API key that was removed from keys.fixed_key_file"
             ),
             Err(error) => tracing::error!(
                 key = key.name,
                 error = &error as &dyn std::error::Error,
-                "keys.fixed_key_file no longer has this key, and it is still good: revoke it"
+                "cannot revoke an API key that was removed from keys.fixed_key_file; it is still valid, so \
+                 revoke it manually"
             ),
         }
     }

@@ -72,7 +72,7 @@ struct Shown<'a>(&'a Metrics);
 pub(crate) fn start(config: &config::Healing, parts: Parts, registry: &mut Registry, jobs: &Jobs) {
     let Parts { records, nodes, live, cordons } = parts;
     let metrics = Metrics::default();
-    let help = "How many nodes a region should have, by how busy its processors are";
+    let help = "Recommended number of edges in a region, based on CPU usage";
     registry.register("wanted_nodes", help, metrics.wanted.clone());
     let config = in_force(config);
     let shared = Arc::new(Shared { config, records, nodes, live, cordons, metrics });

@@ -153,16 +153,17 @@ impl Turn {
     async fn import(&self, import: &Import) {
         while self.surely(|| self.store().forget_imports(self.fence, import)).await {}
         let (state, problem) = match self.shared.accounts.get(&import.publisher) {
-            None => {
-                (ImportState::Failed, "the configuration has no such account any more".to_owned())
-            }
+            None => (
+                ImportState::Failed,
+                "the Tusky account is no longer in the configuration".to_owned(),
+            ),
             Some(TuskyAccount { tusky, .. }) => match self.bring(tusky, import).await {
                 Ok(()) => (ImportState::Done, String::new()),
                 Err(Halt::Stopped) => return,
                 Err(Halt::Account(error)) => (ImportState::Failed, told(&error)),
             },
         };
-        tracing::info!(import = %import.id, publisher = import.publisher, problem, "import ended");
+        tracing::info!(import = %import.id, publisher = import.publisher, problem, "import finished");
         self.surely(|| self.store().note_import(self.fence, &import.id, state, &problem)).await;
     }
 
@@ -234,7 +235,7 @@ impl Turn {
                 Err(error) => {
                     tracing::warn!(
                         error = &error as &dyn std::error::Error,
-                        "the store does not answer for an import; tried again"
+                        "database operation for an import failed; retrying"
                     );
                     sleep(PAUSE).await;
                 }

@@ -115,7 +115,10 @@ impl From<SpoolError> for Refusal {
             SpoolError::Superseded => Self::UploadBusy,
             SpoolError::Store(error) => error.into(),
             SpoolError::File(_) => {
-                tracing::error!(error = &error as &dyn std::error::Error, "uploads cannot be kept");
+                tracing::error!(
+                    error = &error as &dyn std::error::Error,
+                    "cannot write uploads to the spool"
+                );
                 Self::StoreFailed
             }
         }
@@ -299,7 +302,7 @@ impl Intake {
         if let Err(error) = self.0.spool.remove(name).await {
             tracing::warn!(
                 error = &error as &dyn std::error::Error,
-                "uploaded bytes cannot be removed; tried again"
+                "cannot delete upload data from the spool; will retry"
             );
         }
     }

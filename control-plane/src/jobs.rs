@@ -72,11 +72,11 @@ impl Jobs {
         self.tasks.spawn(async move {
             while let Some(turn) = shutdown.run_until_cancelled(jobs.wait_for(job)).await {
                 let (fence, until) = turn;
-                tracing::info!(job, "job taken");
+                tracing::info!(job, "acquired the lease for a background job");
                 tokio::select! {
                     biased;
                     () = shutdown.cancelled() => {}
-                    () = jobs.keep(fence, until) => tracing::warn!(job, "job lost"),
+                    () = jobs.keep(fence, until) => tracing::warn!(job, "lost the lease for a background job"),
                     () = work(fence) => {}
                 }
                 jobs.leave(fence).await;
@@ -123,7 +123,11 @@ impl Jobs {
 }
 
 fn report(job: &'static str, error: &StoreError) {
-    tracing::warn!(job, error = error as &dyn std::error::Error, "store does not answer for a job");
+    tracing::warn!(
+        job,
+        error = error as &dyn std::error::Error,
+        "database operation for a background job lease failed"
+    );
 }
 
 #[cfg(test)]

@@ -83,13 +83,13 @@ pub(crate) struct Log {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LogError {
     /// More waits already than may.
-    #[error("too many changes wait to be written")]
+    #[error("too many changes are queued for the event log")]
     Full,
     /// The process ends.
-    #[error("the log is closed")]
+    #[error("the event log is closed")]
     Closed,
     /// The store failed; whether it was done is not known.
-    #[error("the log cannot be written")]
+    #[error("cannot write to the event log")]
     Store(#[source] Arc<StoreError>),
     /// It makes no sense any more.
     #[error("refused")]

@@ -24,17 +24,19 @@ const STDIO: &str = "-";
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The WCDN control plane: keeps the log of what must become true on every edge, and knows where it
-/// has.
+/// Run the WCDN control plane, which serves the API and dashboard and distributes changes to the edges.
 ///
-/// Without a command it serves. Without --config it runs on defaults. Every key can be set by a variable
-/// too: log.retention by WCDN_LOG__RETENTION.
+/// Without a command, it starts the server. Without --config, it uses the default settings. You can also set any
+/// setting with an environment variable, such as WCDN_LOG__RETENTION for log.retention.
 #[derive(Debug, Parser)]
 #[command(name = "wcdn-control-plane")]
+#[command(after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml\n  \
+    wcdn-control-plane --config wcdn.toml --check-config\n  \
+    wcdn-control-plane --config wcdn.toml --probe")]
 struct Args {
     #[command(flatten)]
     common: Common,
-    /// Ask the control plane that runs with this configuration whether it is ready; exit with 0 if it is.
+    /// Check whether the control plane running with this configuration is ready. Exits with status 0 if it is.
     #[arg(long, conflicts_with = "check_config")]
     probe: bool,
     /// With --check-config, do not read key, password and certificate files. Use it to validate a
@@ -47,21 +49,33 @@ struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Make an API key, and print it once. A control plane that runs takes it at once.
+    /// Create an API key and print its secret once. A running control plane accepts the key immediately.
+    #[command(
+        after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml create-key admin\n  \
+        wcdn-control-plane --config wcdn.toml create-key ci --scope cache:purge"
+    )]
     CreateKey {
-        /// For people: shows in changes, lists and the audit log.
+        /// Name of the key, shown in change history, key lists and the audit log.
         name: String,
-        /// What it may do, such as cache:purge; can be given several times. Without it, everything.
+        /// Scope to grant, such as cache:purge. Repeat for several scopes. Default: all scopes.
         #[arg(long = "scope", value_name = "SCOPE")]
         scopes: Vec<Scope>,
     },
     /// Back up the SQLite store. The control plane may be running. Key files and pending uploads are not included.
+    #[command(
+        after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml backup backup.db\n  \
+        wcdn-control-plane --config wcdn.toml backup - | gzip > backup.db.gz"
+    )]
     Backup {
         /// The file to create, or - for standard output.
         file: PathBuf,
     },
-    /// Replace the SQLite file with a backup. Stop the control plane first. This begins a new epoch, so edges
+    /// Replace the SQLite file with a backup. Stop the control plane first. This starts a new log epoch, so edges
     /// refetch their cached content. Do not copy a backup into place by hand, because edges may not notice it.
+    #[command(
+        after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml restore backup.db\n  \
+        gunzip < backup.db.gz | wcdn-control-plane --config wcdn.toml restore -"
+    )]
     Restore {
         /// The backup file, or - for standard input.
         file: PathBuf,
@@ -70,6 +84,9 @@ enum Command {
     ///
     /// Stop the control plane first. Edges keep their caches. If the command fails or is interrupted, the SQLite store
     /// still works and you can run it again.
+    #[command(
+        after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml migrate --to postgres://wcdn@db.example.com/wcdn"
+    )]
     Migrate {
         /// The database, such as `postgres://wcdn@db.example.com/wcdn`. To include the password, use the
         /// environment variable.
@@ -80,18 +97,23 @@ enum Command {
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Begin a new epoch, once a PostgreSQL database was brought back with pg_restore, or a standby
-    /// that lagged was promoted: edges take all they hold as unproven. Control planes that run on it follow.
+    /// Start a new log epoch after a PostgreSQL restore or a failover that lost data.
+    ///
+    /// Run this after pg_restore, or after promoting a standby that was lagging. Edges stop trusting their cached
+    /// content. Running control planes switch to the new log epoch automatically.
+    #[command(after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml raise-epoch")]
     RaiseEpoch {
-        /// The least that it may be: more than the epoch of the log that was lost, should the clock of
-        /// this machine be behind.
+        /// Minimum value for the new log epoch. If this host's clock is behind, pass a value greater than the
+        /// previous log epoch.
         #[arg(long, default_value_t = 0)]
         least: u64,
     },
-    /// Print the public key of cluster.signing_key_file: what edges need in gossip.issuer_keys.
+    /// Print the public key of cluster.signing_key_file, for the gossip.issuer_keys setting on the edges.
+    #[command(after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml issuer-key")]
     IssuerKey,
     /// Wait for SIGTERM without opening the store. This keeps a container running, so that you can run
     /// `restore` in it.
+    #[command(after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml idle")]
     Idle,
 }
 
@@ -145,7 +167,9 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
                     .url
                     .as_ref()
                     .map_or_else(|| store.path.display().to_string(), ToString::to_string);
-                eprintln!("it is good for the control plane whose store is {place}");
+                eprintln!(
+                    "the API key is valid for the control plane that uses the database {place}"
+                );
             }
         }
         Command::Idle => {
@@ -185,7 +209,7 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
         }
         Command::RaiseEpoch { least } => {
             let head = commands::raise_epoch(store, least).await.map_err(Failure::other)?;
-            println!("a new log begins, of epoch {}", head.epoch);
+            println!("started log epoch {}", head.epoch);
         }
     }
     Ok(())
@@ -259,11 +283,11 @@ fn show_first(key: &ApiKey, store: &settings::Store) {
         match commands::keep_first_key(store, key) {
             Ok(path) => tracing::info!(
                 path = %path.display(),
-                "the first API key is in this file; remove it once you have the key"
+                "the first API key is in this file; delete the file after you have saved the key"
             ),
             Err(error) => tracing::warn!(
                 error = &error as &dyn std::error::Error,
-                "the first API key cannot be kept; make one with wcdn-control-plane create-key NAME"
+                "cannot save the first API key; create another with `wcdn-control-plane create-key NAME`"
             ),
         }
         return;
@@ -271,9 +295,9 @@ fn show_first(key: &ApiKey, store: &settings::Store) {
     println!(
         "\n\
          =====================================================================================\n\
-         The first API key. It is shown this once, and stored only as a hash:\n\n  \
+         This is the first API key. Save it now: only its hash is stored, so it is shown once.\n\n  \
          {}\n\n\
-         export WCDN_API_KEY with it for the wcdn command line.\n\
+         To use it with the CLI, run `wcdn login URL` or set WCDN_API_KEY.\n\
          =====================================================================================\n",
         key.expose()
     );

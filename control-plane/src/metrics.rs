@@ -96,30 +96,38 @@ impl Metrics {
     }
 
     fn register(&self, registry: &mut Registry) {
-        registry.register("changes", "Changes in the log, by kind", self.changes.clone());
-        registry.register("frames", "Frames that were signed", self.frames.clone());
-        let help = "From the begin of a transaction of the log to its end";
+        registry.register(
+            "changes",
+            "Changes written to the event log, by kind",
+            self.changes.clone(),
+        );
+        registry.register("frames", "Event log frames signed", self.frames.clone());
+        let help = "Duration of event log transactions";
         let commit = self.commit_seconds.clone();
         registry.register_with_unit("commit", help, Unit::Seconds, commit);
-        registry.register("log_epoch", "Epoch of the log", self.epoch.clone());
-        registry.register("log_seq", "Last event of the log", self.seq.clone());
-        let help = "Whether the store answered when it was last read";
+        registry.register("log_epoch", "Current log epoch", self.epoch.clone());
+        registry.register(
+            "log_seq",
+            "Sequence number of the latest event in the event log",
+            self.seq.clone(),
+        );
+        let help = "1 if the last database read succeeded, otherwise 0";
         registry.register("store_up", help, self.store_up.clone());
-        registry.register("nodes", "Nodes, by state", self.nodes.clone());
+        registry.register("nodes", "Edges, by state", self.nodes.clone());
         registry.register("pins", "Pins, by state", self.pins.clone());
-        let help = "Blobs that were preloaded, counted in each region, by result";
+        let help = "Blobs preloaded, counted once per region, by result";
         registry.register("preloaded", help, self.preloads.clone());
-        registry.register("sessions", "Sessions of edges that are open", self.sessions.clone());
-        let help = "Receipts that are not kept in the store yet";
+        registry.register("sessions", "Open edge sessions", self.sessions.clone());
+        let help = "Receipts not yet saved to the database";
         registry.register("open_receipts", help, self.open_receipts.clone());
-        let help = "Receipts that lost their times because there were too many";
+        let help = "Receipts whose timing data was dropped because too many were pending";
         registry.register("forgotten_receipts", help, self.forgotten_receipts.clone());
-        let help = "Old frames that were folded into the checkpoint";
+        let help = "Old event log frames compacted into the checkpoint";
         registry.register("pruned_frames", help, self.pruned_frames.clone());
-        registry.register("refused_calls", "Calls refused, by reason", self.refused.clone());
-        let help = "Whether the audit log lacks what this control plane has seen of it";
+        registry.register("refused_calls", "API calls rejected, by reason", self.refused.clone());
+        let help = "1 if audit log entries that this control plane saw earlier are missing or changed, otherwise 0";
         registry.register("audit_rewritten", help, self.audit_rewritten.clone());
-        let help = "What is done from time to time and could not be, by what it is";
+        let help = "Failed runs of periodic maintenance tasks, by task";
         registry.register("chores_failed", help, self.chores_failed.clone());
     }
 

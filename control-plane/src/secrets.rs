@@ -101,11 +101,11 @@ impl Secrets {
         let cluster = &config.cluster;
         let mut own = |key, path: &Path| {
             if create && each(&mut problems, key, create_key(path)) == Some(true) {
-                tracing::info!(path = %path.display(), "key made");
+                tracing::info!(path = %path.display(), "generated a key file");
                 if config.store.url.is_some() || config.store.path.exists() {
                     tracing::warn!(
                         key,
-                        "a new key beside an old store: edges must be given it too"
+                        "generated a new key for an existing database; the edges must be given the new key too"
                     );
                 }
             }
@@ -196,21 +196,22 @@ fn sealing(key: &Key, previous: Option<&Key>) -> ClusterKeys {
 enum FileError {
     #[error("cannot write {}", path.display())]
     Write { path: PathBuf, cause: std::io::Error },
-    #[error("{} holds no API key: it must be a line of 16 to 256 visible characters, or several, and one that begins with wcdn_ must be whole", path.display())]
+    #[error("{} does not contain a valid API key; put one key of 16 to 256 visible characters on each line, and check \
+        that keys starting with wcdn_ are complete", path.display())]
     NoApiKey { path: PathBuf },
-    #[error("{} is of no use", path.display())]
+    #[error("{} has invalid contents", path.display())]
     Headers {
         path: PathBuf,
         #[source]
         cause: InvalidHeaders,
     },
-    #[error("{} is of no use", path.display())]
+    #[error("{} has invalid contents", path.display())]
     TokenSecret {
         path: PathBuf,
         #[source]
         cause: InvalidTokenSecret,
     },
-    #[error("{} is of no use", path.display())]
+    #[error("{} has invalid contents", path.display())]
     TuskyKey {
         path: PathBuf,
         #[source]
@@ -227,7 +228,7 @@ fn each<T, E: std::error::Error>(
 ) -> Option<T> {
     read.map_err(|error| {
         let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
-        problems.push(key, format!("is of no use: {error}{cause}"));
+        problems.push(key, format!("cannot be used: {error}{cause}"));
     })
     .ok()
 }

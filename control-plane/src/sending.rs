@@ -63,7 +63,7 @@ impl Sending {
         jobs.spawn(writing);
         let (courier, tries) = (Courier::new(config), Family::default());
         let sending = Self { courier, custom, root, tries };
-        let help = "Messages that were sent to webhooks, by what came of it";
+        let help = "Webhook delivery attempts, by result";
         registry.register("webhook_tries", help, sending.tries.clone());
         let shared = sending.clone();
         jobs.run_as_singleton("webhooks", move |fence| {

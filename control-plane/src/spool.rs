@@ -36,13 +36,13 @@ enum Place {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SpoolError {
     /// There is no room for more.
-    #[error("there is no room for more uploads")]
+    #[error("the upload spool is full")]
     Full,
     /// They are of an upload to which somebody else writes by now.
-    #[error("another writer has taken over")]
+    #[error("another request is now writing to this upload")]
     Superseded,
     /// The system says no.
-    #[error("uploaded bytes cannot be kept or read")]
+    #[error("cannot read or write the upload spool")]
     File(#[source] io::Error),
     /// The store says no.
     #[error(transparent)]
@@ -89,7 +89,7 @@ impl Spool {
         if gone > 0 {
             tracing::warn!(
                 gone,
-                "uploaded bytes are gone that Walrus did not have; send them again"
+                "uploads were lost from the spool before they were stored on Walrus; upload the files again"
             );
         }
         for name in self.left(u64::MAX).await? {

@@ -102,10 +102,10 @@ pub(crate) struct End {
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// The database says no.
-    #[error("the store failed")]
+    #[error("database error")]
     Database(#[from] sqlx::Error),
     /// It cannot be connected to.
-    #[error("cannot open {place}; is it there, and may this user write to it?")]
+    #[error("cannot open {place}; check that it exists and that this user can write to it")]
     Open {
         /// The file, or the URL without its password.
         place: String,
@@ -114,10 +114,10 @@ pub enum StoreError {
         cause: sqlx::Error,
     },
     /// The password cannot be read.
-    #[error("cannot read the store's password")]
+    #[error("cannot read the database password")]
     Password(#[from] SecretError),
     /// It is of a later version, or damaged.
-    #[error("{place} is no store that this version can use")]
+    #[error("cannot use the database {place}; it is corrupt or was created by a newer version")]
     Migrate {
         /// The file, or the URL without its password.
         place: String,
@@ -126,7 +126,9 @@ pub enum StoreError {
         cause: sqlx::migrate::MigrateError,
     },
     /// Copies are made of files.
-    #[error("{place} is no file; copy it with pg_dump (docs/runbooks/backup.md)")]
+    #[error(
+        "{place} is not an SQLite file; back it up with pg_dump (see docs/operations/backup.md)"
+    )]
     NoFile {
         /// The URL without its password.
         place: String,
@@ -142,7 +144,7 @@ pub enum StoreError {
     },
     /// Another process serves from it.
     #[error(
-        "another process serves from {}; stop it first, or let both use PostgreSQL (store.url)",
+        "another process is using {}; stop it first, or use PostgreSQL (store.url) to run several control planes",
         path.display()
     )]
     Claimed {
@@ -150,22 +152,22 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// What is stored makes no sense.
-    #[error("the store holds a damaged {what}")]
+    #[error("the database contains corrupt data: {what}")]
     Damaged {
         /// What is damaged.
         what: &'static str,
     },
     /// The database was brought back, or another server was promoted: it may lack what was acknowledged.
-    #[error("the database is another one than before; a new log must begin")]
+    #[error("the database was restored or failed over; a new log epoch must be started")]
     Replaced,
     /// Another control plane has taken over what only one may do.
-    #[error("another control plane does {job} by now")]
+    #[error("another control plane has taken over the {job} job")]
     Superseded {
         /// What.
         job: &'static str,
     },
     /// It took too long.
-    #[error("the store did not answer in time")]
+    #[error("the database request timed out")]
     Overdue,
 }
 
@@ -223,7 +225,10 @@ impl Store {
         match self.write_log().await {
             Err(StoreError::Replaced) => {
                 let head = self.raise_if_replaced(Position::ORIGIN).await?;
-                tracing::warn!(epoch = head.epoch, "the store was brought back: a new log begins");
+                tracing::warn!(
+                    epoch = head.epoch,
+                    "the database was restored; starting a new log epoch"
+                );
                 Ok(())
             }
             Err(error) => Err(error),
@@ -300,7 +305,7 @@ impl Store {
     pub(crate) async fn look_for_primary(&self) {
         let Location::Server(server) = &self.location else { return };
         if let Err(error) = server.look([&self.writer, &self.readers]).await {
-            tracing::warn!(store = %self.location, %error, "no server of the store can be written");
+            tracing::warn!(store = %self.location, %error, "no writable database server is available");
         }
     }
 

@@ -266,5 +266,5 @@ impl Drop for Turn {
 
 fn report(what: &'static str, error: &StoreError) {
     let error = error as &dyn std::error::Error;
-    tracing::warn!(what, error, "the store does not answer for storing; tried again");
+    tracing::warn!(what, error, "database operation for storing uploads failed; retrying");
 }

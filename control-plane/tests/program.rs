@@ -66,7 +66,7 @@ impl Log {
 
 /// What it logs until it says that it serves.
 async fn serving(child: &mut Child) -> String {
-    Log::of(child).until("control plane serves").await
+    Log::of(child).until("control plane started").await
 }
 
 async fn stopped(child: Child) -> String {
@@ -125,9 +125,9 @@ async fn a_copy_can_be_made_while_it_serves_and_brought_back_when_it_does_not() 
     let mode = home.path().join("copy.db").metadata().unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600, "secrets are in it");
     let (code, _, told) = said(&home, &["restore", "copy.db"]).await;
-    assert!(code == 1 && told.contains("another process serves"), "{code} {told}");
+    assert!(code == 1 && told.contains("another process is using"), "{code} {told}");
     let (code, _, told) = said(&home, &[]).await;
-    assert!(code == 1 && told.contains("another process serves"), "{code} {told}");
+    assert!(code == 1 && told.contains("another process is using"), "{code} {told}");
     stopped(child).await;
     let (code, told, _) = said(&home, &["restore", "copy.db"]).await;
     assert!(code == 0 && told.contains("control-plane.db.replaced"), "{code} {told}");
@@ -138,7 +138,7 @@ async fn a_key_is_made_for_a_store_that_there_is() {
     let home = tempfile::tempdir().unwrap();
     let (code, made, told) = said(&home, &["create-key", "ci"]).await;
     assert!(
-        code == 1 && made.is_empty() && told.contains("there is no store at "),
+        code == 1 && made.is_empty() && told.contains("no database found at "),
         "{code} {told}"
     );
     assert!(!home.path().join("wcdn-data").exists());
@@ -148,7 +148,7 @@ async fn a_key_is_made_for_a_store_that_there_is() {
 async fn it_tells_its_public_key_and_whether_it_is_ready() {
     let home = tempfile::tempdir().unwrap();
     let (code, _, told) = said(&home, &["issuer-key"]).await;
-    assert!(code == 2 && told.contains("cluster.signing_key_file is of no use: "), "{told}");
+    assert!(code == 2 && told.contains("cluster.signing_key_file cannot be used: "), "{told}");
     let mut child = program(home.path()).spawn().unwrap();
     let logged = serving(&mut child).await;
     let (code, key, _) = said(&home, &["issuer-key"]).await;
@@ -174,7 +174,7 @@ async fn a_check_finds_what_is_wrong_and_makes_nothing() {
     let output = timeout(PATIENCE, checked).await.expect("it ends").unwrap();
     let told = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(2));
-    assert!(told.contains("cluster.key_file is of no use: "), "{told}");
+    assert!(told.contains("cluster.key_file cannot be used: "), "{told}");
 }
 
 /// A certificate that signed itself, in the two files; its text.
@@ -201,11 +201,11 @@ async fn a_new_certificate_is_shown_without_a_restart_and_a_broken_one_is_not() 
     command.env("WCDN_TLS__CERTIFICATE", "tls.crt").env("WCDN_TLS__KEY", "tls.key");
     let mut child = command.spawn().unwrap();
     let mut log = Log::of(&mut child);
-    let began = log.until("control plane serves").await;
+    let began = log.until("control plane started").await;
     let address = began.rsplit_once("\"grpc\":\"").unwrap().1.split('"').next().unwrap();
     assert!(is_shown(&first, address).await);
     std::fs::write(home.path().join("tls.crt"), "a certificate that was cut off").unwrap();
-    let told = log.until("certificate not reloaded; the old one stays").await;
+    let told = log.until("cannot reload the certificate; keeping the previous one").await;
     assert!(told.contains("WARN") && told.contains("tls.crt"), "{told}");
     assert!(is_shown(&first, address).await);
     let second = certify(&home);

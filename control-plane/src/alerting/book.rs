@@ -97,7 +97,8 @@ impl Book {
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
         for (watched, standing) in &self.standings {
             if !names.contains(watched.rule.as_str()) {
-                let over = standing.alert.clone().map(|id| (id, "its rule is gone, or disabled"));
+                let over =
+                    standing.alert.clone().map(|id| (id, "the alert rule was deleted or disabled"));
                 look.note(watched.clone(), standing, Standing::default(), over);
             }
         }
@@ -238,8 +239,8 @@ impl Seeing {
 impl End {
     fn why(self) -> &'static str {
         match self {
-            Self::Well => "it is well again",
-            Self::Forgotten => "nothing was known of it for an hour",
+            Self::Well => "the alert condition is no longer met",
+            Self::Forgotten => "the metric had no data for an hour",
         }
     }
 }

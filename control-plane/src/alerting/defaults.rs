@@ -19,115 +19,132 @@ pub(crate) fn rules() -> Vec<Rule> {
             "region-dark",
             Critical,
             below(Figure::NodesLive, By::Region, 1.0, 30),
-            "No node of the region takes viewers. Are its machines up, and can they reach the control plane? Send viewers to another region meanwhile.",
+            "No edge in this region is receiving traffic. Check that its hosts are running and can reach the \
+             control plane. Until then, route viewers to another region.",
         ),
         rule(
             "node-lost",
             Warning,
             above(Figure::NodesLost, By::Region, 0.0, 2 * MINUTE),
-            "`wcdn nodes` names it. If it was removed on purpose, run `wcdn nodes forget NODE`.",
+            "An edge has stopped responding. Run `wcdn nodes` to find it. If you removed it on purpose, run \
+             `wcdn nodes forget NODE`.",
         ),
         rule(
             "node-behind",
             Warning,
             above(Figure::NodesUnconfirmed, By::Region, 0.0, 5 * MINUTE),
-            "It serves, and may not have heard of a purge. Is its way to the control plane open (TCP, and UDP for gossip)?",
+            "An edge is out of sync and may still serve purged content. Check that it can reach the control \
+             plane over TCP, and over UDP for gossip.",
         ),
         rule(
             "errors",
             Critical,
             above(Figure::ErrorRate, By::Region, 5.0, 2 * MINUTE),
-            "`wcdn origins` and `wcdn nodes` tell whether origins or nodes fail.",
+            "Viewers are receiving 5xx responses. Run `wcdn origins` and `wcdn nodes` to see whether origins \
+             or edges are failing.",
         ),
         rule(
             "traffic-gone",
             Warning,
             usual(Figure::Requests, 4.0, 10 * MINUTE),
-            "Far fewer viewers come than at this hour of other weeks. Do DNS and balancers still lead to the edges?",
+            "Traffic is far lower than at the same hour in previous weeks. Check that DNS and your load \
+             balancers still point to the edges.",
         ),
         rule(
             "origins-failing",
             Warning,
             below(Figure::OriginsHealthy, By::Nothing, 50.0, 10 * MINUTE),
-            "`wcdn origins` says why. What edges hold is served on; add an aggregator of your own if it lasts.",
+            "Run `wcdn origins` to see why origins are failing. Edges keep serving cached content. If the \
+             problem persists, add your own aggregator.",
         ),
         rule(
             "origin-lost",
             Warning,
             above(Figure::OriginsLost, By::Origin, 0.0, 0),
-            "`wcdn origins` says why. Others are asked meanwhile; add an aggregator of your own if few are left.",
+            "Run `wcdn origins` to see why this origin is down. Edges use the other origins in the meantime. \
+             If few remain, add your own aggregator.",
         ),
         rule(
             "disk-full-soon",
             Warning,
             trend(Figure::Disk, By::Node, 95.0, 6 * HOUR),
-            "Make room on the file system with node.state_dir, or give it more.",
+            "Free up space on the file system that contains node.state_dir, or enlarge it.",
         ),
         rule(
             "region-busy",
             Warning,
             above(Figure::Cpu, By::Region, 85.0, 10 * MINUTE),
-            "Add a node to the region: wcdn_control_wanted_nodes says how many there should be.",
+            "Add an edge to this region. The wcdn_control_wanted_nodes metric shows the recommended number of \
+             edges.",
         ),
         rule(
             "uploads-waiting",
             Warning,
             above(Figure::UploadsWaiting, By::Nothing, 1_000.0, 15 * MINUTE),
-            "Do publishers answer (`wcdn origins`), and is storing.max_frost_per_day spent?",
+            "Run `wcdn origins` to check that the publishers are healthy, and check whether the daily budget \
+             (storing.max_frost_per_day) is used up.",
         ),
         rule(
             "uploads-failed",
             Warning,
             above(Figure::UploadsFailed, By::Nothing, 0.0, 0),
-            "`wcdn files` shows the cause. Fix it, then run `wcdn files retry --vault VAULT`.",
+            "Run `wcdn files` to see why the uploads failed. Fix the cause, then run `wcdn files retry \
+             --vault VAULT`.",
         ),
         rule(
             "uploads-retained",
             Warning,
             above(Figure::UploadsRetained, By::Nothing, 0.0, HOUR),
-            "Failed uploads occupy the spool until `wcdn files retry` or `wcdn files rm` is run.",
+            "Failed uploads use spool space until you retry them with `wcdn files retry` or delete them with \
+             `wcdn files rm`.",
         ),
         rule(
             "files-expiring",
             Warning,
             above(Figure::FilesExpiring, By::Nothing, 0.0, 0),
-            "`wcdn audit --action vault.expiring` lists the vaults. To keep the files, run `wcdn vaults update VAULT --renew`.",
+            "Run `wcdn audit --action vault.expiring` to list the affected vaults. To keep the files, run \
+             `wcdn vaults update VAULT --renew`.",
         ),
         rule(
             "renewals-overdue",
             Critical,
             above(Figure::RenewalsOverdue, By::Nothing, 0.0, 0),
-            "These files expire when the epoch ends. Check the publishers (`wcdn origins`), their wallets, storing.max_frost_per_day and storing.at_once.",
+            "These files expire at the end of the current Walrus epoch. Check the publishers (`wcdn \
+             origins`), their wallets, storing.max_frost_per_day and storing.at_once.",
         ),
         rule(
             "publisher-failing",
             Critical,
             entries("publisher.failing", 1.0, HOUR),
-            "Its wallet may be empty: give it WAL and SUI. Others are asked meanwhile.",
+            "The publisher's wallet may be empty; fund it with WAL and SUI. Uploads use the other publishers \
+             in the meantime.",
         ),
         rule(
             "certificate-ends",
             Warning,
             below(Figure::CertificateDays, By::Nothing, 14.0, 0),
-            "Renew the certificate in tls.certificate. The file is read again by itself.",
+            "Renew the certificate in tls.certificate. The control plane reloads the file automatically.",
         ),
         rule(
             "keys-guessed",
             Notice,
             entries("key.refused", 500.0, 10 * MINUTE),
-            "`wcdn audit --action key.refused` tells from where. A program with an old key does it, too.",
+            "Many requests had an invalid API key. Run `wcdn audit --action key.refused` to see their source \
+             addresses. The cause may be an attack or a client that uses an old key.",
         ),
         rule(
             "audit-rewritten",
             Critical,
             above(Figure::AuditRewritten, By::Nothing, 0.0, 0),
-            "Somebody changed the audit log, or the database was brought back without its end: compare an export with one that you kept.",
+            "The audit log was modified, or the database was restored from a backup that lacks the latest \
+             entries. Compare a new audit export with an earlier one.",
         ),
         rule(
             "channel-failing",
             Critical,
             above(Figure::ChannelsFailing, By::Channel, 0.0, 0),
-            "`wcdn alerts channels` says why; `wcdn alerts test NAME` tries it again.",
+            "Run `wcdn alerts channels` to see why notifications are failing, and `wcdn alerts test NAME` to \
+             test the channel again.",
         ),
     ]
 }

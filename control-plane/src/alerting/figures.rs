@@ -62,59 +62,60 @@ macro_rules! figures {
 }
 
 figures! {
-    Requests = "requests", PerSecond [Region Node] "requests",
-        "of viewers, within the last minute";
-    HitRate = "hit_rate", Percent [Region Node] "hit rate",
-        "requests whose bytes were in memory or in Redis; known from 20 requests a minute on";
+    Requests = "requests", PerSecond [Region Node] "request rate",
+        "Viewer requests per second over the last minute";
+    HitRate = "hit_rate", Percent [Region Node] "cache hit rate",
+        "Percentage of requests served from memory or Redis; needs at least 20 requests per minute";
     ErrorRate = "error_rate", Percent [Region Node] "error rate",
-        "requests that were answered with 5xx; known from 20 requests a minute on";
-    P95 = "p95", Millis [Region Node] "p95",
-        "how long 95 % of requests waited for a response head, at the most; of several nodes, on average";
-    P99 = "p99", Millis [Region Node] "p99", "the same of 99 %";
-    Bytes = "bytes", BytesPerSecond [Region Node] "traffic", "sent to viewers";
-    OriginBytes = "origin_bytes", BytesPerSecond [Region Node] "traffic from origins",
-        "fetched from origins";
-    Connections = "connections", Count [Region Node] "connections", "of viewers that are open";
-    Cpu = "cpu", Percent [Region Node] "processor", "of all cores; of several nodes, on average";
-    Memory = "memory", Percent [Region Node] "memory", "of what a node may have; of several, the fullest";
-    Disk = "disk", Percent [Region Node] "disk", "of the file system with a node's state; of several, the fullest";
-    CacheFull = "cache_full", Percent [Region Node] "cache",
-        "of what it may hold; of several nodes, the fullest. A full one is as it should be";
-    NodesLive = "nodes_live", Count [Region] "live nodes", "that follow the log and are not cordoned";
-    NodesLost = "nodes_lost", Count [Region Node] "lost nodes",
-        "that went within the last hour, and did not come back";
-    NodesUnconfirmed = "nodes_unconfirmed", Count [Region Node] "nodes behind",
-        "that do not follow the log, and may serve what was removed";
-    ReceiptsOpen = "receipts_open", Count [] "open receipts",
-        "of changes that some node has yet to apply, or that could not be stored";
-    OriginsHealthy = "origins_healthy", Percent [] "origins that serve",
-        "aggregators of the pool that are neither unhealthy nor ejected";
-    OriginsLost = "origins_lost", Count [Origin] "lost origins",
-        "aggregators of the pool that answer nobody; without those that somebody ejected";
-    PublishersHealthy = "publishers_healthy", Percent [] "publishers that answer",
-        "publishers of the pool that are neither unhealthy nor ejected";
-    OriginErrors = "origin_errors", Percent [Region Origin] "errors of origins",
-        "requests of edges to origins that failed lately; known from 20 on";
-    PinsDegraded = "pins_degraded", Count [] "pins that are not held",
-        "by every node that should, or for which there is no memory";
-    UploadsWaiting = "uploads_waiting", Count [] "uploads that wait", "for Walrus";
-    UploadsFailed = "uploads_failed", Count [] "uploads that were given up", "of the last day";
+        "Percentage of requests that returned a 5xx status; needs at least 20 requests per minute";
+    P95 = "p95", Millis [Region Node] "p95 TTFB",
+        "95th percentile of time to first byte (TTFB), averaged across edges";
+    P99 = "p99", Millis [Region Node] "p99 TTFB", "99th percentile of time to first byte (TTFB), averaged across edges";
+    Bytes = "bytes", BytesPerSecond [Region Node] "viewer traffic", "Bytes per second sent to viewers";
+    OriginBytes = "origin_bytes", BytesPerSecond [Region Node] "origin traffic",
+        "Bytes per second fetched from origins";
+    Connections = "connections", Count [Region Node] "open connections", "Open viewer connections";
+    Cpu = "cpu", Percent [Region Node] "CPU usage", "CPU usage over all cores, averaged across edges";
+    Memory = "memory", Percent [Region Node] "memory usage", "Memory usage as a percentage of the edge's limit; the highest value across edges";
+    Disk = "disk", Percent [Region Node] "disk usage", "Usage of the file system that contains node.state_dir; the highest value across edges";
+    CacheFull = "cache_full", Percent [Region Node] "cache usage",
+        "Cache usage as a percentage of capacity; the highest value across edges. A full cache is normal";
+    NodesLive = "nodes_live", Count [Region] "live edges", "Edges that are in sync with the event log and not cordoned";
+    NodesLost = "nodes_lost", Count [Region Node] "lost edges",
+        "Edges that were lost in the last hour and have not reconnected";
+    NodesUnconfirmed = "nodes_unconfirmed", Count [Region Node] "out-of-sync edges",
+        "Edges that are not in sync with the event log and may serve purged or blocked content";
+    ReceiptsOpen = "receipts_open", Count [] "pending receipts",
+        "Changes that an edge has not applied yet, or whose receipt could not be saved";
+    OriginsHealthy = "origins_healthy", Percent [] "healthy origins",
+        "Percentage of aggregators in the origin pool that are neither unhealthy nor ejected";
+    OriginsLost = "origins_lost", Count [Origin] "unavailable origins",
+        "Aggregators in the origin pool that do not respond, excluding manually ejected ones";
+    PublishersHealthy = "publishers_healthy", Percent [] "healthy publishers",
+        "Percentage of publishers in the origin pool that are neither unhealthy nor ejected";
+    OriginErrors = "origin_errors", Percent [Region Origin] "origin error rate",
+        "Percentage of recent requests from edges to origins that failed; needs at least 20 requests";
+    PinsDegraded = "pins_degraded", Count [] "degraded pins",
+        "Pinned blobs that are missing from an edge that should cache them, or that do not fit in memory";
+    UploadsWaiting = "uploads_waiting", Count [] "pending uploads", "Uploads waiting to be stored on Walrus";
+    UploadsFailed = "uploads_failed", Count [] "failed uploads", "Uploads that failed permanently in the last 24 hours";
     UploadsRetained = "uploads_retained", Count [] "failed uploads in the spool",
-        "that wait to be retried or deleted";
-    FilesExpiring = "files_expiring", Count [] "files that expire soon",
-        "within 14 days, in vaults that do not renew";
+        "Failed uploads that use spool space until they are retried or deleted";
+    FilesExpiring = "files_expiring", Count [] "files expiring soon",
+        "Files that expire within 14 days, in vaults without automatic renewal";
     RenewalsOverdue = "renewals_overdue", Count [] "overdue renewals",
-        "files that are not renewed although a quarter of their last epoch has passed";
-    BudgetSpent = "budget_spent", Percent [] "budget for storing",
-        "of storing.max_frost_per_day, within the last day";
-    CertificateDays = "certificate_days", Days [] "time until the certificate ends",
-        "of this control plane; edges tell of theirs by wcdn_certificate_expires_timestamp_seconds";
-    AuditRewritten = "audit_rewritten", Count [] "breaks in the audit log",
-        "1 if it lacks what was seen of it";
-    ChannelsFailing = "channels_failing", Count [Channel] "channels that fail",
-        "where an alert could not be delivered within an hour, and nothing since";
-    WebhooksFailing = "webhooks_failing", Count [Webhook] "webhooks that fail",
-        "whose last delivery did not arrive";
+        "Files that are still not renewed a quarter of the way through their last Walrus epoch";
+    BudgetSpent = "budget_spent", Percent [] "daily storage budget used",
+        "Percentage of storing.max_frost_per_day spent in the last 24 hours";
+    CertificateDays = "certificate_days", Days [] "time until certificate expiry",
+        "Days until this control plane's TLS certificate expires; for edges, use the Prometheus metric \
+         wcdn_certificate_expires_timestamp_seconds";
+    AuditRewritten = "audit_rewritten", Count [] "audit log integrity failures",
+        "1 if audit log entries that the control plane saw earlier are missing or changed, otherwise 0";
+    ChannelsFailing = "channels_failing", Count [Channel] "failing alert channels",
+        "Alert channels that failed to deliver a notification within an hour and have delivered none since";
+    WebhooksFailing = "webhooks_failing", Count [Webhook] "failing webhooks",
+        "Webhooks whose most recent delivery failed";
 }
 
 impl Figure {
@@ -191,10 +192,10 @@ impl Unit {
         const LARGE: [(f64, &str); 3] = [(1e9, "GB/s"), (1e6, "MB/s"), (1e3, "kB/s")];
         match self {
             Self::Count => number(value),
-            Self::Percent => format!("{} %", number(value)),
+            Self::Percent => format!("{}%", number(value)),
             Self::Millis => format!("{} ms", number(value)),
             Self::PerSecond => format!("{}/s", number(value)),
-            Self::Days => format!("{} d", number(value)),
+            Self::Days => format!("{} days", number(value)),
             Self::BytesPerSecond => {
                 let large = LARGE.into_iter().find(|(size, _)| value >= *size);
                 let (size, unit) = large.unwrap_or((1.0, "B/s"));
@@ -236,6 +237,6 @@ mod tests {
             Unit::BytesPerSecond.show(2_500_000.0),
             Unit::BytesPerSecond.show(12.0),
         ];
-        assert_eq!(shown, ["12.5 %", "100 %", "3", "1234/s", "2.5 MB/s", "12 B/s"]);
+        assert_eq!(shown, ["12.5%", "100%", "3", "1234/s", "2.5 MB/s", "12 B/s"]);
     }
 }

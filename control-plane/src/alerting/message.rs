@@ -25,9 +25,9 @@ impl Message {
         let begun = self.items.iter().filter(|item| !item.is_over()).count();
         let over = self.items.len() - begun;
         match (begun, over) {
-            (0, over) => format!("{over} alerts are over"),
-            (begun, 0) => format!("{begun} alerts"),
-            (begun, over) => format!("alerts: {begun} new, {over} over"),
+            (0, over) => format!("{over} alerts resolved"),
+            (begun, 0) => format!("{begun} alerts firing"),
+            (begun, over) => format!("alerts: {begun} firing, {over} resolved"),
         }
     }
 
@@ -56,7 +56,7 @@ impl Item {
             return format!("{}: {summary}", self.severity());
         }
         let lasted = self.alert.ended_at_ms.saturating_sub(self.alert.began_at_ms);
-        format!("over after {}: {summary}", lasted_for(lasted))
+        format!("resolved after {}: {summary}", lasted_for(lasted))
     }
 
     /// With what to do, while it goes on.
@@ -126,11 +126,11 @@ mod tests {
     #[test]
     fn what_goes_on_comes_first_and_what_is_over_says_for_how_long_it_was() {
         let mut message = message("error rate: 12 %");
-        assert_eq!(message.title(), "alerts: 1 new, 1 over");
+        assert_eq!(message.title(), "alerts: 1 firing, 1 resolved");
         message.items.reverse();
         let message = message.sorted();
         assert_eq!(message.items[0].text(), "critical: error rate: 12 %\nLook at it.");
-        assert_eq!(message.items[1].text(), "over after 5 min: error rate: 12 %");
+        assert_eq!(message.items[1].text(), "resolved after 5 min: error rate: 12 %");
         let one = Message { items: vec![message.items[0].clone()] };
         assert_eq!(one.title(), "critical: error rate: 12 %");
     }

@@ -85,13 +85,14 @@ impl Rule {
         let mut problems = Problems::default();
         if !is_name(&rule.name) {
             let shown: String = rule.name.chars().take(MAX_NAME).collect();
-            let problem = format!("is {shown:?}; use 1 to {MAX_NAME} of a-z, 0-9 and \"-\"");
+            let problem =
+                format!("is {shown:?}; use 1 to {MAX_NAME} lowercase letters, digits or hyphens");
             problems.push("name", problem);
         }
         let on = on(&rule, &mut problems);
         let wrong = rule.channels.iter().position(|name| !is_name(name));
         if let Some(n) = wrong.or((rule.channels.len() > MAX_CHANNELS).then_some(MAX_CHANNELS)) {
-            let problem = "is no channel; `wcdn alerts channels` lists them";
+            let problem = "is not a valid channel; run `wcdn alerts channels` to list the channels";
             problems.push(&format!("channels[{n}]"), problem);
         }
         if rule.note.chars().count() > MAX_NOTE || rule.note.contains(char::is_control) {
@@ -157,10 +158,10 @@ impl Problems {
 fn on(rule: &admin::AlertRule, problems: &mut Problems) -> Option<On> {
     let time = Duration::from_millis(rule.for_ms);
     if time > MAX_TIME {
-        problems.push("for_ms", format!("is {}; the most is 30d", Span::millis(rule.for_ms)));
+        problems.push("for_ms", format!("is {}; the maximum is 30d", Span::millis(rule.for_ms)));
     }
     if !rule.bound.is_finite() {
-        problems.push("bound", "is no number");
+        problems.push("bound", "must be a finite number");
     }
     let how = match rule.kind() {
         RuleKind::Threshold => How::Threshold,
@@ -168,33 +169,44 @@ fn on(rule: &admin::AlertRule, problems: &mut Problems) -> Option<On> {
         RuleKind::Trend => How::Trend,
         RuleKind::Pattern => return entries(rule, time, problems),
         RuleKind::Unspecified => {
-            problems.push("kind", "is missing: threshold, anomaly, trend or pattern");
+            problems.push("kind", "is required; use threshold, anomaly, trend or pattern");
             return None;
         }
     };
     let Some(figure) = Figure::of_name(&rule.figure) else {
         let shown: String = rule.figure.chars().take(MAX_NAME).collect();
-        let problem = format!("is {shown:?}, which is none; `wcdn alerts figures` lists them");
+        let problem = format!(
+            "is {shown:?}, which is not a known metric; run `wcdn alerts metrics` to list the metrics"
+        );
         problems.push("figure", problem);
         return None;
     };
     let by = [By::Nothing].iter().chain(figure.by()).find(|by| by.as_str() == rule.by).copied();
     if by.is_none() {
         let ways: Vec<&str> = figure.by().iter().map(|by| by.as_str()).collect();
-        let ways = if ways.is_empty() { "leave it out".to_owned() } else { ways.join(" or ") };
-        problems.push("by", format!("does not go with {}: {ways}", figure.name()));
+        let ways = if ways.is_empty() {
+            "omit it".to_owned()
+        } else {
+            format!("use {}", ways.join(" or "))
+        };
+        problems.push(
+            "by",
+            format!("is not a supported grouping for the metric {}; {ways}", figure.name()),
+        );
     }
     if how == How::Anomaly && !(figure.has_history() && by.is_none_or(|by| by <= By::Region)) {
         problems.push(
             "figure",
-            "is not known of former weeks: take a figure of traffic, by region at most",
+            "has no weekly history for an anomaly rule; use a traffic metric, either ungrouped or grouped by \
+             region",
         );
     }
     if how == How::Anomaly && rule.bound <= 0.0 {
-        problems.push("bound", "must be above 0: so many usual spreads are too far off");
+        problems.push("bound", "must be greater than 0; in an anomaly rule it is the number of deviations from the usual value");
     }
     if how == How::Trend && time < MIN_WITHIN {
-        problems.push("for_ms", "is how soon it would be beyond the bound: 1m at least");
+        problems
+            .push("for_ms", "must be at least 1m; in a trend rule it is how far ahead to forecast");
     }
     let (below, bound) = (rule.below, rule.bound);
     Some(On::Figure(OnFigure { how, figure, by: by?, below, bound, time }))
@@ -203,18 +215,17 @@ fn on(rule: &admin::AlertRule, problems: &mut Problems) -> Option<On> {
 fn entries(rule: &admin::AlertRule, within: Duration, problems: &mut Problems) -> Option<On> {
     if !ACTIONS.contains(&rule.figure.as_str()) {
         let shown: String = rule.figure.chars().take(MAX_NAME).collect();
-        let problem =
-            format!("is {shown:?}, which is no action of the audit log, such as key.refused");
+        let problem = format!("is {shown:?}, which is not an audit log action such as key.refused");
         problems.push("figure", problem);
     }
     if !rule.by.is_empty() || rule.below {
-        problems.push("by", "and \"below\" do not go with a pattern: leave them out");
+        problems.push("by", "and \"below\" cannot be used in a pattern rule; omit them");
     }
     if rule.bound < 1.0 {
-        problems.push("bound", "is the least number of entries: 1 at least");
+        problems.push("bound", "must be at least 1; in a pattern rule it is the number of audit log entries that fires the alert");
     }
     if within < MIN_WITHIN {
-        problems.push("for_ms", "is the time within which entries are counted: 1m at least");
+        problems.push("for_ms", "must be at least 1m; in a pattern rule it is the window in which audit log entries are counted");
     }
     Some(On::Entries { action: rule.figure.clone(), count: rule.bound, within })
 }

@@ -194,5 +194,5 @@ fn every(pause: Duration) -> Interval {
 
 fn report(what: &'static str, error: &StoreError) {
     let error = error as &dyn std::error::Error;
-    tracing::warn!(what, error, "the store does not answer for alerts; tried again");
+    tracing::warn!(what, error, "database operation for alerts failed; retrying");
 }

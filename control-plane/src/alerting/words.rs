@@ -12,7 +12,7 @@ use super::{
 
 /// What an alert adds that comes and goes.
 pub(super) const COMES_AND_GOES: &str =
-    "; it comes and goes, and goes on here until there was calm for an hour";
+    "; the alert is flapping and will keep firing until the condition has been clear for an hour";
 
 /// What is wrong with a figure.
 pub(super) fn of_figure(
@@ -27,29 +27,33 @@ pub(super) fn of_figure(
     let what = format!("{}: {}", named(figure, subject), show(value));
     let side = if below { "below" } else { "above" };
     match how {
-        How::Threshold if time.is_zero() => format!("{what}, {side} {}", show(bound)),
-        How::Threshold => format!("{what}, {side} {} for {}", show(bound), span(time)),
+        How::Threshold if time.is_zero() => {
+            format!("{what}, {side} the threshold of {}", show(bound))
+        }
+        How::Threshold => {
+            format!("{what}, {side} the threshold of {} for {}", show(bound), span(time))
+        }
         How::Anomaly => {
             let usual = usual.map_or(0.0, |usual| usual.median);
-            format!("{what}; at this hour of the week it is usually {}", show(usual))
+            format!("{what}; the usual value at this hour of the week is {}", show(usual))
         }
         How::Trend => {
             let soon =
                 soon.map_or_else(|| "soon".to_owned(), |soon| format!("in about {}", about(soon)));
-            format!("{what}, and {side} {} {soon} if it goes on like this", show(bound))
+            format!("{what}, projected to be {side} {} {soon}", show(bound))
         }
     }
 }
 
 /// What the audit log has too much of.
 pub(super) fn of_entries(action: &str, count: f64, within: Duration, latest: &str) -> String {
-    let latest = if latest.is_empty() { String::new() } else { format!("; the latest: {latest}") };
-    format!("{count:.0} times {action} within {}{latest}", span(within))
+    let latest = if latest.is_empty() { String::new() } else { format!("; most recent: {latest}") };
+    format!("{action} audit events in the last {}: {count:.0}{latest}", span(within))
 }
 
 fn named(figure: Figure, subject: &str) -> String {
     let called = figure.called();
-    if subject.is_empty() { called.to_owned() } else { format!("{called} of {subject}") }
+    if subject.is_empty() { called.to_owned() } else { format!("{called} ({subject})") }
 }
 
 fn span(time: Duration) -> String {
@@ -79,13 +83,12 @@ mod tests {
             time: Duration::from_secs(120),
         };
         let told = of_figure(&on, "eu-west", 12.54, None, None);
-        assert_eq!(told, "error rate of eu-west: 12.5 %, above 5 % for 2m");
+        assert_eq!(told, "error rate (eu-west): 12.5%, above the threshold of 5% for 2m");
         let on = OnFigure { how: How::Trend, figure: Figure::Disk, bound: 95.0, ..on };
         let told = of_figure(&on, "eu-west-1", 71.0, None, Some(Duration::from_secs(5 * 3_600)));
-        let expected =
-            "disk of eu-west-1: 71 %, and above 95 % in about 5 h if it goes on like this";
+        let expected = "disk usage (eu-west-1): 71%, projected to be above 95% in about 5 h";
         assert_eq!(told, expected);
         let told = of_entries("key.refused", 120.0, Duration::from_secs(600), "");
-        assert_eq!(told, "120 times key.refused within 10m");
+        assert_eq!(told, "key.refused audit events in the last 10m: 120");
     }
 }

@@ -44,7 +44,7 @@ impl Work {
             if let Err(error) = done {
                 self.metrics.chore_failed(chore);
                 let error = &error as &dyn std::error::Error;
-                tracing::error!(chore, error, "figures cannot be put in order; tried again");
+                tracing::error!(chore, error, "analytics maintenance failed; retrying");
             }
         }
     }

@@ -129,7 +129,8 @@ impl Recorder {
         });
         let lost = std::mem::take(lost);
         if lost > 0 {
-            let detail = json!({"reason": "more happened than could be written down"});
+            let detail =
+                json!({"reason": "audit events arrived faster than they could be written"});
             taken.push(Draft { count: lost, ..Draft::system("audit.lost", "", detail) });
         }
         taken

@@ -15,7 +15,7 @@ pub(crate) struct LastSeen(Mutex<AuditLink>);
 
 /// The log is another one than it was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("entry {seq} of the audit log is gone, or another one than it was")]
+#[error("audit log entry {seq} is missing or has changed")]
 pub(crate) struct Rewritten {
     /// The last one that was seen.
     pub(crate) seq: u64,

@@ -49,13 +49,13 @@ pub(super) enum SourceError {
     #[error(transparent)]
     FullNode(#[from] FullNodeError),
     /// Several stand behind one address, and not all are up to date.
-    #[error("the full node tells of an earlier state than before")]
+    #[error("the Sui full node returned an older state than it did before")]
     Behind,
     /// It is of another network.
-    #[error("the network on the chain has {found} shards, and walrus.n_shards is {expected}")]
+    #[error("the Walrus network has {found} shards, but walrus.n_shards is {expected}")]
     Shards { found: u16, expected: u16 },
     /// Nobody in it can be asked.
-    #[error("the committee")]
+    #[error("invalid storage node committee")]
     Committee(#[from] InvalidCommittee),
     /// The file cannot be read.
     #[error("cannot read {} (walrus.committee_file)", path.display())]
@@ -65,7 +65,7 @@ pub(super) enum SourceError {
         cause: io::Error,
     },
     /// It is none.
-    #[error("{} (walrus.committee_file)", path.display())]
+    #[error("invalid committee in {} (walrus.committee_file)", path.display())]
     Content {
         path: PathBuf,
         #[source]

@@ -27,12 +27,12 @@ impl Analytics {
     pub(super) fn check(&self, problems: &mut Problems) {
         let day = Span::secs(86_400);
         for (key, span, least, why) in [
-            ("analytics.minutes", self.minutes, day, "a day"),
+            ("analytics.minutes", self.minutes, day, "one day"),
             ("analytics.hours", self.hours, self.minutes, "analytics.minutes"),
             ("analytics.days", self.days, self.hours, "analytics.hours"),
         ] {
             if span < least {
-                problems.push(key, format!("is {span}; the least is {least} ({why})"));
+                problems.push(key, format!("is {span}; the minimum is {least} ({why})"));
             }
         }
     }
@@ -53,9 +53,9 @@ mod tests {
         assert_eq!(told([86_400, 86_400, 86_400]), Ok(()));
         let problems = told([60, 30, 10]).unwrap_err();
         for problem in [
-            "analytics.minutes is 1m; the least is 1d (a day)",
-            "analytics.hours is 30s; the least is 1m (analytics.minutes)",
-            "analytics.days is 10s; the least is 30s (analytics.hours)",
+            "analytics.minutes is 1m; the minimum is 1d (one day)",
+            "analytics.hours is 30s; the minimum is 1m (analytics.minutes)",
+            "analytics.days is 10s; the minimum is 30s (analytics.hours)",
         ] {
             assert!(problems.contains(problem), "{problems}");
         }

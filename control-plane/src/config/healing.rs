@@ -28,7 +28,7 @@ impl Default for Healing {
 impl Healing {
     pub(super) fn check(&self, problems: &mut Problems) {
         if !(10..=95).contains(&self.target_cpu) {
-            let problem = format!("is {}; it must be 10 to 95", self.target_cpu);
+            let problem = format!("is {}; it must be between 10 and 95", self.target_cpu);
             problems.push("healing.target_cpu", problem);
         }
     }

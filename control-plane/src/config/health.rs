@@ -78,8 +78,10 @@ impl Health {
             ],
         );
         if self.operators.starts_with("http://") && !self.allow_private {
-            let problem =
-                format!("is {}; anybody could change it on its way: use https", self.operators);
+            let problem = format!(
+                "is {}; use https so that the list cannot be modified in transit",
+                self.operators
+            );
             problems.push("health.operators", problem);
         }
     }

@@ -109,7 +109,7 @@ impl Limits {
         let Some(url) = &self.redis_url else {
             if self.redis_password_file.is_some() {
                 problems
-                    .push("limits.redis_url", "is missing; limits.redis_password_file needs it");
+                    .push("limits.redis_url", "is required when limits.redis_password_file is set");
             }
             return;
         };
@@ -117,23 +117,25 @@ impl Limits {
             Ok(info) if info.redis_settings().password().is_some() => {
                 problems.push(
                     "limits.redis_url",
-                    "has a password; put it into a file, and name that in limits.redis_password_file",
+                    "must not contain a password; put the password in a file and set limits.redis_password_file",
                 );
             }
             Ok(info) if info.redis_settings().username().is_some() => {
                 problems.push(
                     "limits.redis_url",
-                    "has a user; give its default user the password, and write redis://host:port",
+                    "must not contain a user name; set the password on the default Redis user and use \
+                     redis://host:port",
                 );
             }
             Ok(info) if self.redis_ca_file.is_some() && !is_tls(info.addr()) => {
-                problems.push("limits.redis_ca_file", "needs rediss:// in limits.redis_url");
+                problems
+                    .push("limits.redis_ca_file", "requires a rediss:// URL in limits.redis_url");
             }
             Ok(_) => {}
             // What it says may hold a password.
             Err(_) => problems.push(
                 "limits.redis_url",
-                "cannot be used; write redis://host:port or rediss://host:port",
+                "is not a valid Redis URL; use redis://host:port or rediss://host:port",
             ),
         }
     }
@@ -152,23 +154,35 @@ impl Limits {
             ],
         );
         if self.replicas == 0 {
-            problems.push("limits.replicas", "is 0; the least is 1, this one");
+            problems.push(
+                "limits.replicas",
+                "is 0; the minimum is 1, because the count includes this control plane",
+            );
         }
         self.check_redis(problems);
         if self.max_message < LEAST_MESSAGE {
-            let problem = format!("is {}; the least is {LEAST_MESSAGE}", self.max_message);
+            let problem = format!("is {}; the minimum is {LEAST_MESSAGE}", self.max_message);
             problems.push("limits.max_message", problem);
         }
         if self.max_bodies < LEAST_BODIES {
-            let problem = format!("is {}; the least is {LEAST_BODIES}, one body", self.max_bodies);
+            let problem = format!(
+                "is {}; the minimum is {LEAST_BODIES}, the size of one request body",
+                self.max_bodies
+            );
             problems.push("limits.max_bodies", problem);
         }
         if self.max_blocks > MAX_BLOCKS {
-            let problem = format!("is {}; the most is {MAX_BLOCKS}, as on edges", self.max_blocks);
+            let problem = format!(
+                "is {}; the maximum is {MAX_BLOCKS}, which is the limit on edges",
+                self.max_blocks
+            );
             problems.push("limits.max_blocks", problem);
         }
         if self.max_pins > MAX_PINS {
-            let problem = format!("is {}; the most is {MAX_PINS}, as on edges", self.max_pins);
+            let problem = format!(
+                "is {}; the maximum is {MAX_PINS}, which is the limit on edges",
+                self.max_pins
+            );
             problems.push("limits.max_pins", problem);
         }
         takes_time(

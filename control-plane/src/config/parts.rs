@@ -118,8 +118,10 @@ pub struct Cors {
 impl Cors {
     pub(super) fn check(&self, problems: &mut Problems) {
         if self.credentials && self.origins.is_everybody() {
-            problems
-                .push("cors.credentials", "is true; name the origins in cors.origins, not \"*\"");
+            problems.push(
+                "cors.credentials",
+                "is true, which does not allow \"*\" in cors.origins; list the origins explicitly",
+            );
         }
     }
 }
@@ -142,7 +144,7 @@ impl Audit {
     pub(super) fn check(&self, problems: &mut Problems) {
         let least = Span::secs(86_400);
         if self.retention < least {
-            let problem = format!("is {}; the least is {least}", self.retention);
+            let problem = format!("is {}; the minimum is {least}", self.retention);
             problems.push("audit.retention", problem);
         }
     }
@@ -208,7 +210,7 @@ impl Default for Receipts {
 impl Listen {
     pub(super) fn check(&self, proxy: &Proxy, problems: &mut Problems) {
         if self.grpc_proxy_protocol && proxy.trusted.is_empty() {
-            let problem = "is true; name those who send it in proxy.trusted";
+            let problem = "is true, but proxy.trusted is empty; list the proxies that send the PROXY protocol header";
             problems.push("listen.grpc_proxy_protocol", problem);
         }
         for (key, address, other, taken) in [
@@ -217,8 +219,9 @@ impl Listen {
             ("listen.http", self.http, "listen.grpc", self.grpc),
         ] {
             if address == taken && address.port() != 0 {
-                let problem =
-                    format!("is {address}, as {other} is; each needs an address of its own");
+                let problem = format!(
+                    "is {address}, the same as {other}; each listener needs its own address"
+                );
                 problems.push(key, problem);
             }
         }
@@ -232,7 +235,8 @@ impl Gossip {
             problems.push(
                 "gossip.advertise",
                 format!(
-                    "is missing; others cannot reach {address} (listen.gossip): name an address"
+                    "is required because other nodes cannot reach {address} (listen.gossip); set an address \
+                     that they can reach"
                 ),
             );
         }
@@ -242,10 +246,10 @@ impl Gossip {
 impl Tls {
     pub(super) fn check(&self, problems: &mut Problems) {
         match (&self.certificate, &self.key) {
-            (Some(_), None) => problems.push("tls.key", "is missing; tls.certificate needs it"),
-            (None, Some(_)) => problems.push("tls.certificate", "is missing; tls.key needs it"),
+            (Some(_), None) => problems.push("tls.key", "is required when tls.certificate is set"),
+            (None, Some(_)) => problems.push("tls.certificate", "is required when tls.key is set"),
             (None, None) if self.client_ca.is_some() => {
-                problems.push("tls.certificate", "is missing; tls.client_ca needs it");
+                problems.push("tls.certificate", "is required when tls.client_ca is set");
             }
             (None, None) | (Some(_), Some(_)) => {}
         }
@@ -256,10 +260,11 @@ impl Log {
     pub(super) fn check(&self, problems: &mut Problems) {
         let least = Span::secs(60);
         if self.retention < least {
-            problems.push("log.retention", format!("is {}; the least is {least}", self.retention));
+            problems
+                .push("log.retention", format!("is {}; the minimum is {least}", self.retention));
         }
         if self.max_frames < 1_024 {
-            problems.push("log.max_frames", format!("is {}; the least is 1024", self.max_frames));
+            problems.push("log.max_frames", format!("is {}; the minimum is 1024", self.max_frames));
         }
         not_zero(problems, [("log.max_waiting", self.max_waiting)]);
     }
@@ -271,7 +276,7 @@ impl Cluster {
             let path = self.key_file.display();
             problems.push(
                 "cluster.previous_key_file",
-                format!("is {path}, as cluster.key_file is; leave it out unless keys are changed"),
+                format!("is {path}, the same as cluster.key_file; omit it unless you are rotating the cluster key"),
             );
         }
         if self.key_file == self.signing_key_file {
@@ -279,12 +284,14 @@ impl Cluster {
             problems.push(
                 "cluster.signing_key_file",
                 format!(
-                    "is {path}, as cluster.key_file is; edges know that one, and must not sign"
+                    "is {path}, the same as cluster.key_file; use a separate key, because edges have the \
+                     cluster key and must not be able to sign events"
                 ),
             );
         }
         for text in self.issuer_keys.iter().filter(|text| text.parse::<IssuerKey>().is_err()) {
-            let problem = format!("has {text:?}; a public key is 64 hexadecimal digits");
+            let problem =
+                format!("contains the invalid key {text:?}; a public key is 64 hexadecimal digits");
             problems.push("cluster.issuer_keys", problem);
         }
     }
@@ -296,7 +303,7 @@ impl Receipts {
             let (lost, lease) = (self.lost_after, self.lease);
             problems.push(
                 "receipts.lost_after",
-                format!("is {lost}; the least is receipts.lease ({lease})"),
+                format!("is {lost}; it must be at least receipts.lease ({lease})"),
             );
         }
         takes_time(problems, [("receipts.lease", self.lease)]);

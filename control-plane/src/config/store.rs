@@ -47,16 +47,16 @@ pub struct StoreUrl {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidStoreUrl {
     /// Of another scheme.
-    #[error("begins with neither postgres:// nor postgresql://; store.path is for SQLite")]
+    #[error("must start with postgres:// or postgresql://; for SQLite, use store.path")]
     Scheme,
     /// It says too little.
-    #[error("lacks a {0}: postgres://user@host/database")]
+    #[error("is missing the {0}; use postgres://user@host/database")]
     Lacks(&'static str),
     /// It says what is not known.
-    #[error("has a parameter that is not one of {}; store.password_file is for passwords", PARAMETERS.join(", "))]
+    #[error("has an unsupported parameter; the supported ones are {}; for a password, use store.password_file", PARAMETERS.join(", "))]
     Parameter,
     /// A value makes no sense.
-    #[error("cannot be read; write special characters as % and two digits, such as %40 for @")]
+    #[error("is not a valid URL; percent-encode special characters, such as %40 for @")]
     Malformed,
 }
 
@@ -81,15 +81,18 @@ impl Default for Store {
 impl Store {
     pub(super) fn check(&self, problems: &mut Problems) {
         if !(4..=1_000).contains(&self.max_connections) {
-            let problem = format!("is {}; it must be 4 to 1000", self.max_connections);
+            let problem = format!("is {}; it must be between 4 and 1000", self.max_connections);
             problems.push("store.max_connections", problem);
         }
         match &self.url {
             None if self.password_file.is_some() => {
-                problems.push("store.password_file", "is given, but no store.url");
+                problems.push("store.password_file", "is set, but store.url is not");
             }
             Some(url) if url.password.is_some() && self.password_file.is_some() => {
-                problems.push("store.password_file", "is given, and store.url has a password too");
+                problems.push(
+                    "store.password_file",
+                    "is set, but store.url also contains a password; use only one",
+                );
             }
             None | Some(_) => {}
         }

@@ -81,11 +81,11 @@ impl Default for Storing {
 impl Storing {
     pub(super) fn check(&self, problems: &mut Problems) {
         if !(1..=MAX_EPOCHS).contains(&self.epochs) {
-            let problem = format!("is {}; it must be 1 to {MAX_EPOCHS}", self.epochs);
+            let problem = format!("is {}; it must be between 1 and {MAX_EPOCHS}", self.epochs);
             problems.push("storing.epochs", problem);
         }
         if self.quilt_bytes > MAX_QUILT {
-            let problem = format!("is {}; the most is {MAX_QUILT}", self.quilt_bytes);
+            let problem = format!("is {}; the maximum is {MAX_QUILT}", self.quilt_bytes);
             problems.push("storing.quilt_bytes", problem);
         }
         not_zero(problems, [("storing.at_once", self.at_once)]);
@@ -101,10 +101,14 @@ impl Storing {
         for token in &self.tokens {
             let name = &token.publisher;
             if !names.insert(name) {
-                problems.push("storing.tokens", format!("has {name} twice; it wants one token"));
+                problems.push(
+                    "storing.tokens",
+                    format!("lists {name} twice; each publisher can have only one token"),
+                );
             }
             if token.lifetime < Span::secs(1) {
-                let problem = format!("has {} for {name}; the least is 1s", token.lifetime);
+                let problem =
+                    format!("has a lifetime of {} for {name}; the minimum is 1s", token.lifetime);
                 problems.push("storing.tokens", problem);
             }
         }

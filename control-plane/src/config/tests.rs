@@ -68,27 +68,27 @@ fn every_problem_is_told_with_its_key_value_and_remedy() {
     .unwrap();
     let told = config.check().unwrap_err().to_string();
     for problem in [
-        "listen.admin is 127.0.0.1:1, as listen.grpc is; each needs an address of its own",
-        "gossip.advertise is missing; others cannot reach 0.0.0.0:5 (listen.gossip): name an address",
-        "tls.certificate is missing; tls.client_ca needs it",
-        "store.password_file is given, but no store.url",
-        "store.max_connections is 1; it must be 4 to 1000",
-        "store.acquire_timeout is 0; waiting for no time at all would refuse everything",
-        "log.retention is 1s; the least is 1m",
-        "log.max_frames is 1; the least is 1024",
-        "log.max_waiting is 0; the least is 1",
-        "cluster.previous_key_file is k, as cluster.key_file is; leave it out unless keys are changed",
-        "cluster.signing_key_file is k, as cluster.key_file is; edges know that one, and must not \
-         sign",
-        "receipts.lost_after is 1s; the least is receipts.lease (5s)",
-        "walrus.n_shards is 3; a code needs at least 4 shards",
-        "origin has a twice; names are unique",
-        "health.interval is 0; waiting for no time at all would refuse everything",
-        "health.eject_after is 0; the least is 1",
-        "health.operators is http://a; anybody could change it on its way: use https",
-        "limits.max_message is 1 MiB; the least is 6 MiB",
-        "limits.max_sessions is 0; the least is 1",
-        "limits.call_timeout is 0; waiting for no time at all would refuse everything",
+        "listen.admin is 127.0.0.1:1, the same as listen.grpc; each listener needs its own address",
+        "gossip.advertise is required because other nodes cannot reach 0.0.0.0:5 (listen.gossip); set an address that they can reach",
+        "tls.certificate is required when tls.client_ca is set",
+        "store.password_file is set, but store.url is not",
+        "store.max_connections is 1; it must be between 4 and 1000",
+        "store.acquire_timeout is 0; the duration must be greater than zero",
+        "log.retention is 1s; the minimum is 1m",
+        "log.max_frames is 1; the minimum is 1024",
+        "log.max_waiting is 0; the minimum is 1",
+        "cluster.previous_key_file is k, the same as cluster.key_file; omit it unless you are rotating the cluster key",
+        "cluster.signing_key_file is k, the same as cluster.key_file; use a separate key, because edges \
+         have the cluster key and must not be able to sign events",
+        "receipts.lost_after is 1s; it must be at least receipts.lease (5s)",
+        "walrus.n_shards is 3; the minimum is 4 shards",
+        "origin lists a twice; names must be unique",
+        "health.interval is 0; the duration must be greater than zero",
+        "health.eject_after is 0; the minimum is 1",
+        "health.operators is http://a; use https so that the list cannot be modified in transit",
+        "limits.max_message is 1 MiB; the minimum is 6 MiB",
+        "limits.max_sessions is 0; the minimum is 1",
+        "limits.call_timeout is 0; the duration must be greater than zero",
     ] {
         assert!(told.lines().any(|line| line == problem), "{problem} is missing in\n{told}");
     }
@@ -112,11 +112,11 @@ fn who_stores_blobs_is_asked_of_the_network_that_is_given_and_of_nobody_in_ones_
     };
     assert_eq!(
         told("network = \"local\"\nfull_node = \"http://a\"").unwrap_err(),
-        "walrus.staking_object is missing; walrus.full_node is of no use without it in a network of your own"
+        "walrus.staking_object is required on a private Walrus network when walrus.full_node is set"
     );
     assert_eq!(
         told("full_node = \"https://a/b\"").unwrap_err(),
-        "walrus.full_node is https://a/b; gRPC has no path: write it like https://node.example.com"
+        "walrus.full_node is https://a/b; a gRPC URL must not have a path, for example https://node.example.com"
     );
     assert_eq!(
         told("network = \"local\"\nfull_node = \"http://a\"\nstaking_object = \"0x7\""),

@@ -44,7 +44,7 @@ pub struct MediaRange {
 /// A text that names no media types.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{text:?} is no media type; write one like \"image/png\", or \"image/*\" for all of a kind"
+    "invalid media type {text:?}; use a type such as \"image/png\" or a wildcard such as \"image/*\""
 )]
 pub struct InvalidMediaRange {
     text: String,
@@ -62,7 +62,7 @@ pub enum Scanner {
 
 /// A text that names no scanner.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} names no scanner; write tcp://host:port or unix:/path")]
+#[error("invalid scanner address {text:?}; use tcp://host:port or unix:/path")]
 pub struct InvalidScanner {
     text: String,
 }
@@ -86,7 +86,7 @@ impl Uploads {
     pub(super) fn check(&self, problems: &mut Problems) {
         if self.max_spool < self.max_file {
             let (spool, file) = (self.max_spool, self.max_file);
-            let problem = format!("is {spool}; the least is uploads.max_file ({file})");
+            let problem = format!("is {spool}; it must be at least uploads.max_file ({file})");
             problems.push("uploads.max_spool", problem);
         }
         not_zero(problems, [("uploads.max_at_once", self.max_at_once)]);

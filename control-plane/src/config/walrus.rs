@@ -122,8 +122,9 @@ impl Walrus {
         }
         let has_path = |url: &BaseUrl| !url.to_string().ends_with(url.authority());
         if let Some(url) = self.full_node.as_ref().filter(|url| has_path(url)) {
-            let problem =
-                format!("is {url}; gRPC has no path: write it like https://node.example.com");
+            let problem = format!(
+                "is {url}; a gRPC URL must not have a path, for example https://node.example.com"
+            );
             problems.push("walrus.full_node", problem);
         }
         let is_own = self.network == WalrusNetwork::Local && self.committee_file.is_none();
@@ -132,8 +133,7 @@ impl Walrus {
                 Some(_) => ("walrus.staking_object", "walrus.full_node"),
                 None => ("walrus.full_node", "walrus.staking_object"),
             };
-            let problem =
-                format!("is missing; {given} is of no use without it in a network of your own");
+            let problem = format!("is required on a private Walrus network when {given} is set");
             problems.push(missing, problem);
         }
     }
@@ -216,22 +216,29 @@ pub(super) fn check_dialects(
     problems: &mut Problems,
 ) {
     for origin in origins.iter().filter(|it| it.dialect != PublisherDialect::Walrus) {
-        let problem = format!("has a dialect for {}; only a [[publisher]] has one", origin.name);
+        let problem = format!(
+            "sets dialect for {}, but only a [[publisher]] can have a dialect",
+            origin.name
+        );
         problems.push("origin", problem);
     }
     for OriginConfig { name, dialect, cdn, .. } in publishers {
         let has_key = tokens.iter().any(|token| token.publisher == *name);
         if dialect.of_tusky().is_some() && !has_key {
-            let problem =
-                format!("has {name}, which is Tusky's and wants a key: add it to storing.tokens");
+            let problem = format!(
+                "{name} is a Tusky endpoint and needs an API key; add the key to storing.tokens"
+            );
             problems.push("publisher", problem);
         }
         if *dialect == PublisherDialect::TuskyV1 && cdn.is_none() {
-            let problem = format!("has {name} without a cdn, where it has contents; add one");
+            let problem =
+                format!("{name} needs a cdn setting: the URL from which Tusky serves its files");
             problems.push("publisher", problem);
         }
         if dialect.of_tusky().is_none() && cdn.is_some() {
-            let problem = format!("has a cdn for {name}; only Tusky has one: set its dialect");
+            let problem = format!(
+                "{name} sets cdn, which only applies to Tusky; set its dialect or remove cdn"
+            );
             problems.push("publisher", problem);
         }
     }
@@ -240,12 +247,14 @@ pub(super) fn check_dialects(
 /// Names are unique: metrics and logs tell origins apart by them.
 pub(super) fn check_names(key: &str, origins: &[OriginConfig], problems: &mut Problems) {
     for origin in origins.iter().filter(|origin| origin.url.is_of_blobs()) {
-        problems
-            .push(key, format!("{} has the url {}; leave out /v1/blobs", origin.name, origin.url));
+        problems.push(
+            key,
+            format!("{} has the URL {}; remove /v1/blobs from it", origin.name, origin.url),
+        );
     }
     let mut names = BTreeSet::new();
     for twice in origins.iter().filter(|origin| !names.insert(&origin.name)) {
-        problems.push(key, format!("has {} twice; names are unique", twice.name));
+        problems.push(key, format!("lists {} twice; names must be unique", twice.name));
     }
 }
 

@@ -22,7 +22,7 @@ pub(super) async fn opened(
         if !std::mem::replace(&mut is_told, true) {
             tracing::warn!(
                 store = %location, error = &error as &dyn std::error::Error,
-                "the store does not answer: waiting until it does"
+                "the database is unavailable; waiting for it"
             );
         }
         if shutdown.run_until_cancelled(tokio::time::sleep(PAUSE)).await.is_none() {

@@ -57,10 +57,10 @@ use crate::{
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The configuration makes no sense.
-    #[error("the configuration cannot be used:\n{0}")]
+    #[error("invalid configuration:\n{0}")]
     Config(Problems),
     /// The store cannot be used.
-    #[error("cannot open the store")]
+    #[error("cannot open the database")]
     Store(#[from] StoreError),
     /// The Redis of the limits cannot be used.
     #[error("cannot use limits.redis_url")]
@@ -119,7 +119,7 @@ pub async fn start(
             let parts = gossip::Parts { config: &config, socket, keys, signing, issuers, store };
             let registry = registry.sub_registry_with_prefix("wcdn");
             let gossip = Gossip::start(parts, registry, &close, &background);
-            Some(gossip.map_err(system("the event plane"))?)
+            Some(gossip.map_err(system("gossip"))?)
         }
         _ => None,
     };
@@ -366,7 +366,7 @@ impl ControlPlane {
         let Addresses { grpc, http, admin, .. } = self.addresses;
         tracing::info!(
             %grpc, %http, %admin, epoch = head.epoch, seq = head.seq, issuer_key = %self.issuer,
-            "control plane serves"
+            "control plane started"
         );
     }
 
@@ -395,6 +395,6 @@ impl ControlPlane {
 
 async fn serve_grpc(services: Arc<Services>, port: grpc::Port, refuse: CancellationToken) {
     if let Err(error) = grpc::serve(services, port, refuse).await {
-        tracing::error!(error = &error as &dyn std::error::Error, "gRPC port closed");
+        tracing::error!(error = &error as &dyn std::error::Error, "gRPC listener failed");
     }
 }

@@ -81,7 +81,8 @@ fn aggregator(name: &str, probes: &[(&Region, &AggregatorProbe)]) -> Check {
         let regions = regions(ReadResult::Mismatch);
         let message = format!("returned bytes that do not match the blob ID, in {regions}");
         return match is_ejected {
-            true => subject.warn(message, "It is already ejected. Remove it if this persists."),
+            true => subject
+                .warn(message, "The aggregator is already ejected. Remove it if this persists."),
             false => subject.fail(message, format!("Run: wcdn origins eject {name}")),
         };
     }
@@ -94,13 +95,13 @@ fn aggregator(name: &str, probes: &[(&Region, &AggregatorProbe)]) -> Check {
     if with(ReadResult::NotFound).next().is_some() {
         return subject.warn(
             format!("does not have the blob (404 in {})", regions(ReadResult::NotFound)),
-            "Check that it belongs to the network in walrus.network.",
+            "Check that the aggregator belongs to the network in walrus.network.",
         );
     }
     if is_ejected {
         return subject.warn(
             "responds correctly, but is ejected",
-            format!("See why with: wcdn origins show {name}"),
+            format!("To see the reason, run: wcdn origins show {name}"),
         );
     }
     let everywhere = |feature: fn(&AggregatorProbe) -> Option<bool>| {

@@ -148,15 +148,17 @@ pub(super) fn redis(edges: &[Edge]) -> Vec<Check> {
             affected.extend((!is_available).then_some(&edge.who.node));
         }
     }
-    let check = |(region, affected): (_, Vec<_>)| match affected.is_empty() {
+    let check = |(region, affected): (_, Vec<_>)| {
+        match affected.is_empty() {
         true => Subject::new("redis", region).pass("available to every edge"),
         false => Subject::new("redis", region).warn(
             format!(
                 "Redis is unavailable to {}, so more requests go to aggregators",
                 list(affected)
             ),
-            "Check that Redis is running, and redis.urls and the password on the edge.",
+            "Check that Redis is running, and that redis.urls and the Redis password on the edge are correct.",
         ),
+    }
     };
     regions.into_iter().map(check).collect()
 }

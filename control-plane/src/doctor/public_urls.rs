@@ -89,15 +89,15 @@ async fn check_one(
         Ok(Ok(())) => subject.pass(format!("{text} serves the blob intact")),
         Ok(Err(fault)) if fault.kind == FaultKind::Unknown => subject.warn(
             format!("{reachable}, but the blob was not verified ({})", fault.reason),
-            format!("See what it returns with: curl -i {text}/cdn/{blob}"),
+            format!("To see the response, run: curl -i {text}/cdn/{blob}"),
         ),
         Ok(Err(fault)) => subject.fail(
             format!("{reachable}, but does not serve the blob: {}", fault.reason),
-            format!("See what it returns with: curl -i {text}/cdn/{blob}"),
+            format!("To see the response, run: curl -i {text}/cdn/{blob}"),
         ),
         Err(_) => subject.fail(
             format!("{reachable}, but did not serve the blob within {TIMEOUT:?}"),
-            "Fix the read check of this region first.",
+            "Fix the failing read check for this region first.",
         ),
     }
 }

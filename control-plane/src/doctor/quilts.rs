@@ -23,7 +23,7 @@ const PAGE: u32 = 20_000;
 const MAX_LISTED: usize = 200;
 
 const FULL_SEARCH: &str =
-    "Run the query under \"Mixed quilts\" in docs/tenants.md for the full list.";
+    "Run the query under \"Mixed quilts\" in docs/operations/troubleshooting.md for the full list.";
 
 /// Returns a warning for each mixed quilt, and one more if the search is incomplete.
 pub(super) async fn check(store: &Store) -> Vec<Check> {
@@ -32,13 +32,17 @@ pub(super) async fn check(store: &Store) -> Vec<Check> {
     let mut checks: Vec<Check> = found.iter().take(MAX_LISTED).map(warning).collect();
     let subject = Subject::new(NAME, "");
     checks.extend(match searched {
-        _ if found.len() > MAX_LISTED => {
-            Some(subject.warn(format!("more than {MAX_LISTED} quilts are mixed"), FULL_SEARCH))
+        _ if found.len() > MAX_LISTED => Some(subject.warn(
+            format!("more than {MAX_LISTED} quilts mix private files with files of another vault"),
+            FULL_SEARCH,
+        )),
+        Err(_) => Some(subject.warn(
+            format!("the search for mixed quilts did not finish within {TIMEOUT:?}"),
+            FULL_SEARCH,
+        )),
+        Ok(Err(error)) => {
+            Some(subject.warn(format!("the search for mixed quilts failed: {error}"), FULL_SEARCH))
         }
-        Err(_) => {
-            Some(subject.warn(format!("the search did not finish within {TIMEOUT:?}"), FULL_SEARCH))
-        }
-        Ok(Err(error)) => Some(subject.warn(format!("the search failed: {error}"), FULL_SEARCH)),
         Ok(Ok(())) => found
             .is_empty()
             .then(|| subject.pass("no quilt mixes private files with files of another vault")),
@@ -62,11 +66,12 @@ fn warning(quilt: &MixedQuilt) -> Check {
     };
     Subject::new(NAME, quilt.id).warn(
         format!(
-            "the ID of any file in this quilt opens all of its files: {}",
+            "the ID of any file in this quilt gives access to all of its files: {}",
             list(quilt.vaults.iter().map(vault))
         ),
         format!(
-            "Treat the private files as disclosed. `wcdn files --blob={}` lists them; see \"Mixed quilts\" in docs/tenants.md.",
+            "Treat the private files as disclosed. `wcdn files --blob={}` lists them; see \"Mixed quilts\" in \
+             docs/operations/troubleshooting.md.",
             quilt.id
         ),
     )

@@ -58,7 +58,7 @@ pub(super) fn metadata(edge: &Edge, blob: Option<BlobId>) -> Check {
     if probes.is_empty() {
         return subject.warn(
             format!("{node} knows no storage nodes: {CONSEQUENCE}"),
-            "Fix the committee check, or set walrus.storage_nodes on the edge.",
+            "Fix the failing committee check first, or set walrus.storage_nodes on the edge.",
         );
     }
     let total = count(probes.len(), "storage node");

@@ -85,7 +85,10 @@ impl Cordons {
             sleep(OTHERS).await;
             // While the store does not answer, nodes stay as they are.
             if let Err(error) = self.refresh().await {
-                tracing::debug!(error = &error as &dyn std::error::Error, "cordons cannot be read");
+                tracing::debug!(
+                    error = &error as &dyn std::error::Error,
+                    "cannot read the list of cordoned edges"
+                );
             }
         }
     }

@@ -45,7 +45,7 @@ pub(crate) fn greeting(
         serves: node.state == State::Live && node.has_session && !cordons.has(&node.who.node),
         is_old: uptime_s(node.who.node.as_str()).is_some_and(|uptime| uptime >= YOUNG_S),
     });
-    let reason = "it has just started, and is looked at".to_owned();
+    let reason = "the edge just started and is waiting for its warm-up check".to_owned();
     waits(&neighbours.collect::<Vec<_>>()).then_some(edge::Cordon {
         cordoned: true,
         reason,

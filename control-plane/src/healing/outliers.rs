@@ -89,9 +89,9 @@ impl Outliers {
             .filter_map(|node| {
                 let out_ms = now_ms.saturating_sub(node.erring_since_ms?);
                 let reason = match is_short {
-                    true => "the others of its region have too much to do",
+                    true => "the other edges in the region are overloaded",
                     false if Duration::from_millis(out_ms) >= self.rest(&node.node) => {
-                        "it is tried again"
+                        "the cordon period ended, so the edge receives traffic again on trial"
                     }
                     false => return None,
                 };
@@ -111,8 +111,10 @@ impl Outliers {
         let Some(worst) = worst.filter(|node| have_room && node.heeds) else { return Vec::new() };
         self.errs_since_ms.remove(&worst.node);
         self.out_at_ms.entry(worst.node.clone()).or_default().push(now_ms);
-        let reason =
-            format!("{:.0} % errors, while others of its region have few", worst.share() * 100.0);
+        let reason = format!(
+            "error rate of {:.0}%, far above the other edges in the region",
+            worst.share() * 100.0
+        );
         vec![Action::Cordon { node: worst.node.clone(), reason }]
     }
 

@@ -102,7 +102,14 @@ impl Turn {
             let is_stale =
                 cordon.cause != Cause::Hand && now_ms().saturating_sub(cordon.since_ms) >= STALE_MS;
             if is_stale || !looks_after(&self.shared.config, cordon.cause) {
-                report("cordon", self.uncordon(&cordon.node, "nobody looks after it").await);
+                report(
+                    "cordon",
+                    self.uncordon(
+                        &cordon.node,
+                        "the automatic cordon expired, or its self-healing feature was disabled",
+                    )
+                    .await,
+                );
             }
         }
     }
@@ -144,7 +151,8 @@ impl Turn {
                         match self.give(&node, &region).await {
                             Ok(Some(job)) => {
                                 if cordon {
-                                    let reason = "it has just started, and its cache is empty yet";
+                                    let reason =
+                                        "the edge just started and its cache is still empty";
                                     report("warm", self.cordon(&node, Cause::Cold, reason).await);
                                 }
                                 // What an earlier start of it did not come to is over.
@@ -161,7 +169,7 @@ impl Turn {
                         if let Some(job) = given.remove(&node) {
                             self.shared.nodes.preloads.lock().forget(&job);
                         }
-                        report("warm", self.uncordon(&node, "it is warm").await);
+                        report("warm", self.uncordon(&node, "cache warm-up finished").await);
                     }
                 }
             }
@@ -254,7 +262,7 @@ impl Turn {
                     region = name,
                     nodes,
                     wanted,
-                    "region should have another number of nodes"
+                    "recommended number of edges for the region changed"
                 );
                 let detail = json!({"nodes": nodes, "wanted": wanted});
                 self.note("region.scale", name.clone(), detail);
@@ -279,14 +287,14 @@ impl Turn {
             by: super::BY.to_owned(),
             since_ms: now_ms(),
         };
-        tracing::warn!(%node, reason, "node cordoned");
+        tracing::warn!(%node, reason, "edge cordoned");
         let (store, by) = (&self.shared.records.store, Author::program(super::BY));
         store.in_time(store.cordon(&cordon, &by, Some(self.fence))).await?;
         self.shared.cordons.refresh().await
     }
 
     async fn uncordon(&self, node: &NodeId, reason: &str) -> Result<(), StoreError> {
-        tracing::info!(%node, reason, "node takes viewers again");
+        tracing::info!(%node, reason, "edge uncordoned");
         let (store, by) = (&self.shared.records.store, Author::program(super::BY));
         store.in_time(store.uncordon(node, reason, &by, Some(self.fence))).await?;
         self.shared.cordons.refresh().await
@@ -311,6 +319,6 @@ fn every(pause: Duration) -> Interval {
 fn report(what: &'static str, done: Result<(), StoreError>) {
     if let Err(error) = done {
         let error = &error as &dyn std::error::Error;
-        tracing::warn!(what, error, "the store does not answer for healing; tried again");
+        tracing::warn!(what, error, "database operation for self-healing failed; retrying");
     }
 }

@@ -53,12 +53,12 @@ impl Inspector {
             tracing::warn!(
                 node,
                 region,
-                "an edge says again and again that honest origins lied; it is not believed for an hour: \
-                 is its memory sound?"
+                "an edge repeatedly reported corrupt data from origins that passed verification; ignoring its \
+                 reports for an hour; check the edge for faulty memory"
             );
         }
         let (origin, blob) = (claim.origin.as_str(), claim.blob);
-        tracing::info!(node, region, origin, %blob, ?finding, "looked at what an edge says of a lie");
+        tracing::info!(node, region, origin, %blob, ?finding, "checked an edge's report of corrupt data from an origin");
         self.monitor.take(HashMap::from([(key, vec![probe])])).await;
         match finding {
             Finding::Lied => "true",

@@ -69,18 +69,18 @@ struct To {
 
 impl HealthMetrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
-        let help = "How well an origin does, 0 to 100";
+        let help = "Health score of an origin, from 0 to 100";
         registry.register("origin_health_score", help, self.score.clone());
-        let help = "Whether an origin is in this state";
+        let help = "1 if the origin is in this health state, otherwise 0";
         registry.register("origin_health_state", help, self.state.clone());
-        let help = "Probes of origins, by what came of them";
+        let help = "Origin health probes, by result";
         registry.register("origin_health_probes", help, self.probes.clone());
-        let help = "Changes of origins' states, by what they became";
+        let help = "Origin health state changes, by new state";
         registry.register("origin_health_changes", help, self.changes.clone());
-        let help = "What edges say about lies, by what a look at it found";
+        let help = "Reports from edges of corrupt origin data, by verification result";
         registry.register("origin_health_claims", help, self.claims.clone());
         let help =
-            "Origins that should be ejected, and stay, or less than half of the pool would be left";
+            "Failing origins that are not ejected because less than half of the pool would remain";
         registry.register("origin_health_spared", help, self.spared.clone());
     }
 
@@ -110,8 +110,8 @@ impl HealthMetrics {
             let origins = names.join(", ");
             tracing::warn!(
                 origins,
-                "origins should be ejected, and stay: less than half of the pool would be left; add others \
-                 (wcdn origins add)"
+                "not ejecting failing origins because less than half of the pool would remain; add more with \
+                 `wcdn origins add`"
             );
         }
         names.clone_into(&mut told);

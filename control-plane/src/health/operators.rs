@@ -23,28 +23,30 @@ pub(crate) struct Lists {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ListError {
     /// There is no such list.
-    #[error("walrus.network is local: a network of your own has no public operators")]
+    #[error("walrus.network is local, and a private network has no public operator list")]
     NoNetwork,
     /// It cannot be had.
-    #[error("the list of operators")]
+    #[error("cannot load the operator list")]
     Fetch(#[from] OperatorsError),
     /// It came too slowly.
-    #[error("the list of operators did not come within {0:?}")]
+    #[error("fetching the operator list timed out after {0:?}")]
     Slow(Duration),
     /// Anybody on the way could change it.
-    #[error("the list of operators must come from an https URL (health.allow_private is false)")]
+    #[error("the operator list URL must use https unless health.allow_private is true")]
     Plain,
     /// The file cannot be read.
-    #[error("the list of operators cannot be read")]
+    #[error("cannot read the operator list file")]
     File(#[from] std::io::Error),
     /// It is no list.
-    #[error("the list of operators")]
+    #[error("cannot load the operator list")]
     Invalid(#[from] InvalidOperators),
     /// There is nobody in it.
-    #[error("the list of operators has no aggregator of {0} that answers")]
+    #[error("the operator list has no working {0} aggregator")]
     Empty(Network),
     /// It would take most of them away.
-    #[error("{leaving} of {all} origins would leave the pool; if that is right, use force")]
+    #[error(
+        "this would remove {leaving} of {all} origins from the pool; use the force option to confirm"
+    )]
     TooMany {
         /// Origins that would leave.
         leaving: usize,

@@ -46,7 +46,7 @@ pub(crate) struct Answers {
 enum NoteError {
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("other control planes note something again and again")]
+    #[error("the update repeatedly conflicted with other control planes")]
     Busy,
 }
 
@@ -82,7 +82,7 @@ impl Recorder {
             let Answers { probes, turn, done } = answers;
             if let Err(error) = self.note(probes, turn).await {
                 let error: &dyn std::error::Error = &error;
-                tracing::error!(error, "what is known of origins cannot be kept");
+                tracing::error!(error, "cannot save origin health");
             }
             let _has_left = done.send(()).is_err();
         }
@@ -203,7 +203,7 @@ impl Recorder {
             Ok(None) => done.spared = ejections.spared,
             Err(error) => {
                 let error: &dyn std::error::Error = &error;
-                tracing::error!(error, "origins cannot be ejected or returned");
+                tracing::error!(error, "cannot eject or restore origins");
             }
         }
         self.metrics.spared(&done.spared);
@@ -250,8 +250,8 @@ impl Recorder {
             Agreement::Stranger(node, origin) => {
                 tracing::warn!(
                     %node, %origin,
-                    "no origin is ejected: an edge asks one that is none of this configuration; set \
-                     the origins of all (wcdn origins set)"
+                    "automatic ejection is paused because an edge uses an origin that is not in this control \
+                     plane's configuration; set a shared pool with `wcdn origins set`"
                 );
                 false
             }
@@ -272,9 +272,23 @@ impl Recorder {
         let (origin, kind) = (change.key.name.as_str(), change.key.kind.as_str());
         let (from, to) = (change.from.as_str(), change.to.as_str());
         if change.to.is_worse_than(change.from) {
-            tracing::warn!(origin, kind, from, to, reason = change.reason, "origin does worse");
+            tracing::warn!(
+                origin,
+                kind,
+                from,
+                to,
+                reason = change.reason,
+                "origin health degraded"
+            );
         } else {
-            tracing::info!(origin, kind, from, to, reason = change.reason, "origin does better");
+            tracing::info!(
+                origin,
+                kind,
+                from,
+                to,
+                reason = change.reason,
+                "origin health improved"
+            );
         }
     }
 }

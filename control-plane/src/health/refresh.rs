@@ -43,12 +43,16 @@ impl Monitor {
                     tracing::info!(
                         from,
                         change = change.id,
-                        "origins follow the list of operators"
+                        "origin pool updated from the operator list"
                     );
                 }
                 Err(error) => {
                     let error: &dyn std::error::Error = &error;
-                    tracing::warn!(from, error, "origins do not follow the list of operators");
+                    tracing::warn!(
+                        from,
+                        error,
+                        "cannot update the origin pool from the operator list"
+                    );
                 }
             }
             sleep(pause).await;

@@ -40,8 +40,9 @@ enum Given {
     Nothing(Fault),
 }
 
-const SAME: &str = "others send the same bytes, which are not the blob";
-const ALONE: &str = "sent bytes that are not the blob, and too few others say what it is";
+const SAME: &str =
+    "returned data that does not match the blob ID, but other origins returned the same data";
+const ALONE: &str = "returned data that does not match the blob ID, but too few other origins responded to confirm the fault";
 
 /// Other origins that are asked, until it is clear.
 const OTHERS: usize = 3;
@@ -124,14 +125,14 @@ impl Verifier {
             });
             Given::Other(hasher.finalize())
         });
-        checking.await.unwrap_or_else(|_| Given::Nothing(unknown("the check did not end")))
+        checking.await.unwrap_or_else(|_| Given::Nothing(unknown("verification did not complete")))
     }
 
     async fn body(&self, blob: &BlobId, from: &Aggregator) -> Result<Vec<Bytes>, Fault> {
         let mut response = from.blob(blob).await.map_err(|error| Fault::of_read(&error))?;
         if response.total() > self.most {
             let problem = format!(
-                "not checked: it has {} bytes, and the most is {} (health.max_verify)",
+                "not verified: the blob has {} bytes, and health.max_verify is {}",
                 response.total(),
                 self.most
             );
@@ -150,7 +151,7 @@ impl Verifier {
 }
 
 fn lie(blob: &BlobId) -> Fault {
-    Fault::new(FaultKind::Lied, format!("sent bytes that are not the blob {blob}"))
+    Fault::new(FaultKind::Lied, format!("returned data that does not match blob ID {blob}"))
 }
 
 fn unknown(problem: &str) -> Fault {

@@ -61,7 +61,8 @@ impl Turn {
         file: &ImportFile,
     ) -> Result<Moved, Halt> {
         let Some(vault) = self.surely(|| self.store().vault(&file.vault)).await else {
-            let problem = format!("the vault {:?} was renamed or deleted meanwhile", file.vault);
+            let problem =
+                format!("the vault {:?} was renamed or deleted during the import", file.vault);
             return Ok(Moved::Failed(problem));
         };
         let head = Head {
@@ -105,7 +106,7 @@ impl Turn {
         mut head: Head,
     ) -> Result<Moved, Halt> {
         let Ok(id) = file.remote.parse::<RemoteId>() else {
-            return Ok(Moved::Failed("its id can be no part of a path".to_owned()));
+            return Ok(Moved::Failed("the file's Tusky ID is not valid in a URL path".to_owned()));
         };
         let mut tries = TRIES;
         loop {

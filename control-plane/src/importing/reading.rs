@@ -39,8 +39,8 @@ const KEY_TRIES: usize = 3;
 const UNKNOWN: &str = "application/octet-stream";
 
 /// What is told of files that would get between those of somebody else.
-const ANOTHERS: &str = "the vault of this name here is somebody else's; import the account once more, and put something in front \
-    of its vaults by --vault-prefix";
+const ANOTHERS: &str =
+    "a vault with this name belongs to another tenant; run the import again with --vault-prefix";
 
 /// A vault of an account, as it is to be here.
 struct Shelf<'a> {
@@ -65,7 +65,9 @@ impl Turn {
                 break;
             }
             if vaults.len() > MAX_VAULTS {
-                return Err(Halt::Account(TuskyError::Answer { why: "it has too many vaults" }));
+                return Err(Halt::Account(TuskyError::Answer {
+                    why: "the account has too many vaults",
+                }));
             }
         }
         let names = names::vaults(&vaults, &import.prefix);
@@ -229,7 +231,7 @@ fn planned(file: &RemoteFile, shelf: &Shelf<'_>, is_apart: bool) -> ImportFile {
     let has_expired = expires_at_ms > 0 && expires_at_ms <= now_ms();
     let content = file.content_id().filter(|_| !has_expired);
     let (outcome, problem) = match (file.status, shelf.is_dry, content) {
-        (Status::Trashed, ..) => (ImportOutcome::Failed, "it is in the trash there"),
+        (Status::Trashed, ..) => (ImportOutcome::Failed, "the file is in the Tusky trash"),
         _ if !shelf.is_open => (ImportOutcome::Failed, ANOTHERS),
         (_, false, _) => (ImportOutcome::Left, ""),
         (_, true, Some(_)) => (ImportOutcome::Linked, ""),

@@ -77,7 +77,7 @@ impl Scanner {
     pub(super) async fn admit(&self, spool: &Spool, name: &str) -> Result<(), Refusal> {
         let asked = timeout(self.patience, self.ask(spool, name)).await;
         let failed = |problem: &dyn std::fmt::Display| {
-            tracing::error!(scanner = %self.place, %problem, "virus scanner does not answer");
+            tracing::error!(scanner = %self.place, %problem, "virus scan failed");
             Refusal::ScannerFailed
         };
         match asked.unwrap_or_else(|_| Err(io::Error::from(io::ErrorKind::TimedOut).into())) {

@@ -24,7 +24,7 @@ impl Intake {
             if let Err(error) = self.sweep_once(now_ms()).await {
                 tracing::warn!(
                     error = &error as &dyn std::error::Error,
-                    "uploads that were left cannot be forgotten; tried again"
+                    "cannot clean up abandoned uploads; will retry"
                 );
             }
         }

@@ -339,13 +339,17 @@ impl Writing {
         let received = self.upload.received;
         match self.upload.length {
             Some(known) if known == said => Ok(()),
-            Some(known) => Err(other_length(format!("is {said}, and was {known} before"))),
+            Some(known) => {
+                Err(other_length(format!("is {said}, but an earlier request declared {known}")))
+            }
             None if said >= received => {
                 self.intake.is_small(self.max_file, said)?;
                 self.upload.length = Some(said);
                 Ok(())
             }
-            None => Err(other_length(format!("is {said}, and {received} bytes are here already"))),
+            None => {
+                Err(other_length(format!("is {said}, but {received} bytes were already received")))
+            }
         }
     }
 
@@ -354,7 +358,7 @@ impl Writing {
         self.intake.is_small(self.max_file, length)?;
         match self.upload.length {
             Some(most) if length > most => {
-                Err(other_length(format!("is {most}, and more bytes came")))
+                Err(other_length(format!("is {most}, but more bytes than that were sent")))
             }
             _ => Ok(()),
         }

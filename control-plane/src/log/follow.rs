@@ -41,7 +41,7 @@ impl Writer {
         match self.read_on().await {
             Ok(()) => {
                 if self.quiet_until.take().is_some() {
-                    tracing::warn!("the store answers again");
+                    tracing::warn!("the database is available again");
                 }
                 self.is_unsure = false;
                 self.subscribers.metrics.store_up.set(1);
@@ -50,7 +50,10 @@ impl Writer {
             Err(error) => {
                 // Told once, and not each second.
                 if self.quiet_until.is_none() {
-                    tracing::error!(error = &error as &dyn std::error::Error, "log cannot be read");
+                    tracing::error!(
+                        error = &error as &dyn std::error::Error,
+                        "cannot read the event log"
+                    );
                 }
                 self.is_unsure = true;
                 self.subscribers.metrics.store_up.set(0);
@@ -75,8 +78,8 @@ impl Writer {
                     let head = self.store.in_time(self.store.raise_if_replaced(known)).await?;
                     tracing::error!(
                         epoch = head.epoch,
-                        "the store was brought back or has another primary, and may lack what was \
-                         acknowledged: a new log begins"
+                        "the database was restored or failed over and may have lost acknowledged changes; \
+                         starting a new log epoch"
                     );
                     return self.fold().await;
                 }
@@ -109,7 +112,10 @@ impl Writer {
             changes.retain(|(change, _)| change.first < before);
         }
         if let Err(gap) = self.subscribers.apply(&frames) {
-            tracing::error!(error = &gap as &dyn std::error::Error, "frames are missing");
+            tracing::error!(
+                error = &gap as &dyn std::error::Error,
+                "the event log has missing frames"
+            );
             return Err(StoreError::Damaged { what: "log" });
         }
         self.subscribers.set_pool(pool);
@@ -124,7 +130,7 @@ impl Writer {
         let (head, before) = (folded.position(), self.subscribers.position());
         if head < before {
             // Edges have more: positions would mean two things.
-            return Err(StoreError::Damaged { what: "log, which was longer before" });
+            return Err(StoreError::Damaged { what: "event log is shorter than before" });
         }
         *self.subscribers.state.write() = folded;
         self.subscribers.key_changes.fetch_add(1, SeqCst);

@@ -35,7 +35,7 @@ impl Log {
                 && !fails
             {
                 let error = error as &dyn std::error::Error;
-                tracing::warn!(error, "edges are not told of names that moved; tried again");
+                tracing::warn!(error, "cannot notify edges of changed file names; retrying");
             }
             fails = told.is_err();
         }

@@ -201,7 +201,7 @@ impl Writer {
                 if self.quiet_until.is_none() {
                     tracing::error!(
                         error = &error as &dyn std::error::Error,
-                        "log cannot be written"
+                        "cannot write to the event log"
                     );
                 }
                 let error = Arc::new(error);
@@ -263,7 +263,10 @@ impl Writer {
         }
         let applied = self.subscribers.apply(&frames);
         if let Err(gap) = applied {
-            tracing::error!(error = &gap as &dyn std::error::Error, "log does not go on");
+            tracing::error!(
+                error = &gap as &dyn std::error::Error,
+                "cannot apply new events because the event log has a gap"
+            );
             return outcomes;
         }
         self.is_unsure = false;

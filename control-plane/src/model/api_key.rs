@@ -35,7 +35,7 @@ const LEAST: usize = 16;
 
 /// A text that may not be a key.
 #[derive(Debug, thiserror::Error)]
-#[error("an API key has {LEAST} to {MOST} visible ASCII characters")]
+#[error("an API key must have {LEAST} to {MOST} visible ASCII characters")]
 pub struct InvalidApiKey;
 
 impl ApiKey {

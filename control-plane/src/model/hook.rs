@@ -82,7 +82,7 @@ const MAX_SIGNATURES: usize = 8;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum NotSigned {
     /// A header is not there.
-    #[error("the header {0} is missing, or no text")]
+    #[error("the {0} header is missing or is not valid text")]
     Missing(&'static str),
     /// It is too long, or has characters that nobody needs.
     #[error("webhook-id must have 1 to {MAX_ID} visible characters")]
@@ -91,13 +91,18 @@ pub(crate) enum NotSigned {
     #[error("webhook-timestamp must be Unix time in seconds")]
     Timestamp,
     /// It is too far from now.
-    #[error("webhook-timestamp is {off} s off; the most is {TOLERANCE}: set the sender's clock")]
+    #[error(
+        "webhook-timestamp differs from the server's time by {off} s; the maximum is {TOLERANCE} s; check the \
+        sender's clock"
+    )]
     Stale {
         /// Seconds.
         off: u64,
     },
     /// None fits.
-    #[error("no signature fits; sign \"{{id}}.{{timestamp}}.{{body}}\" with the hook's secret")]
+    #[error(
+        "no valid signature found; sign \"{{id}}.{{timestamp}}.{{body}}\" with the purge hook's secret"
+    )]
     Signature,
 }
 

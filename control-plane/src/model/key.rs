@@ -154,9 +154,9 @@ pub(crate) fn is_legible(name: &str) -> bool {
 /// Why a text cannot be the name of a key: what is done is remembered by it.
 pub(crate) fn unfit_name(name: &str) -> Option<&'static str> {
     if name.parse::<KeyId>().is_ok() {
-        Some("looks like the id of a key; choose a name")
+        Some("looks like an API key ID; choose another name")
     } else if name.starts_with(HOOK) || author::PROGRAM.contains(&name) {
-        Some("stands for something else; choose another name")
+        Some("is reserved; choose another name")
     } else {
         None
     }

@@ -21,7 +21,7 @@ pub(crate) struct LogState {
 
 /// Events that do not follow what is folded.
 #[derive(Debug, thiserror::Error)]
-#[error("the log goes on at {}:{} after {}:{}", next.epoch, next.seq, after.epoch, after.seq)]
+#[error("the event log jumps to {}:{} after {}:{}", next.epoch, next.seq, after.epoch, after.seq)]
 pub(crate) struct Gap {
     after: Position,
     next: Position,

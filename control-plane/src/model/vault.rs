@@ -109,8 +109,7 @@ pub(crate) enum Access {
 }
 
 /// Why a vault has no other settings where Tusky stores its files.
-pub(crate) const LEFT_TO_TUSKY: &str = "is Tusky's, which decides by itself for how long files are stored and \
-    which of them share a blob: leave out epochs, renew and batch";
+pub(crate) const LEFT_TO_TUSKY: &str = "is a Tusky endpoint, which controls retention and batching itself; omit epochs, renew and batch";
 
 impl VaultSettings {
     /// Whether they say what Tusky decides by itself.

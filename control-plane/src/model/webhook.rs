@@ -175,22 +175,24 @@ impl FromStr for Url {
 
     fn from_str(text: &str) -> Result<Self, InvalidUrl> {
         if text.len() > MAX_URL {
-            return Err(InvalidUrl("it has more than 2,048 bytes"));
+            return Err(InvalidUrl("the URL is longer than 2,048 bytes"));
         }
-        let uri: Uri = text.parse().map_err(|_| InvalidUrl("write https://example.com/path"))?;
+        let uri: Uri = text
+            .parse()
+            .map_err(|_| InvalidUrl("expected a URL such as https://example.com/path"))?;
         let authority = uri.authority().map_or("", |authority| authority.as_str());
         let host = uri.host().unwrap_or_default();
         if ![Some(&Scheme::HTTP), Some(&Scheme::HTTPS)].contains(&uri.scheme()) {
-            Err(InvalidUrl("it begins with neither https:// nor http://"))
+            Err(InvalidUrl("the URL must start with https:// or http://"))
         } else if host.trim_matches(['[', ']', '.']).is_empty() {
-            Err(InvalidUrl("it names no host"))
+            Err(InvalidUrl("the URL has no host"))
         } else if authority.contains('@') {
-            Err(InvalidUrl("it has a name or a password before its host; messages are signed"))
+            Err(InvalidUrl("the URL must not contain a user name or password"))
         } else if uri.port_u16().is_none() && authority.len() > host.len() {
-            Err(InvalidUrl("its port is no number up to 65,535"))
+            Err(InvalidUrl("the port must be a number up to 65535"))
         } else if text.contains('#') {
             // The library leaves it out.
-            Err(InvalidUrl("it has a fragment, which is never sent"))
+            Err(InvalidUrl("the URL must not contain a fragment (#)"))
         } else {
             Ok(Self(uri))
         }

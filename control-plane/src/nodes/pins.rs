@@ -385,7 +385,7 @@ impl From<Wrong> for Refusal {
                 Self::invalid(format!("report.pins.states[{n}].id"), "must have 32 bytes")
             }
             Wrong::TooMany => {
-                Self::invalid("report.pins", "tells of more blobs than limits.max_pins")
+                Self::invalid("report.pins", "lists more blobs than limits.max_pins allows")
             }
         }
     }

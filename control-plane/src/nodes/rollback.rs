@@ -69,20 +69,22 @@ impl RollbackCheck {
                 seq = head.seq,
                 edge_epoch = applied.epoch,
                 edge_seq = applied.seq,
-                "an edge claims more than the log holds, without proof: it is broken or stolen, or the \
-                 store is an older one: then use restore"
+                "an edge reports a position beyond the end of the event log without proof; either the edge is \
+                 faulty or compromised, or the database is an old copy and must be installed with \
+                 `wcdn-control-plane restore`"
             );
             return Err(Refusal::Unproven { applied, head });
         }
         if raised.is_some_and(|at| at.elapsed() < BETWEEN_EPOCHS) {
-            return Err(Refusal::Full { what: "new logs in a short time" });
+            return Err(Refusal::Full { what: "log epoch changes in a short time" });
         }
         tracing::error!(
             epoch = head.epoch,
             seq = head.seq,
             edge_epoch = proven.epoch,
             edge_seq = proven.seq,
-            "an edge holds a frame beyond the log: the store is an older one; a new log begins"
+            "an edge has a signed frame beyond the end of the event log, so the database is an old copy; \
+             starting a new log epoch"
         );
         let begun = log.raise_beyond(proven).await?;
         *raised = Some(Instant::now());
@@ -106,7 +108,8 @@ impl RollbackCheck {
         tracing::error!(
             epoch = last.epoch,
             seq = last.seq,
-            "an edge holds an event that the log has lost; check that PostgreSQL replicates synchronously"
+            "an edge has an event that is missing from the event log; check that PostgreSQL replicates \
+             synchronously"
         );
         Some(last)
     }

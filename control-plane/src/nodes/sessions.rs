@@ -70,13 +70,13 @@ pub(crate) struct SessionGuard {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Unanswered {
     /// It cannot be asked.
-    #[error("it has no session")]
+    #[error("the edge is not connected")]
     NoSession,
     /// It is asked too much.
-    #[error("it has too many questions to answer")]
+    #[error("the edge has too many pending requests")]
     Busy,
     /// It did not answer.
-    #[error("it did not answer in time")]
+    #[error("the request to the edge timed out")]
     Silent,
 }
 

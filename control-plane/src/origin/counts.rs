@@ -114,9 +114,9 @@ impl Counts {
             ("timed out", self.timed_out),
             ("error", self.refused),
             ("throttled", self.throttled),
-            ("broke off", self.broken),
+            ("connection dropped", self.broken),
             ("too slow", self.slow),
-            ("lied", self.lies),
+            ("corrupt data", self.lies),
         ]
     }
 

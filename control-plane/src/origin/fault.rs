@@ -109,7 +109,7 @@ impl Fault {
 
     /// No answer in time.
     pub(crate) fn timeout(after: Duration) -> Self {
-        Self::new(FaultKind::Timeout, format!("no answer within {after:?}"))
+        Self::new(FaultKind::Timeout, format!("no response within {after:?}"))
     }
 
     /// What an aggregator answered instead of a blob that it should have.
@@ -138,7 +138,7 @@ impl Fault {
     /// An answer of a Tusky endpoint that fails.
     pub(crate) fn of_tusky(status: u16) -> Self {
         let kind = if status == 503 { FaultKind::Throttled } else { FaultKind::Error };
-        Self::new(kind, format!("answers {status}"))
+        Self::new(kind, format!("returned HTTP {status}"))
     }
 
     /// The status by which a blob was answered that does not exist; none if it is the right one.
@@ -149,7 +149,10 @@ impl Fault {
             429 | 503 => FaultKind::Throttled,
             _ => FaultKind::Error,
         };
-        Some(Self::new(kind, format!("answers {status} for a blob that does not exist, not 404")))
+        Some(Self::new(
+            kind,
+            format!("returned HTTP {status} instead of 404 for a blob that does not exist"),
+        ))
     }
 }
 

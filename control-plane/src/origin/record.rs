@@ -163,7 +163,7 @@ impl Origin {
         }
         let reason = match &self.reason {
             _ if pool.ejected => pool.reason.clone(),
-            fine if fine.is_empty() => "answers as it should".to_owned(),
+            fine if fine.is_empty() => "responding normally".to_owned(),
             reason => reason.clone(),
         };
         let change = Change { key: self.key.clone(), at_ms: now_ms, from: self.state, to, reason };

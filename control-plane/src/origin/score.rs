@@ -144,15 +144,15 @@ impl Known<'_> {
         let last_fault = self.probes.iter().find(|probe| probe.is_good() == Some(false));
         let is_failing = self.probes.iter().find_map(Probe::is_good) == Some(false);
         if self.lies > 0.05 {
-            "sent bytes that are not the blob".to_owned()
+            "returned data that does not match the blob ID".to_owned()
         } else if let Some(probe) = last_fault.filter(|_| is_failing || answered < 0.9) {
-            let before = if is_failing { "" } else { "answers again; before: " };
+            let before = if is_failing { "" } else { "responding again; last failure: " };
             format!("{before}{}", probe.reason())
         } else if let Some((region, seen)) = failing {
             let (failed, all) = (seen.counts.failures(), seen.counts.requests);
             format!("{region}: {failed} of {all} requests failed ({})", seen.counts.worst())
         } else if let Some(wait) = wait.filter(|wait| *wait >= NOTABLY_SLOW) {
-            format!("takes {wait:.1} s to answer")
+            format!("takes {wait:.1} s to respond")
         } else {
             String::new()
         }

@@ -43,18 +43,16 @@ pub(crate) struct Answer {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SendError {
     /// Anybody on the way could read it.
-    #[error("it is not https; outgoing.allow_private = true lets http pass, too")]
+    #[error("the URL must use https; set outgoing.allow_private = true to allow http")]
     Plain,
     /// It stands where only this program can reach it.
-    #[error(
-        "{host} is not in the public internet; outgoing.allow_private = true lets it be asked all the same"
-    )]
+    #[error("{host} is not a public address; set outgoing.allow_private = true to allow it")]
     Private {
         /// The host of the URL.
         host: String,
     },
     /// It said nothing for too long.
-    #[error("{host} did not answer within {} s", waited.as_secs())]
+    #[error("{host} did not respond within {} s", waited.as_secs())]
     Silent {
         /// The host of the URL.
         host: String,
@@ -157,11 +155,13 @@ impl Courier {
 
 fn told(outage: Outage) -> &'static str {
     match outage {
-        Outage::Name => "has no address that DNS knows",
-        Outage::Connect => "cannot be connected to",
-        Outage::Tls => "agrees on no TLS: is its certificate good, and complete?",
-        Outage::Broken => "closed the connection before it answered",
-        Outage::Private => "is not in the public internet",
+        Outage::Name => "cannot be resolved in DNS",
+        Outage::Connect => "is unreachable",
+        Outage::Tls => {
+            "failed the TLS handshake; check that its certificate is valid and the chain is complete"
+        }
+        Outage::Broken => "closed the connection without responding",
+        Outage::Private => "is not a public address",
     }
 }
 

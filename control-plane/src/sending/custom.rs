@@ -57,7 +57,7 @@ async fn write(store: Store, mut waiting: mpsc::Receiver<Waiting>) {
             }
             Err(error) => {
                 let error = &error as &dyn std::error::Error;
-                tracing::warn!(events = callers.len(), error, "custom events cannot be written");
+                tracing::warn!(events = callers.len(), error, "cannot save custom events");
             }
         }
     }

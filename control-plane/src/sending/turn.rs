@@ -145,7 +145,10 @@ impl Turn {
             while self.surely("forget", forget).await {}
             let full = || self.store.disable_full_webhooks(self.fence, MOST_WAITING);
             for name in self.surely("count", full).await {
-                tracing::warn!(webhook = name, "webhook disabled: too much waits for it");
+                tracing::warn!(
+                    webhook = name,
+                    "webhook disabled because too many deliveries are pending"
+                );
             }
             sleep(TIDY).await;
         }
@@ -164,7 +167,7 @@ impl Turn {
                     tracing::warn!(
                         what,
                         error = &error as &dyn std::error::Error,
-                        "the store does not answer for webhooks; tried again"
+                        "database operation for webhooks failed; retrying"
                     );
                     sleep(PAUSE).await;
                 }

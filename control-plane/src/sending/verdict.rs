@@ -41,9 +41,11 @@ pub(super) fn tried(at_ms: u64, answered: &Result<Answer, SendError>) -> Tried {
     let problem = match &answer.location {
         _ if status.is_success() => String::new(),
         Some(location) if status.is_redirection() => {
-            format!("it answered {status} and leads to {location}, where nobody is followed")
+            format!(
+                "the endpoint returned {status} with a redirect to {location}; redirects are not followed"
+            )
         }
-        _ => format!("it answered {status}; only 2xx counts"),
+        _ => format!("the endpoint returned {status}; expected a 2xx status"),
     };
     Tried {
         at_ms,
@@ -80,14 +82,14 @@ pub(super) fn rest(answer: Option<&Answer>) -> Option<Duration> {
 /// Why a webhook is disabled after these tries, if it is.
 pub(super) fn end(webhook: &Webhook, tries: &[Tried], now_ms: u64) -> Option<String> {
     if tries.iter().any(|tried| tried.status == StatusCode::GONE.as_u16()) {
-        return Some("it answered 410 Gone".to_owned());
+        return Some("the endpoint returned 410 Gone".to_owned());
     }
     let last = tries.last()?;
     let has_failed = tries.iter().all(|tried| !tried.problem.is_empty());
     let since = Some(webhook.failing_since_ms).filter(|since| *since > 0)?;
     let is_hopeless = has_failed && now_ms.saturating_sub(since) >= HOPELESS_MS;
     is_hopeless
-        .then(|| format!("nothing but failures for three days; the last one: {}", last.problem))
+        .then(|| format!("every delivery failed for three days; last error: {}", last.problem))
 }
 
 fn millis(time: Duration) -> u64 {

@@ -54,7 +54,8 @@ pub(super) async fn append(tx: &mut Tx, drafts: &[Draft]) -> Result<(), StoreErr
     if at - clock > CLOCK_STEP_MS {
         tracing::warn!(
             by_ms = at - clock,
-            "the clock of the store was set back: audit entries bear the time of the last one meanwhile"
+            "the database clock moved backwards; new audit entries use the latest entry's timestamp until it \
+             catches up"
         );
     }
     let now = clock.max(at);

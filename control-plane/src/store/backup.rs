@@ -89,7 +89,8 @@ async fn next_epoch(store: &Path) -> u64 {
         Err(error) => {
             tracing::warn!(
                 error = &error as &dyn std::error::Error,
-                "the store that is replaced cannot be read; the clock must not have been set back"
+                "cannot read the log epoch of the database being replaced; the new epoch is based on the \
+                 system clock, so make sure that the clock is correct"
             );
             0
         }

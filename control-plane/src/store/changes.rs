@@ -64,7 +64,7 @@ impl Found {
         .await?;
         let found = |row: Row| {
             let digest = row.digest.as_slice().try_into();
-            let digest = digest.map_err(|_| StoreError::Damaged { what: "digest of a change" })?;
+            let digest = digest.map_err(|_| StoreError::Damaged { what: "change digest" })?;
             Ok(Self { change: row.change(), digest })
         };
         row.map(found).transpose()

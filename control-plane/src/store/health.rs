@@ -90,7 +90,7 @@ from_row! {
 }
 
 fn damaged() -> StoreError {
-    StoreError::Damaged { what: "record of an origin" }
+    StoreError::Damaged { what: "origin health record" }
 }
 
 fn key(kind: &str, name: &str) -> Result<Key, StoreError> {

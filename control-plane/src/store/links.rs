@@ -19,7 +19,7 @@ pub(crate) enum LinkKeyRefused {
     Full,
 }
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "key of links" };
+const DAMAGED: StoreError = StoreError::Damaged { what: "URL signing key" };
 
 impl Store {
     /// The keys of a vault, the latest last; none if there is no such vault. Former ones may have ended.

@@ -48,7 +48,7 @@ impl Store {
                     _ = primaries.changed() => continue,
                 };
                 if let Err(error) = heard {
-                    tracing::warn!(%error, "commits of others are noticed late: no connection to listen on");
+                    tracing::warn!(%error, "cannot listen for database notifications; changes from other control planes will be delayed");
                 }
                 sleep(AGAIN).await;
             }

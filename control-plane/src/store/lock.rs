@@ -60,7 +60,7 @@ pub(crate) fn own(path: &Path) -> std::io::Result<()> {
             continue;
         }
         if let Err(error) = std::fs::set_permissions(&file, Permissions::from_mode(mode & 0o770)) {
-            tracing::warn!(%error, path = %path.display(), "the store is open to every user of this machine");
+            tracing::warn!(%error, path = %path.display(), "cannot restrict the database's permissions; all users on this host can access it");
         }
     }
     Ok(())

@@ -84,7 +84,10 @@ impl Row {
         let file = self.file.clone();
         let leads_to = self.file().map(LeadsTo::File);
         if leads_to.is_none() {
-            tracing::error!(file, "the store holds a damaged version: its name leads nowhere");
+            tracing::error!(
+                file,
+                "a file version in the database is corrupt, so its named URL does not resolve"
+            );
         }
         leads_to
     }

@@ -91,7 +91,10 @@ impl Store {
             let frames = frames_after(&mut tx, state.position().seq).await?;
             for frame in &frames {
                 let gap = |gap| {
-                    tracing::error!(error = &gap as &dyn std::error::Error, "frames are missing");
+                    tracing::error!(
+                        error = &gap as &dyn std::error::Error,
+                        "the event log has missing frames"
+                    );
                     StoreError::Damaged { what: "log" }
                 };
                 state.apply(&frame.events()?).map_err(gap)?;
@@ -101,7 +104,7 @@ impl Store {
             }
         }
         if state.position() != head {
-            return Err(StoreError::Damaged { what: "log, which ends before its head" });
+            return Err(StoreError::Damaged { what: "event log ends before its recorded head" });
         }
         let blocks: Vec<Vec<u8>> =
             sqlx::query_scalar("SELECT content FROM blocks").fetch_all(&mut *tx).await?;

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::{ROWS, Store, StoreError, Tx, number, sql, statement::Statement, uploads::Turn};
 
 /// What becomes of a file whose bytes are gone before Walrus had them.
-const GONE: &str = "its bytes are gone; send it again";
+const GONE: &str = "the uploaded data was lost; upload the file again";
 
 impl Store {
     /// Adds a piece. Says whether it was added: not to an upload that another writer has by now.
@@ -232,7 +232,7 @@ mod tests {
         assert_eq!(store.miss_spooled(&short).await.unwrap(), 1);
         let stored = store.file(&file.id).await.unwrap().unwrap().current.stored;
         assert_eq!(stored.state, VersionState::Failed);
-        assert_eq!(stored.problem, "its bytes are gone; send it again");
+        assert_eq!(stored.problem, "the uploaded data was lost; upload the file again");
         assert!(store.upload("two", "k1").await.unwrap().is_none());
         assert!(store.upload("three", "k1").await.unwrap().is_some(), "none of it had come");
         let again = store.add_version(&new).await.unwrap().unwrap();

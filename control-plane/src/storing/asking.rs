@@ -173,7 +173,7 @@ impl Turn {
             Ok(Ok(stored)) => Verdict::other_blob(&stored.blob_id(), &upload.blob),
             Ok(Err(SendError::Publisher(error))) => Verdict::of(&error),
             Ok(Err(SendError::Spool(error))) => {
-                tracing::error!(blob = %upload.blob, error = &error as &dyn std::error::Error, "uploaded bytes cannot be read");
+                tracing::error!(blob = %upload.blob, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                 Verdict::unread()
             }
             Err(_) => Verdict::silent(limit),
@@ -267,11 +267,10 @@ impl Content {
     fn remedy(&self) -> &'static str {
         match self {
             Self::Kept(_) => {
-                "raise the limit of one (--max-body-size), or add a publisher that takes more"
+                "raise a publisher's --max-body-size, or add a publisher that accepts larger files"
             }
             Self::Files(_) => {
-                "raise the limit of one for quilts (--max-quilt-body-size), or make \
-                 storing.quilt_bytes less"
+                "raise a publisher's --max-quilt-body-size, or lower storing.quilt_bytes"
             }
         }
     }
@@ -313,20 +312,19 @@ impl Failure {
 
     fn nobody() -> Self {
         let problem =
-            "there is no publisher: mainnet has no public one; run your own, and name it in the \
-                       configuration ([[publisher]]) or by wcdn origins"
+            "no publisher is configured, and mainnet has no public one; run your own and add it as \
+             [[publisher]] in the configuration or with `wcdn origins`"
                 .to_owned();
         Self { problem, next: Next::Soon, needs_operator: true, asked: 1 }
     }
 
     fn gone() -> Self {
-        let problem = "it was deleted".to_owned();
+        let problem = "the file was deleted".to_owned();
         Self { problem, next: Next::Never, needs_operator: false, asked: 1 }
     }
 
     fn too_dear() -> Self {
-        let problem =
-            "it would cost more than may be spent within a day (storing.max_frost_per_day)";
+        let problem = "storing the file would exceed the daily budget (storing.max_frost_per_day)";
         let problem = problem.to_owned();
         Self { problem, next: Next::WithinBudget, needs_operator: false, asked: 1 }
     }

@@ -28,19 +28,19 @@ pub(super) struct Fetched {
 /// Why a source did not give a blob.
 #[derive(Debug, thiserror::Error)]
 enum FetchError {
-    #[error("it does not give the blob")]
+    #[error("the source did not return the blob")]
     Refused(#[from] AggregatorError),
-    #[error("the blob breaks off")]
+    #[error("the blob download was interrupted")]
     Broken(#[from] BodyError),
-    #[error("it sent nothing for {} s", STALL.as_secs())]
+    #[error("the source sent no data for {} s", STALL.as_secs())]
     Stalled,
-    #[error("its bytes are not the blob")]
+    #[error("the data does not match the blob ID")]
     Other,
-    #[error("the blob has {length} bytes, and its id takes too much memory")]
+    #[error("the blob has {length} bytes; computing its ID would need too much memory")]
     Large { length: u64 },
-    #[error("what it sends cannot be kept")]
+    #[error("cannot write the blob to the spool")]
     Spool(#[from] SpoolError),
-    #[error("what it sent cannot be looked at: {}", .0.message())]
+    #[error("cannot verify the blob: {}", .0.message())]
     Unproved(Refusal),
 }
 
@@ -106,7 +106,7 @@ impl Turn {
             match self.fetch_into(&place, &source, blob, digest).await {
                 Ok(told) => return Some(Fetched { place, told }),
                 Err(error) => {
-                    tracing::debug!(%blob, error = &error as &dyn std::error::Error, "a source does not give a blob that is needed here");
+                    tracing::debug!(%blob, error = &error as &dyn std::error::Error, "cannot fetch a blob from this source");
                     self.remove(&place).await;
                 }
             }
@@ -176,7 +176,7 @@ impl Turn {
             // Whoever looks for what is left finds it.
             tracing::warn!(
                 error = &error as &dyn std::error::Error,
-                "bytes that were fetched cannot be removed"
+                "cannot delete a fetched blob from the spool"
             );
         }
     }

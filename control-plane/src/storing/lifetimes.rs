@@ -51,11 +51,11 @@ impl Turn {
         // Each transaction of it is short, but there may be many.
         match self.store().expire_blobs(self.fence, present).await {
             Ok(0) => {}
-            Ok(blobs) => tracing::info!(blobs, epoch = present, "uploaded blobs have ended"),
+            Ok(blobs) => tracing::info!(blobs, epoch = present, "uploaded blobs expired on Walrus"),
             Err(error) => {
                 tracing::warn!(
                     error = &error as &dyn std::error::Error,
-                    "ended blobs cannot be noted; tried again"
+                    "cannot mark blobs as expired; will retry"
                 );
             }
         }
@@ -119,7 +119,7 @@ impl Turn {
                     vault,
                     files,
                     days,
-                    "files end on Walrus, unless they are stored again"
+                    "files will expire on Walrus unless they are renewed"
                 );
             }
         }
@@ -134,10 +134,12 @@ impl Turn {
         }
         let job = Job::deletion(Author::program(BY), Deletion::LongTrashed(before), now_ms());
         match self.shared.records.log.submit(self.store(), job).await {
-            Ok(_) => tracing::info!(files, "the trash loses what was in it for 30 days"),
+            Ok(_) => {
+                tracing::info!(files, "deleting files that have been in the trash for 30 days")
+            }
             Err(error) => tracing::warn!(
                 error = &error as &dyn std::error::Error,
-                "the trash cannot be emptied; tried again"
+                "cannot empty the trash; will retry"
             ),
         }
     }

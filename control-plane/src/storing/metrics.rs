@@ -60,22 +60,23 @@ impl Default for StoringMetrics {
 
 impl StoringMetrics {
     pub(super) fn register(&self, registry: &mut Registry) {
-        let help = "Files that are to be stored on Walrus";
+        let help = "Files waiting to be stored on Walrus";
         registry.register("storing_open", help, self.open.clone());
         let help = "Uploaded blobs that were not preloaded into the regions";
         registry.register("storing_preloads_skipped", help, self.preloads_skipped.clone());
-        let help = "Files that expire within 14 days, in vaults that do not renew";
+        let help = "Files that expire within 14 days, in vaults without automatic renewal";
         registry.register("storing_files_expiring", help, self.files_expiring.clone());
-        let help = "Files that are not renewed although a quarter of their last epoch has passed";
+        let help =
+            "Files that are still not renewed a quarter of the way through their last Walrus epoch";
         registry.register("storing_renewals_overdue", help, self.renewals_overdue.clone());
-        let help = "Times that a publisher did not store something, by reason";
+        let help = "Failed store requests to publishers, by reason";
         registry.register("storing_failures", help, self.failures.clone());
-        let help = "What publishers were paid for storing, in FROST";
+        let help = "Storage cost paid through publishers, in FROST";
         registry.register("storing_frost", help, self.frost.clone());
-        let help = "How long a publisher took to store something";
+        let help = "Time that a publisher took to store a blob";
         let seconds = self.seconds.clone();
         registry.register_with_unit("storing", help, Unit::Seconds, seconds);
-        let help = "Whether a publisher fails again and again, as with an empty wallet";
+        let help = "1 if the publisher is failing repeatedly, for example because its wallet is empty, otherwise 0";
         registry.register("storing_failing", help, self.failing.clone());
     }
 

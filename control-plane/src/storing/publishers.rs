@@ -208,7 +208,7 @@ impl Publishers {
         let before = self.known.lock().insert(name.clone(), Record::default());
         metrics.failing(name, false);
         if before.is_some_and(|before| before.broke >= BROKE) {
-            tracing::info!(publisher = %name, "publisher stores again");
+            tracing::info!(publisher = %name, "publisher recovered");
         }
     }
 
@@ -230,7 +230,7 @@ impl Publishers {
             metrics.failing(name, true);
             tracing::warn!(
                 publisher = %name,
-                "publisher fails again and again: its wallet may be empty"
+                "publisher is failing repeatedly; its wallet may be empty"
             );
             let detail = json!({"failures": broke});
             records.audit.note(Draft::system("publisher.failing", name.to_string(), detail));

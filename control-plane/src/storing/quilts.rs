@@ -93,8 +93,8 @@ impl Turn {
             match self.read(file).await {
                 Ok(content) => parts.push(part(file, content)),
                 Err(error) => {
-                    tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "uploaded bytes cannot be read");
-                    let problem = "its bytes cannot be read where they are kept".to_owned();
+                    tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
+                    let problem = "cannot read the file from the spool".to_owned();
                     // As if it had been tried: it is given up some time.
                     let failure =
                         Failure { problem, next: Next::Soon, needs_operator: true, asked: 3 };
@@ -162,7 +162,8 @@ fn build(encoding: Encoding, ids: Vec<BlobKey>, parts: Vec<QuiltPart>) -> Result
     let (length, digest) = (built.blob.len() as u64, *blake3::hash(&built.blob).as_bytes());
     let id = blob_id(encoding, &[built.blob]).map_err(|error| error.to_string())?;
     let place = |file: BlobKey| {
-        let patch = built.index.find(&file.to_string()).ok_or("a file is missing in its quilt")?;
+        let patch =
+            built.index.find(&file.to_string()).ok_or("a file is missing from its quilt")?;
         Ok::<_, String>(Certified { id: file, content: ContentId::Patch(patch.id(id)) })
     };
     let files = ids.into_iter().map(place).collect::<Result<_, _>>()?;

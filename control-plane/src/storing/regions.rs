@@ -164,7 +164,7 @@ impl Turn {
                 let with: Vec<BlobId> =
                     blobs.iter().filter(|blob| !without.contains(blob)).copied().collect();
                 let noting = || self.store().note_served(self.fence, name, &with);
-                self.surely("note regions", noting).await;
+                self.surely("record regions", noting).await;
                 lacking.failed.extend(without);
             }
             let there = preloads.lock().known_regions();
@@ -190,7 +190,7 @@ impl Turn {
             nodes.iter().filter(|node| !matches!(node.state, State::Lost) && node.applied >= head);
         let ready: BTreeSet<String> = ready.map(|node| node.who.region.to_string()).collect();
         for region in &ready {
-            self.surely("note regions", || self.store().note_served(self.fence, region, blobs))
+            self.surely("record regions", || self.store().note_served(self.fence, region, blobs))
                 .await;
         }
         self.finish(blobs, &ready, Lacking::default()).await
@@ -212,7 +212,7 @@ impl Turn {
             blobs.iter().filter(|blob| !lacking.has(blob)).copied().collect();
         if !everywhere.is_empty() {
             let noting = || self.store().note_served_everywhere(self.fence, &there, &everywhere);
-            self.surely("note regions", noting).await;
+            self.surely("record regions", noting).await;
         }
         lacking
     }

@@ -62,7 +62,7 @@ impl Turn {
         }
         let digest = self.surely("look", || self.store().digest_of(blob)).await;
         let Some((told, content)) = self.fetch_again(blob, digest).await else {
-            tracing::warn!(%blob, "a blob cannot be stored again: nobody gives its bytes");
+            tracing::warn!(%blob, "cannot renew a blob because no source returned its data");
             return;
         };
         let place = content.place();
@@ -84,7 +84,7 @@ impl Turn {
                     .await;
             }
             Err(failure) => {
-                tracing::warn!(%blob, problem = failure.problem, "a blob is not stored again yet");
+                tracing::warn!(%blob, problem = failure.problem, "blob renewal failed; will retry");
             }
         }
         if let Some(place) = place {
@@ -101,7 +101,7 @@ impl Turn {
             let can_wait = committees.has_storage_nodes()
                 && now_ms().saturating_add(STATUS_DEADLINE_MS) < expires_at_ms;
             if can_wait {
-                tracing::warn!(%blob, "storage nodes did not report the end of a linked blob; retrying in 30 minutes");
+                tracing::warn!(%blob, "storage nodes did not report the expiry epoch of a linked blob; retrying in 30 minutes");
             }
             return !can_wait;
         };

@@ -74,9 +74,9 @@ enum RemoteError {
     Tusky(#[from] TuskyError),
     #[error(transparent)]
     Spool(#[from] SpoolError),
-    #[error("it has other bytes than were sent")]
+    #[error("the stored data differs from the uploaded data")]
     Other(Verdict),
-    #[error("no vault wants them there any more")]
+    #[error("no vault uses this Tusky endpoint for the file any more")]
     Unwanted,
 }
 
@@ -91,8 +91,8 @@ const PAUSES_V2: [u64; 5] = [10, 30, 300, 1_800, 3_600];
 /// How long whoever needs what another file has found out just now lets that go on.
 const BUSY: Duration = Duration::from_secs(1);
 
-const UNSTORED: &str = "has it, and Walrus does not yet";
-const UNPROVED: &str = "has stored it, and nobody gives the quilt that it is in yet";
+const UNSTORED: &str = "received the file but has not stored it on Walrus yet";
+const UNPROVED: &str = "stored the file, but its quilt cannot be fetched for verification yet";
 
 impl Turn {
     /// Has an endpoint store bytes; if it has them, asks whether Walrus has them, too.
@@ -105,7 +105,7 @@ impl Turn {
         }
         let Some(account) = self.shared.tusky.get(&blob.backend) else {
             let backend = &blob.backend;
-            let problem = format!("there is no Tusky endpoint {backend:?} in the configuration");
+            let problem = format!("the Tusky endpoint {backend:?} is not in the configuration");
             let (next, asked) = (Next::Late, LEAST_TRIES);
             let failure = Failure { problem, next, needs_operator: true, asked };
             return self.put_off(&blob.id.blob(), &[&blob], &failure).await;
@@ -227,7 +227,7 @@ impl Turn {
         let verdict = match error {
             RemoteError::Tusky(error) => Verdict::of_tusky(&error),
             RemoteError::Spool(error) => {
-                tracing::error!(blob = %blob.id, error = &error as &dyn std::error::Error, "uploaded bytes cannot be read");
+                tracing::error!(blob = %blob.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                 Verdict::unread()
             }
             RemoteError::Other(verdict) => {
@@ -237,7 +237,7 @@ impl Turn {
             }
             RemoteError::Unwanted => {
                 // If a vault has them at all, it wants them elsewhere, which the next look finds.
-                let problem = "no vault wants it there any more".to_owned();
+                let problem = "no vault uses this Tusky endpoint for the file any more".to_owned();
                 let failure =
                     Failure { problem, next: Next::Soon, needs_operator: false, asked: 0 };
                 return self.put_off(&blob.id.blob(), &[blob], &failure).await;

@@ -75,15 +75,14 @@ impl Verdict {
         match error {
             E::Connect { .. } => match error.outage() {
                 Some(Outage::Broken) | None => {
-                    Self::paid("broken", "broke off the connection").passing()
+                    Self::paid("broken", "dropped the connection").passing()
                 }
                 Some(Outage::Private) => Self::later(
                     "private",
-                    "has an address inside of a private network; name it in the configuration, or set \
-                     health.allow_private",
+                    "has a private address; add it to the configuration file, or set health.allow_private",
                 ),
                 Some(Outage::Name | Outage::Connect | Outage::Tls) => {
-                    Self::later("unreachable", "cannot be reached").passing()
+                    Self::later("unreachable", "is unreachable").passing()
                 }
             },
             E::Identifier { .. } => Self::never("refused", error.to_string()),
@@ -94,26 +93,29 @@ impl Verdict {
                 Self::of(&E::TooLarge)
             }
             E::BadRequest { message, .. } => {
-                Self::never("refused", format!("refuses it: {}", words(message)))
+                Self::never("refused", format!("rejected the upload: {}", words(message)))
             }
             E::Token { reason } => {
-                Self::later("token", format!("refuses the token ({reason}); see storing.tokens"))
+                Self::later("token", format!("rejected the token ({reason}); check storing.tokens"))
             }
-            E::TokenExpired => {
-                Self::later("token", "says that the token has expired; do the clocks agree?")
-            }
-            E::TooLarge => Self::never(TOO_LARGE, "takes no file as large as this"),
-            E::TooManyRequests => Self::later(BUSY, "has too much to do").passing(),
-            E::Blocked => Self::never("blocked", "refuses it for legal reasons"),
-            E::InsufficientConfirmations => {
-                Self::paid("unconfirmed", "had too few storage nodes confirm it in time").passing()
-            }
+            E::TokenExpired => Self::later(
+                "token",
+                "rejected the token as expired; check that the clocks are in sync",
+            ),
+            E::TooLarge => Self::never(TOO_LARGE, "rejected the file as too large"),
+            E::TooManyRequests => Self::later(BUSY, "is overloaded").passing(),
+            E::Blocked => Self::never("blocked", "rejected the file for legal reasons"),
+            E::InsufficientConfirmations => Self::paid(
+                "unconfirmed",
+                "did not get enough confirmations from storage nodes in time",
+            )
+            .passing(),
             E::Internal { .. } => Self {
                 paid: Paid::Perhaps,
-                ..Self::later(NO_MONEY, "fails; its wallet may be empty")
+                ..Self::later(NO_MONEY, "failed to store the file; its wallet may be empty")
             },
             E::Unexpected { status } => {
-                let told = format!("answers {status}; is it a publisher?");
+                let told = format!("returned {status}; check that the URL points to a publisher");
                 // A proxy before it may have given up too early.
                 match status.is_server_error() {
                     true => Self::paid("unexpected", told).passing(),
@@ -121,14 +123,14 @@ impl Verdict {
                 }
             }
             E::MarkedInvalid { .. } => {
-                Self::never("refused", "says that the blob is marked invalid")
+                Self::never("refused", "reported that the blob is marked invalid")
             }
             E::Failed { phase, message } => {
                 let told = format!("failed to {}: {}", words(phase), words(message));
                 Self::paid("failed", told)
             }
             E::Answer { why } => {
-                Self::paid("unexpected", format!("gives an answer without sense: {why}"))
+                Self::paid("unexpected", format!("returned an invalid response: {why}"))
             }
         }
     }
@@ -139,63 +141,70 @@ impl Verdict {
         match error {
             E::Connect { .. } => match error.outage() {
                 Some(Outage::Broken) | None => {
-                    Self::later("broken", "broke off the connection").passing()
+                    Self::later("broken", "dropped the connection").passing()
                 }
-                Some(_) => Self::later("unreachable", "cannot be reached").passing(),
+                Some(_) => Self::later("unreachable", "is unreachable").passing(),
             },
             E::BadRequest { message } => {
-                Self::never("refused", format!("refuses it: {}", words(message)))
+                Self::never("refused", format!("rejected the upload: {}", words(message)))
             }
             E::Key { message } | E::Forbidden { message } => {
-                let told = format!("refuses the key, see storing.tokens: {}", words(message));
+                let told =
+                    format!("rejected the API key (check storing.tokens): {}", words(message));
                 Self::later("token", told)
             }
             E::Quota { message } => {
-                let told = format!("has no room left, or is not paid for: {}", words(message));
+                let told =
+                    format!("is out of storage quota or requires payment: {}", words(message));
                 Self::later(QUOTA, told)
             }
             E::Conflict { .. } | E::TooManyRequests { .. } => {
-                Self::later(BUSY, "has too much to do").passing()
+                Self::later(BUSY, "is overloaded").passing()
             }
-            E::TooLarge => Self::never(TOO_LARGE, "takes no file as large as this"),
-            E::Empty => Self::never("empty", "takes no empty file"),
+            E::TooLarge => Self::never(TOO_LARGE, "rejected the file as too large"),
+            E::Empty => Self::never("empty", "does not accept empty files"),
             E::Failing { status, .. } => {
-                Self::later("failing", format!("fails with {status}")).passing()
+                Self::later("failing", format!("failed with status {status}")).passing()
             }
-            E::NotFound => Self::later("unexpected", "answers 404; is it Tusky, in this dialect?"),
+            E::NotFound => {
+                Self::later("unexpected", "returned 404; check the Tusky URL and dialect")
+            }
             E::Unexpected { status } => Self::later(
                 "unexpected",
-                format!("answers {status}; is it Tusky, in this dialect?"),
+                format!("returned {status}; check the Tusky URL and dialect"),
             ),
             // What came of it is there, and the next try goes on behind that.
             E::Silent { waited } => Self { paid: Paid::Nothing, ..Self::silent(*waited) },
-            E::SessionLost => Self::later("lost", "has lost what was sent").passing(),
+            E::SessionLost => Self::later("lost", "lost the upload session").passing(),
             E::Answer { why } => {
-                Self::later("unexpected", format!("gives an answer without sense: {why}"))
+                Self::later("unexpected", format!("returned an invalid response: {why}"))
             }
         }
     }
 
     /// Of one that said nothing for so long.
     pub(super) fn silent(waited: Duration) -> Self {
-        Self::paid("silent", format!("did not answer within {} s", waited.as_secs())).passing()
+        Self::paid("silent", format!("did not respond within {} s", waited.as_secs())).passing()
     }
 
     /// Of one that stored another blob, by its own word.
     pub(super) fn other_blob(found: &BlobId, wanted: &BlobId) -> Self {
-        let told = format!("answered {found}, but the bytes that it was sent are {wanted}");
+        let told = format!("returned blob ID {found}, but the uploaded data has blob ID {wanted}");
         Self { paid: Paid::InVain, ..Self::later("other_blob", told) }
     }
 
     /// Of one that stored other bytes in a quilt, by those themselves.
     pub(super) fn other_file(found: &QuiltPatchId, wanted: &BlobId) -> Self {
-        let told = format!("stored {found}, which are other bytes than those of {wanted}");
+        let told = format!("stored {found}, whose data does not match blob ID {wanted}");
         Self { paid: Paid::InVain, ..Self::later("other_blob", told) }
     }
 
     /// The bytes could not be read where they are kept: the publisher has nothing to do with it.
     pub(super) fn unread() -> Self {
-        Self::later(UNREAD, "was sent only a part: the rest cannot be read where it is kept")
+        Self::later(
+            UNREAD,
+            "received only part of the file because the rest cannot be read from the spool",
+        )
     }
 }
 

@@ -131,7 +131,7 @@ impl Turn {
                 }
                 None => {
                     // As if it had been tried: it is given up some time.
-                    let problem = "nobody gives the quilt that it is in".to_owned();
+                    let problem = "no source returned the quilt that contains the file".to_owned();
                     let (next, asked) = (Next::Late, LEAST_TRIES);
                     let failure = Failure { problem, next, needs_operator: true, asked };
                     return self.put_off(quilt, &[&blob], &failure).await;
@@ -224,7 +224,7 @@ impl Turn {
 
     /// Leaves it at what Walrus has. A region may have forgotten that.
     pub(super) async fn let_last(&self, blob: &OpenBlob) {
-        self.surely("let last", || self.store().let_last(self.fence, blob)).await;
+        self.surely("keep existing copy", || self.store().let_last(self.fence, blob)).await;
         self.regions.submit(blob.quilt.unwrap_or(blob.id.blob()));
         self.forget(&[blob]).await;
     }
@@ -238,7 +238,7 @@ impl Turn {
         let age = Duration::from_millis(now.saturating_sub(oldest));
         let is_over = age >= config.give_up_after.duration() && attempts + asked >= LEAST_TRIES;
         if *next == Next::Never || (is_over && *next != Next::WithinBudget) {
-            tracing::warn!(%blob, problem, "upload given up");
+            tracing::warn!(%blob, problem, "upload failed permanently");
             return self.leave(blob, blobs, problem).await;
         }
         let pause = match next {
@@ -246,16 +246,16 @@ impl Turn {
             Next::Refused | Next::Late => pause(config.retry_after.duration() * COSTLY, attempts),
             Next::Soon | Next::Never => pause(config.retry_after.duration(), attempts),
         };
-        tracing::info!(%blob, problem, ?pause, "upload not stored yet");
+        tracing::info!(%blob, problem, ?pause, "upload not stored yet; will retry");
         let at = now.saturating_add(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
         let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
         if *next == Next::Refused {
             let refusing = || self.store().postpone_refused(self.fence, blob, &ids, problem, at);
-            return self.surely("put off", refusing).await;
+            return self.surely("postpone", refusing).await;
         }
         let postponing =
             || self.store().postpone_blobs(self.fence, &ids, problem, *needs_operator, at);
-        self.surely("put off", postponing).await;
+        self.surely("postpone", postponing).await;
     }
 
     /// Stops storing them. Their bytes are retained for a retry.
@@ -273,7 +273,7 @@ impl Turn {
         for blob in blobs.iter().filter(|blob| !needed.contains(&blob.spool)) {
             if let Err(error) = self.shared.spool.remove(&blob.spool).await {
                 // Whoever looks for what is left finds them.
-                tracing::warn!(blob = %blob.id, error = &error as &dyn std::error::Error, "stored bytes cannot be removed");
+                tracing::warn!(blob = %blob.id, error = &error as &dyn std::error::Error, "cannot delete a stored upload from the spool");
             }
         }
     }
@@ -287,7 +287,7 @@ fn pause(first: Duration, rounds: u32) -> Duration {
 
 fn report(blob: &BlobId, error: &LogError) {
     let error = error as &dyn std::error::Error;
-    tracing::warn!(%blob, error, "a certified blob cannot be noted; tried again");
+    tracing::warn!(%blob, error, "cannot record a certified blob; retrying");
 }
 
 #[cfg(test)]

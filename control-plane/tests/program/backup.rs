@@ -60,7 +60,7 @@ async fn streamed_backups_and_restores_work_repeatedly_and_leave_no_files() {
     fs::write(home.path().join(format!("{STORE}.sending")), "partial").unwrap();
     let backups = <[_; 2]>::from(tokio::join!(backup(&home), backup(&home)));
     let (code, stderr) = restore(&home, &backups[0]).await;
-    assert!(code == 1 && stderr.contains("another process serves"), "{stderr}");
+    assert!(code == 1 && stderr.contains("another process is using"), "{stderr}");
     stopped(child).await;
     assert_eq!(said(&home, &["create-key", "after"]).await.0, 0);
     for backup in &backups {

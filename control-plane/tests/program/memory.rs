@@ -58,7 +58,7 @@ impl Capped {
             .spawn()
             .unwrap();
         let mut log = Log::of(&mut child);
-        let logged = log.until("control plane serves").await;
+        let logged = log.until("control plane started").await;
         #[expect(clippy::disallowed_methods, reason = "the task ends with the process's log")]
         tokio::spawn(async move {
             while let Ok(Some(line)) = log.0.next_line().await {
@@ -154,7 +154,7 @@ async fn an_endless_form_is_rejected_while_it_arrives() {
     for (name, text, rejected, problem) in [
         ("tag", "x".repeat(8_000), "tags", "has 51 entries"),
         ("epochs", "1".to_owned(), "epochs", "too many entries"),
-        ("other", String::new(), "other", "is unknown"),
+        ("other", String::new(), "other", "is an unknown field"),
     ] {
         let chunk = Bytes::from(field(name, &text).repeat(100));
         let chunks = stream::iter([Bytes::from(field("vault", "a"))]).chain(stream::repeat(chunk));

@@ -24,7 +24,7 @@ async fn a_dump_that_was_brought_back_begins_a_higher_epoch() {
     let url = server.url("wcdn");
     assert_eq!(said(&home, &url, &["create-key", "ci"]).await.0, 0);
     let (code, _, told) = said(&home, &url, &["backup", "copy.db"]).await;
-    assert!(code == 1 && told.contains("copy it with pg_dump"), "{code} {told}");
+    assert!(code == 1 && told.contains("back it up with pg_dump"), "{code} {told}");
     let dump = server.write("dump", b"").unwrap();
     let file = dump.as_os_str();
     let [format, to, database] = ["--format=custom", "--file", "wcdn"].map(OsStr::new);
@@ -121,8 +121,8 @@ async fn a_control_plane_that_starts_before_its_database_waits_for_it() {
     server.stop();
     let mut child = program(home.path()).env("WCDN_STORE__URL", url).spawn().unwrap();
     let mut log = Log::of(&mut child);
-    log.until("waiting until it does").await;
+    log.until("waiting for it").await;
     server.listen(&[("fsync", "off")]).await.unwrap();
-    log.until("control plane serves").await;
+    log.until("control plane started").await;
     stopped(child).await;
 }

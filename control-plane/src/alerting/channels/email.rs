@@ -57,10 +57,10 @@ pub(crate) enum MailError {
     #[error(transparent)]
     Unresolved(#[from] Unresolved),
     #[error(
-        "{host} is not in the public internet; alerts.private_relay = true lets mail go by it all the same"
+        "the mail server {host} has a private address; set alerts.private_relay = true to allow it"
     )]
     Private { host: String },
-    #[error("{host} took longer than {} s", PATIENCE.as_secs())]
+    #[error("the mail server {host} timed out after {} s", PATIENCE.as_secs())]
     Silent { host: String },
     #[error("the mail server sent the unexpected reply code {code}")]
     UnexpectedReply { code: String },
@@ -113,11 +113,12 @@ impl Mail {
         let (encryption, port) = Encryption::read(read, &host)?;
         let to = addresses(read.needed("to")?);
         if to.is_empty() || to.len() > MAX_RECIPIENTS {
-            let problem = format!("must be 1 to {MAX_RECIPIENTS} addresses with commas between");
+            let problem =
+                format!("must be a comma-separated list of 1 to {MAX_RECIPIENTS} email addresses");
             read.wrong("to", problem);
         }
         let Some(from) = addresses(read.needed("from")?).pop() else {
-            read.wrong("from", "must be an address, such as wcdn@example.com");
+            read.wrong("from", "must be an email address, such as wcdn@example.com");
             return None;
         };
         let credentials = match (read.text("user"), read.text("password")) {
@@ -126,7 +127,7 @@ impl Mail {
             }
             (None, None) => None,
             _ => {
-                read.wrong("password", "and \"user\" go together");
+                read.wrong("password", "and \"user\" must be set together");
                 None
             }
         };
@@ -242,7 +243,10 @@ impl Encryption {
         let kind = read.text("tls").unwrap_or("starttls");
         if kind == "none" {
             if read.text("password").is_some() {
-                read.wrong("tls", "is none, and everybody on the way could read the password");
+                read.wrong(
+                    "tls",
+                    "is none, which would send the password unencrypted; use starttls or tls",
+                );
             }
             return Some((Self::None, 25));
         }
@@ -250,11 +254,11 @@ impl Encryption {
         if let Some(pem) = read.text("ca") {
             match Certificate::from_pem(pem.as_bytes()) {
                 Ok(authority) => tls = tls.add_root_certificate(authority),
-                Err(_) => read.wrong("ca", "is no certificate in PEM"),
+                Err(_) => read.wrong("ca", "is not a PEM certificate"),
             }
         }
         let Ok(tls) = tls.build() else {
-            read.wrong("ca", "cannot be used");
+            read.wrong("ca", "cannot be used as a CA certificate");
             return None;
         };
         match kind {

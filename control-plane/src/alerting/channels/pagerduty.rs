@@ -30,7 +30,10 @@ impl Service {
     pub(super) fn read(read: &mut Read<'_>) -> Option<Self> {
         let key = read.needed("routing_key")?;
         if key.len() != KEY || !key.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-            read.wrong("routing_key", "must be the 32 characters of an Events API v2 integration");
+            read.wrong(
+                "routing_key",
+                "must be the 32-character integration key of a PagerDuty Events API v2 integration",
+            );
         }
         let url = match read.text("url") {
             Some(_) => read.url("url")?,

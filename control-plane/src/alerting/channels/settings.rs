@@ -65,25 +65,31 @@ impl Settings {
             let Some((_, is_secret)) = known(kind).iter().find(|(known, _)| *known == name) else {
                 let names: Vec<&str> = known(kind).iter().map(|(name, _)| *name).collect();
                 let name: String = name.chars().take(60).collect();
-                let problem = format!("is not known here; there are {}", names.join(", "));
+                let problem = format!(
+                    "is not a setting of this channel type; valid settings are {}",
+                    names.join(", ")
+                );
                 problems.push(violation(&name, problem));
                 continue;
             };
             if value.len() > MAX_SETTING || value.contains('\0') {
-                problems.push(violation(&name, "is too long, or no text"));
+                problems.push(violation(&name, "is too long or contains a NUL character"));
             } else if !(*is_secret && value.ends_with(HIDDEN)) {
                 all.insert(name, value);
             } else if let Some(value) = before.and_then(|before| before.0.get(&name)) {
                 kept.push(name.clone());
                 all.insert(name, value.clone());
             } else {
-                problems.push(violation(&name, "is not known here: say all of it"));
+                problems.push(violation(&name, "is masked, but the channel has no stored value to keep; provide the full value"));
             }
         }
         let is_other =
             |name: &&str| before.is_some_and(|before| before.0.get(*name) != all.get(*name));
         if let Some(whither) = WHITHER.into_iter().find(is_other) {
-            let problem = format!("goes elsewhere, since {whither:?} is another one: say it again");
+            let problem = format!(
+                "must be provided again because {whither:?} changed, so the secret would go to a different \
+                destination"
+            );
             problems.extend(kept.iter().map(|name| violation(name, &problem)));
         }
         if problems.is_empty() { Ok(Self(all)) } else { Err(problems) }
@@ -132,7 +138,7 @@ impl<'a> Read<'a> {
     pub(super) fn new(kind: ChannelKind, settings: &'a Settings) -> Self {
         let problems = match kind {
             ChannelKind::Unspecified => {
-                let problem = "is missing: slack, discord, email, sms, pagerduty or webhook";
+                let problem = "is required; use slack, discord, email, sms, pagerduty or webhook";
                 vec![Violation { field: "channel.kind".to_owned(), problem: problem.to_owned() }]
             }
             _ => Vec::new(),
@@ -149,14 +155,14 @@ impl<'a> Read<'a> {
     pub(super) fn needed(&mut self, name: &str) -> Option<&'a str> {
         let value = self.text(name);
         if value.is_none() {
-            self.wrong(name, "is missing");
+            self.wrong(name, "is required");
         }
         value
     }
 
     pub(super) fn url(&mut self, name: &str) -> Option<Url> {
         let url = self.needed(name)?.parse::<Url>();
-        url.map_err(|error| self.wrong(name, format!("is no URL to post to: {error}"))).ok()
+        url.map_err(|error| self.wrong(name, format!("is not a valid URL: {error}"))).ok()
     }
 
     pub(super) fn wrong(&mut self, name: &str, problem: impl Into<String>) {

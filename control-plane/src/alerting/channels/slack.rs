@@ -25,7 +25,7 @@ pub(super) fn body(message: &Message) -> Value {
             blocks
                 .extend(all.iter().take(MAX_SECTIONS).map(|item| section(&item.text(), MAX_EACH)));
             if let Some(more @ 1..) = all.len().checked_sub(MAX_SECTIONS) {
-                let more = format!("and {more} more; `wcdn alerts` lists them");
+                let more = format!("and {more} more; run `wcdn alerts` to list them");
                 blocks.push(section(&more, MAX_EACH));
             }
         }

@@ -38,17 +38,23 @@ impl Gateway {
         let body = read.needed("body")?;
         let is_json = body.starts_with(['{', '[']);
         if !body.contains("{text}") {
-            read.wrong("body", "has no {text}, which is where the message goes");
+            read.wrong("body", "must contain {text}, the placeholder for the message");
         } else if is_json && serde_json::from_str::<Value>(&filled(body, true, "1", "a")).is_err() {
-            read.wrong("body", "is no JSON: put \"{to}\" and \"{text}\" between quotes");
+            read.wrong("body", "is not valid JSON; put \"{to}\" and \"{text}\" in quotes");
         }
         let headers = read.text("headers").map_or_else(|| Some(HeaderMap::new()), headers);
         if headers.is_none() {
-            read.wrong("headers", "must be lines like \"Authorization: Bearer …\"");
+            read.wrong(
+                "headers",
+                "must have one header per line, such as \"Authorization: Bearer …\"",
+            );
         }
         let to = to?;
         if to.is_empty() || to.len() > MAX_NUMBERS {
-            read.wrong("to", format!("must be 1 to {MAX_NUMBERS} numbers, such as +15550100"));
+            read.wrong(
+                "to",
+                format!("must be 1 to {MAX_NUMBERS} phone numbers, such as +15550100"),
+            );
         }
         let mut headers = headers?;
         let kind = if is_json { "application/json" } else { "application/x-www-form-urlencoded" };

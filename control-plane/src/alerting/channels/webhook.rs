@@ -24,7 +24,7 @@ impl Receiver {
                 Some(value)
             }
             Some(Err(_)) => {
-                read.wrong("authorization", "is no value of a header, such as \"Bearer …\"");
+                read.wrong("authorization", "must be a valid header value, such as \"Bearer …\"");
                 None
             }
         };

@@ -33,7 +33,7 @@ fn a_node_that_errs_for_half_a_minute_while_others_do_not_is_taken_out() {
     let nodes = region(&[(100, 0), (100, 50), (100, 1)]);
     let actions = actions(&nodes, 4);
     assert!(actions[..3].iter().all(Vec::is_empty), "{actions:?}");
-    let reason = "50 % errors, while others of its region have few".to_owned();
+    let reason = "error rate of 50%, far above the other edges in the region".to_owned();
     assert_eq!(actions[3], [Action::Cordon { node: "eu-1".parse().unwrap(), reason }]);
 }
 

@@ -76,7 +76,7 @@ async fn a_network_of_ones_own_has_no_list_and_plain_http_is_not_trusted() {
     assert!(matches!(plain, ListError::Plain));
     let private = local.fetch("https://127.0.0.1/operators.json").await.unwrap_err();
     let told = crate::origin::fault::with_causes(&private);
-    assert!(told.contains("127.0.0.1 is not in the public internet"), "{told}");
+    assert!(told.contains("127.0.0.1 is not a public internet host"), "{told}");
 }
 
 proptest! {

@@ -9,17 +9,17 @@ pub(crate) struct FileName(String);
 /// A text that cannot name a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum InvalidFileName {
-    #[error("is empty: name the file")]
+    #[error("must not be empty")]
     Empty,
-    #[error("has {length} bytes; the most is {MAX_LEN}")]
+    #[error("is {length} bytes long; the maximum is {MAX_LEN}")]
     TooLong { length: usize },
-    #[error("has a part of {length} bytes; the most between two \"/\" is {MAX_PART}")]
+    #[error("has a path segment of {length} bytes; the maximum is {MAX_PART}")]
     PartTooLong { length: usize },
-    #[error("has the part {part:?}, which URLs leave out")]
+    #[error("has the path segment {part:?}, which is not allowed because URLs cannot contain it")]
     Dots { part: String },
-    #[error("has an empty part: \"/\" at an end, or two of them")]
+    #[error("has an empty path segment; remove any leading, trailing or repeated \"/\"")]
     EmptyPart,
-    #[error("has the control character {character:?}")]
+    #[error("contains the control character {character:?}")]
     Control { character: char },
 }
 
@@ -102,10 +102,16 @@ mod tests {
     #[test]
     fn what_no_url_can_carry_is_refused_with_the_cause() {
         let told = |name: &str| FileName::parse(name).unwrap_err().to_string();
-        assert_eq!(told("a/../b"), "has the part \"..\", which URLs leave out");
-        assert_eq!(told("a\nb"), "has the control character '\\n'");
-        assert!(told("/a").contains("empty part") && told("a//b").contains("empty part"));
+        assert_eq!(
+            told("a/../b"),
+            "has the path segment \"..\", which is not allowed because URLs cannot contain it"
+        );
+        assert_eq!(told("a\nb"), "contains the control character '\\n'");
+        assert!(
+            told("/a").contains("empty path segment")
+                && told("a//b").contains("empty path segment")
+        );
         assert!(told(&"x".repeat(256)).contains("256 bytes"));
-        assert!(told("").contains("is empty"));
+        assert!(told("").contains("must not be empty"));
     }
 }

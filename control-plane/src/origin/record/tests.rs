@@ -90,7 +90,7 @@ fn one_that_dies_and_comes_back_is_told_of_each_time_with_why() {
     assert_eq!(rounds.states(), ["degraded", "unhealthy", "degraded", "healthy"]);
     let reasons: Vec<_> = rounds.changes.iter().map(|change| change.reason.as_str()).collect();
     assert_eq!(reasons[..2], ["why", "why"]);
-    assert_eq!(reasons[3], "answers as it should");
+    assert_eq!(reasons[3], "responding normally");
     assert_eq!((rounds.origin.probes.len(), rounds.origin.probed), (LAST, 38));
     assert_eq!(rounds.origin.success_percent(), Some(100));
     assert_eq!(rounds.origin.p50(), Some(Duration::from_millis(90)));

@@ -63,14 +63,17 @@ fn one_that_is_slow_stays_usable() {
     assert_eq!(value(&rounds(20, 5_000, None)), 60);
     assert!((75..90).contains(&value(&rounds(20, 1_000, None))));
     let told = known(&rounds(20, 3_000, None), &[]).score();
-    assert_eq!(told.reason, "takes 3.0 s to answer");
+    assert_eq!(told.reason, "takes 3.0 s to respond");
 }
 
 #[test]
 fn a_lie_weighs_most() {
     let probes = rounds(20, 90, None);
     let lied = Known { lies: 1.0, ..known(&probes, &[]) }.score();
-    assert_eq!((lied.value, lied.reason.as_str()), (10, "sent bytes that are not the blob"));
+    assert_eq!(
+        (lied.value, lied.reason.as_str()),
+        (10, "returned data that does not match the blob ID")
+    );
     let dead = value(&[rounds(2, 90, Some(FaultKind::Connect)), rounds(20, 90, None)].concat());
     assert!(lied.value < dead);
 }
@@ -109,7 +112,7 @@ fn the_reason_is_the_failure_that_lasts() {
     assert_eq!(known(&probes, &[]).score().reason, "its certificate expired");
     probes.swap(0, 1);
     let mended = known(&probes, &[]).score().reason;
-    assert_eq!(mended, "answers again; before: its certificate expired");
+    assert_eq!(mended, "responding again; last failure: its certificate expired");
     let unknown = probe(0, 1, Some(FaultKind::Unknown));
     assert_eq!(known(&[unknown], &[]).score().reason, "");
 }

@@ -56,7 +56,7 @@ impl Store {
     ) -> Result<(), StoreError> {
         let mut tx = begin(self, turn).await?;
         let gives_reason = !cordon.reason.is_empty();
-        let reason = if gives_reason { cordon.reason.as_str() } else { "by hand" };
+        let reason = if gives_reason { cordon.reason.as_str() } else { "manual" };
         let done = sqlx::query(
             "INSERT INTO cordons (node, cause, reason, created_by, created_at_ms) \
              VALUES ($1, $2, $3, $4, $5) ON CONFLICT (node) DO UPDATE SET cause = excluded.cause, \

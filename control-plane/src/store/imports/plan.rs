@@ -20,7 +20,7 @@ use crate::{
 
 /// What is told of a file whose name somebody else has taken.
 const TAKEN: &str =
-    "another file has its name here; rename that one, or give the vaults of the account a prefix";
+    "a file with this name already exists; rename it, or import with --vault-prefix";
 
 /// What is stored of a file that is under way: it is still to come.
 const UNDER_WAY: i64 = 0;

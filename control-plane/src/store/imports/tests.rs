@@ -183,7 +183,7 @@ async fn a_name_that_is_taken_here_stays_what_it_is(on: Backend) {
     let list = scene.store.import_files(&import.id, Some(ImportOutcome::Failed), "", 9).await;
     let list = list.unwrap();
     assert_eq!(list.len(), 2);
-    assert!(list.iter().all(|file| file.problem.contains("another file")), "{list:?}");
+    assert!(list.iter().all(|file| file.problem.contains("name already exists")), "{list:?}");
 }
 
 async fn whoever_begins_a_second_import_gets_the_one_that_goes_on(on: Backend) {

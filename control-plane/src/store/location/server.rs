@@ -68,7 +68,7 @@ impl Server {
             match timeout(self.acquire_timeout, self.try_host(host)).await {
                 Ok(Ok(connection)) => {
                     if host != present {
-                        tracing::warn!(host = self.host(host), "the store has another primary");
+                        tracing::warn!(host = self.host(host), "the database primary changed");
                         self.primary.send_replace((host, Instant::now()));
                     }
                     return Ok(connection);
@@ -183,7 +183,7 @@ async fn begin(connection: &mut AnyConnection) -> Result<(), sqlx::Error> {
             .fetch_one(&mut *connection)
             .await?;
     if standby != 0 {
-        return Err(sqlx::Error::Configuration("it is a standby, which cannot be written".into()));
+        return Err(sqlx::Error::Configuration("the server is a read-only standby".into()));
     }
     connection.execute(Server::DURABLE).await.map(drop)
 }

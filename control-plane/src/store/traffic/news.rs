@@ -19,7 +19,7 @@ use crate::{
 /// What is added to the figures in one transaction.
 const TAKEN: i64 = 1_000;
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "news of figures" };
+const DAMAGED: StoreError = StoreError::Damaged { what: "analytics update" };
 
 /// What somebody did.
 struct News {

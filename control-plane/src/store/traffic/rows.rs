@@ -18,7 +18,7 @@ use crate::{
     },
 };
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "figures" };
+const DAMAGED: StoreError = StoreError::Damaged { what: "analytics" };
 
 /// What is to be added, each where it belongs.
 #[derive(Debug, Default)]

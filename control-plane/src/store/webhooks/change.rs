@@ -24,7 +24,7 @@ pub(crate) struct WebhookChange {
 }
 
 /// What is said of webhooks whose key has ended.
-const ENDED: &str = "the key that made it has ended, or was rotated without grace";
+const ENDED: &str = "the API key that created this webhook expired, was revoked, or was rotated without a grace period";
 
 /// Disables a webhook that cannot go on. Those who may hear of it are told.
 pub(super) async fn disable(tx: &mut Tx, id: &WebhookId, reason: &str) -> Result<(), StoreError> {

@@ -297,7 +297,7 @@ impl Store {
         }
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        let reason = format!("more than {most} messages wait for it");
+        let reason = format!("more than {most} deliveries are pending");
         for (id, _) in &full {
             disable(&mut tx, &id.parse().map_err(|()| DAMAGED)?, &reason).await?;
         }

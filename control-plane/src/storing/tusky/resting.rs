@@ -107,7 +107,7 @@ impl Turn {
             let pause = u64::try_from((until - now).as_millis()).unwrap_or(u64::MAX);
             let at = now_ms.saturating_add(pause);
             let postponing = || self.store().postpone_blobs(self.fence, &ids, &why, false, at);
-            self.surely("put off", postponing).await;
+            self.surely("postpone", postponing).await;
         }
         others
     }
@@ -130,7 +130,7 @@ mod tests {
             }
             let rest = rests.of("tusky", now).unwrap();
             assert_eq!(rest.until - now, Duration::from_secs(seconds));
-            assert_eq!(rest.why, "tusky did not answer within 10 s");
+            assert_eq!(rest.why, "tusky did not respond within 10 s");
             now = rest.until;
             assert!(rests.of("tusky", now).is_none());
         }

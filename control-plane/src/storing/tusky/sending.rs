@@ -19,7 +19,7 @@ use crate::{
 /// Pages of vaults that are looked through.
 const MAX_PAGES: usize = 100;
 
-const SOUGHT: &str = "is asked for the vault by another file";
+const SOUGHT: &str = "is looking up the vault for another upload";
 
 impl Turn {
     /// Sends what an endpoint does not have of bytes, all of them if none were `begun` there.
