@@ -1,6 +1,6 @@
-//! What a person sees once everything runs: where it is, and what to try.
+//! The startup banner: addresses of the running system and commands to try.
 
-use std::fmt::Write as _;
+use std::path::Path;
 
 use crate::{
     Cluster, ProcessCluster,
@@ -11,7 +11,9 @@ use crate::{
     tusky::{KEY_V1, KEY_V2},
 };
 
-/// What the table is made of.
+const STOP_HINT: &str = "Ctrl-C drains connections and stops WCDN.";
+
+/// The addresses and keys that the banner shows.
 #[derive(Debug)]
 pub struct Banner<'a> {
     /// What it all stands on.
@@ -36,6 +38,13 @@ struct ControlPlane<'a> {
     admin: String,
     key: &'a str,
     run: Option<&'a Run>,
+}
+
+impl ControlPlane<'_> {
+    /// Returns a dashboard link that signs in with `key`.
+    fn dashboard_url(&self, key: &str) -> String {
+        format!("http://{}/#key={}", self.http, encoded(key))
+    }
 }
 
 impl<'a> Banner<'a> {
@@ -92,27 +101,94 @@ impl<'a> Banner<'a> {
         let file = self.infrastructure.home.read_only_key();
         match read_only_key::keep(&control_plane.grpc, control_plane.key, &file).await {
             Ok(key) => self.read_only_key = Some(key),
-            Err(error) => tracing::warn!(%error, "there is no API key that may look only"),
+            Err(error) => tracing::warn!(%error, "cannot create a read-only API key"),
         }
         self
     }
 
-    /// The table of URLs, and commands that work when pasted.
+    /// Returns the startup summary: the dashboard link, the main addresses and the first commands to run. It has at most 25
+    /// lines for any topology. Scripts read the `API key` row and wait for `Ctrl-C drains`.
     pub fn text(&self, seeded: Option<&Seeded>) -> String {
-        let mut text = String::from("\n");
-        for (what, where_to, note) in self.rows() {
-            let row = format!("  {what:<16} {where_to:<28} {note}");
-            text.push_str(row.trim_end());
+        let hint = "For all addresses, process IDs and more examples, run with --verbose (make run ARGS=--verbose).";
+        format!("{}\n  {hint}\n  {STOP_HINT}", self.summary(seeded))
+    }
+
+    /// Returns the startup summary followed by every address and more example commands.
+    pub fn verbose_text(&self, seeded: Option<&Seeded>) -> String {
+        let mut text = self.summary(seeded);
+        text.push_str("\n  All addresses:\n");
+        for (name, address, note) in self.rows() {
+            text.push_str(format!("  {name:<16} {address:<28} {note}").trim_end());
             text.push('\n');
         }
-        for (what, command) in self.commands(seeded) {
-            write!(text, "\n  {what}\n    {command}\n").expect("writing to a string succeeds");
+        for (purpose, command) in self.commands(seeded) {
+            text.push_str(&section(purpose, &[command]));
         }
-        for (what, url) in self.signed_in() {
-            write!(text, "\n  {what}\n    {url}\n").expect("writing to a string succeeds");
+        format!("{text}\n  {STOP_HINT}")
+    }
+
+    fn summary(&self, seeded: Option<&Seeded>) -> String {
+        let rows =
+            self.summary_rows().into_iter().map(|(name, value)| format!("  {name:<16} {value}\n"));
+        let mut text: String = rows.collect();
+        let Some(edge) = self.edges.first() else { return text };
+        if let Some(control_plane) = self.control_planes.first() {
+            let cli = crate::process::find("wcdn").ok();
+            let directory = cli.as_deref().and_then(Path::parent);
+            let mut steps: Vec<_> = directory
+                .iter()
+                .map(|path| format!("export PATH=\"{}:$PATH\"", path.display()))
+                .collect();
+            steps.push(format!("wcdn login '{}'", control_plane.dashboard_url(control_plane.key)));
+            // A public network has no publisher to upload through.
+            let purpose = if self.infrastructure.standin().is_some() {
+                steps.extend([
+                    "wcdn vaults create demo".to_owned(),
+                    "wcdn upload README.md --vault demo --wait".to_owned(),
+                    format!("curl {}/cdn/n/demo/README.md", edge.url),
+                ]);
+                "In another terminal, log in, create a vault, upload a file and fetch it"
+            } else {
+                "In another terminal, log in with the CLI"
+            };
+            text.push_str(&section(purpose, &steps));
         }
-        text.push_str("\n  Ctrl-C drains and stops.\n");
-        text
+        let fetch = format!("curl -i {}/cdn/{}", edge.url, sample_blob(seeded));
+        text + &section("Fetch a sample blob (X-Cache is MISS the first time, then HIT)", &[fetch])
+    }
+
+    fn summary_rows(&self) -> Vec<(&str, String)> {
+        let mut rows = Vec::new();
+        if let Some(first) = self.control_planes.first() {
+            rows.push(("Dashboard", first.dashboard_url(first.key)));
+            rows.extend(
+                self.read_only_key.iter().map(|key| ("Read-only view", first.dashboard_url(key))),
+            );
+            rows.push(("API key", first.key.to_owned()));
+            rows.push(("REST API docs", format!("http://{}/docs/", first.http)));
+            rows.push(("gRPC API", self.grpc_endpoints()));
+        }
+        for edges in self.edges.chunk_by(|a, b| a.region == b.region) {
+            let urls: Vec<_> = edges.iter().map(|edge| edge.url).collect();
+            rows.push((edges[0].region, urls.join("  ")));
+        }
+        if let Some(standin) = self.infrastructure.standin() {
+            rows.push(("Publisher", format!("{} (Walrus simulator)", standin.publisher_url)));
+        }
+        rows.extend(
+            self.infrastructure.postgres().map(|postgres| ("PostgreSQL", postgres.url("wcdn"))),
+        );
+        if self.edges.iter().any(|edge| edge.run.is_some()) {
+            let directory = self.infrastructure.home.path.join("processes");
+            rows.push(("Configs and logs", directory.display().to_string()));
+        }
+        rows
+    }
+
+    fn grpc_endpoints(&self) -> String {
+        let endpoints: Vec<_> =
+            self.control_planes.iter().map(|control_plane| control_plane.grpc.as_str()).collect();
+        endpoints.join(",")
     }
 
     fn rows(&self) -> Vec<(String, String, String)> {
@@ -127,64 +203,48 @@ impl<'a> Banner<'a> {
         for (n, control_plane) in self.control_planes.iter().enumerate() {
             let name =
                 if n == 0 { "control plane".into() } else { format!("control plane {}", n + 1) };
-            let note = format!("dashboard; REST at /docs{}", process(control_plane.run));
+            let note = format!("dashboard and REST API{}", process(control_plane.run));
             row(&name, format!("http://{}", control_plane.http), note);
-            row("", format!("http://{}", control_plane.grpc), "gRPC, with reflection".into());
+            row("", format!("http://{}", control_plane.grpc), "gRPC API, with reflection".into());
             row(
                 "",
                 format!("http://{}", control_plane.admin),
-                "its /livez /readyz /metrics".into(),
+                "admin: /livez, /readyz, /metrics".into(),
             );
-        }
-        if let Some(control_plane) = self.control_planes.first() {
-            row("API key", control_plane.key.to_owned(), String::new());
-        }
-        if let Some(postgres) = self.infrastructure.postgres() {
-            row("postgres", postgres.url("wcdn"), "what the control planes share".into());
         }
         for own in self.infrastructure.redis() {
             row("redis", own.server.url(), redis(own.region.as_str(), &own.server));
         }
         if self.infrastructure.redis().is_empty() {
-            let note = "install redis-server for a tier that a region shares";
+            let note = "install redis-server to enable the regional cache";
             row("redis", "none".into(), note.into());
         }
         if let Some(standin) = self.infrastructure.standin() {
             let publisher = standin.publisher_url.to_string();
-            row("publisher", publisher, "stand-in Walrus: PUT /v1/blobs".into());
+            row("publisher", publisher, "Walrus simulator: PUT /v1/blobs".into());
             for (n, url) in standin.aggregator_urls.iter().enumerate() {
-                let note = "faults: PUT /_faults, counts: GET /_stats";
+                let note = "Walrus simulator: PUT /_faults, GET /_stats";
                 row(&format!("aggregator {}", n + 1), url.to_string(), note.into());
             }
             for (n, url) in standin.storage_node_urls.iter().enumerate() {
-                let note = "hashes of blobs; faults and counts, too";
+                let note = "Walrus simulator: PUT /_faults, GET /_stats";
                 row(&format!("storage node {}", n + 1), url.to_string(), note.into());
             }
-            let note = "stand-in Sui: who the storage nodes are, by gRPC";
+            let note = "Sui simulator: lists the storage nodes over gRPC";
             row("full node", standin.full_node_url.to_string(), note.into());
         }
         if let Some(tusky) = self.infrastructure.tusky() {
-            let note = format!("stand-in; files at {}; Api-Key: {KEY_V1}", tusky.v1.cdn);
+            let note = format!("simulator; files at {}; Api-Key: {KEY_V1}", tusky.v1.cdn);
             row("Tusky v1", tusky.v1.api.to_string(), note);
-            row("Tusky v2", tusky.v2.api.to_string(), format!("stand-in; Api-Key: {KEY_V2}"));
+            row("Tusky v2", tusky.v2.api.to_string(), format!("simulator; Api-Key: {KEY_V2}"));
         }
         if let Some(ipfs) = self.infrastructure.ipfs() {
             for (n, url) in ipfs.urls.iter().enumerate() {
-                let note = "stand-in IPFS: PUT /_add, faults and counts, too";
+                let note = "IPFS simulator: PUT /_add, PUT /_faults, GET /_stats";
                 row(&format!("gateway {}", n + 1), url.to_string(), note.into());
             }
         }
         rows
-    }
-
-    /// Addresses of the dashboard that sign in whoever opens them. They come last, where a terminal shows them.
-    fn signed_in(&self) -> Vec<(&'static str, String)> {
-        let Some(control_plane) = self.control_planes.first() else { return Vec::new() };
-        let url = |key: &str| format!("http://{}/#key={}", control_plane.http, encoded(key));
-        let all = ("the dashboard, signed in: open it in a browser", url(control_plane.key));
-        let look = self.read_only_key.as_deref();
-        let look = look.map(|key| ("the same for a look only: it changes nothing", url(key)));
-        [Some(all), look].into_iter().flatten().collect()
     }
 
     /// What each command shows, and the command: apart, for not every shell takes comments.
@@ -192,48 +252,43 @@ impl<'a> Banner<'a> {
         let (Some(first), Some(last)) = (self.edges.first(), self.edges.last()) else {
             return Vec::new();
         };
-        let id = match seeded {
-            Some(seeded) => seeded.blob.to_string(),
-            None => wcdn_walrus::KNOWN_LIVE_BLOB.to_owned(),
-        };
+        let id = sample_blob(seeded);
         let blob = format!("{}/cdn/{id}", first.url);
         let mut commands = vec![
+            ("Fetch the sample blob from another region", format!("curl -i {}/cdn/{id}", last.url)),
             (
-                "a blob: X-Cache says MISS, and HIT from the second time on",
-                format!("curl -i {blob}"),
+                "Send a conditional request (returns 304)",
+                format!("curl -i -H 'If-None-Match: \"{id}\"' {blob}"),
             ),
-            ("the same from another region", format!("curl -i {}/cdn/{id}", last.url)),
-            ("304 for whoever has it", format!("curl -i -H 'If-None-Match: \"{id}\"' {blob}")),
-            ("its last 100 bytes", format!("curl -r -100 {blob}")),
+            ("Fetch the last 100 bytes", format!("curl -r -100 {blob}")),
         ];
         if let (Some(seeded), Some(standin)) = (seeded, self.infrastructure.standin()) {
             let Seeded { quilt, file, .. } = seeded;
             let publisher = &standin.publisher_url;
             commands.extend([
-                ("a file of a quilt", format!("curl {}/cdn/{quilt}/{file}", first.url)),
-                ("the files of a quilt", format!("curl {}/v1/quilts/{quilt}/patches", first.url)),
-                ("store one", format!("curl -X PUT --data-binary @README.md {publisher}/v1/blobs")),
-                ("what an edge counts", format!("curl {}/metrics", first.admin_url)),
+                ("Fetch a file from a quilt", format!("curl {}/cdn/{quilt}/{file}", first.url)),
+                (
+                    "List the files in a quilt",
+                    format!("curl {}/v1/quilts/{quilt}/patches", first.url),
+                ),
+                (
+                    "Store a blob directly through the publisher",
+                    format!("curl -X PUT --data-binary @README.md {publisher}/v1/blobs"),
+                ),
+                ("Show an edge's Prometheus metrics", format!("curl {}/metrics", first.admin_url)),
             ]);
         }
         if let Some(ipfs) = self.infrastructure.ipfs() {
             let site = format!("{}/ipfs/{}/", first.url, ipfs.sample.folder);
-            commands
-                .push(("a website from IPFS: open it in a browser, too", format!("curl {site}")));
+            commands.push(("Fetch a sample website from IPFS", format!("curl {site}")));
         }
         if let Some(control_plane) = self.control_planes.first() {
-            let all: Vec<&str> = self
-                .control_planes
-                .iter()
-                .map(|control_plane| control_plane.grpc.as_str())
-                .collect();
-            let (all, key) = (all.join(","), control_plane.key);
-            let wcdn = format!("WCDN_ENDPOINT={all} WCDN_API_KEY={key} target/release/wcdn");
+            let key = control_plane.key;
             commands.extend([
-                ("remove it from every edge, with a receipt", format!("{wcdn} purge {id} --wait")),
-                ("every edge, and how far it has followed", format!("{wcdn} nodes")),
+                ("Purge the sample blob from every edge", format!("wcdn purge {id} --wait")),
+                ("List the edges and their status", format!("wcdn nodes")),
                 (
-                    "the same by REST",
+                    "List the edges with the REST API",
                     format!(
                         "curl -H 'X-API-Key: {key}' http://{}/api/v1/nodes",
                         control_plane.http
@@ -243,12 +298,20 @@ impl<'a> Banner<'a> {
         }
         if let Some(run) = last.run {
             commands.extend([
-                ("kill the last edge", format!("kill -9 {}", run.pid)),
-                ("and start it again, here or in another terminal", run.command.clone()),
+                ("Kill the last edge", format!("kill -9 {}", run.pid)),
+                ("Restart that edge", run.command.clone()),
             ]);
         }
         commands
     }
+}
+
+fn section(purpose: &str, commands: &[String]) -> String {
+    format!("\n  {purpose}:\n    {}\n", commands.join("\n    "))
+}
+
+fn sample_blob(seeded: Option<&Seeded>) -> String {
+    seeded.map_or_else(|| wcdn_walrus::KNOWN_LIVE_BLOB.to_owned(), |seeded| seeded.blob.to_string())
 }
 
 /// A key as it can stand in an address: people may have made up their own.
@@ -262,16 +325,60 @@ fn encoded(key: &str) -> String {
 }
 
 fn process(run: Option<&Run>) -> String {
-    run.map_or_else(String::new, |run| format!(", process {}", run.pid))
+    run.map_or_else(String::new, |run| format!(", PID {}", run.pid))
 }
 
 fn redis(region: &str, server: &RedisServer) -> String {
-    format!("of {region}, process {}", server.pid())
+    format!("{region}, PID {}", server.pid())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Topology;
+
+    #[tokio::test]
+    async fn the_largest_banner_fits_25_lines_and_starts_with_the_dashboard() {
+        let cluster = Cluster::start_infrastructure(&Topology::for_tests()).await.unwrap();
+        let run = Run { pid: 4242, command: "wcdn-node".to_owned() };
+        let run = Some(&run);
+        let regions = ["us-west", "eu-west", "asia-pacific"].map(|region| [region; 5]);
+        let edge =
+            |region| Edge { region, url: "http://edge", admin_url: "http://edge-admin", run };
+        let control_plane = |n| ControlPlane {
+            grpc: format!("grpc-{n}"),
+            http: format!("http-{n}"),
+            admin: format!("admin-{n}"),
+            key: "wcdn_key",
+            run,
+        };
+        let banner = Banner {
+            infrastructure: &cluster,
+            edges: regions.into_iter().flatten().map(edge).collect(),
+            control_planes: (0..5).map(control_plane).collect(),
+            read_only_key: Some("wcdn_reader".to_owned()),
+        };
+
+        let (text, verbose) = (banner.text(None), banner.verbose_text(None));
+        // Leaves room for the PostgreSQL row, and for the PATH line where the CLI is not built.
+        assert!(
+            text.lines().filter(|line| !line.contains("export PATH")).count() <= 25 - 2,
+            "{text}"
+        );
+        let steps =
+            ["wcdn login 'http://http-0/#key=wcdn_key'", "wcdn vaults create", "wcdn upload"];
+        assert!(steps.map(|step| text.find(step).unwrap()).is_sorted(), "{text}");
+        for text in [&text, &verbose] {
+            assert!(text.starts_with("  Dashboard        http://http-0/#key=wcdn_key\n"), "{text}");
+            let keys: Vec<_> = text.lines().filter(|line| line.starts_with("  API key")).collect();
+            assert_eq!(keys, ["  API key          wcdn_key"]);
+            assert!(text.lines().last().unwrap().contains("Ctrl-C drains"), "{text}");
+        }
+        for detail in ["http://edge-admin", "admin-4", "aggregator 3", "PID 4242"] {
+            assert!(verbose.contains(detail), "{detail} is missing in {verbose}");
+        }
+        cluster.stop().await;
+    }
 
     #[test]
     fn a_key_that_somebody_made_up_can_stand_in_an_address() {

@@ -254,10 +254,10 @@ impl Home {
     fn of(topology: &Topology) -> anyhow::Result<Self> {
         if let Some(data) = &topology.data {
             std::fs::create_dir_all(data)
-                .with_context(|| format!("cannot make {}", data.display()))?;
+                .with_context(|| format!("cannot create {}", data.display()))?;
             return Ok(Self { path: std::path::absolute(data)?, _temporary: None });
         }
-        let temporary = tempfile::tempdir().context("cannot make a temporary folder")?;
+        let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
         Ok(Self { path: temporary.path().to_owned(), _temporary: Some(temporary) })
     }
 

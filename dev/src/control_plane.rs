@@ -136,7 +136,7 @@ impl Files {
     pub(crate) fn prepare(&self, config: &mut Config) -> anyhow::Result<String> {
         for folder in [&self.home, &self.first] {
             std::fs::create_dir_all(folder)
-                .with_context(|| format!("cannot make {}", folder.display()))?;
+                .with_context(|| format!("cannot create {}", folder.display()))?;
         }
         let key_file = self.first.join("api.key");
         let key = api_key(&key_file, self.key.as_deref())?;

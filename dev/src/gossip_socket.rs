@@ -60,5 +60,7 @@ pub(crate) fn reserve(port: u16) -> Option<TcpSocket> {
 }
 
 fn taken(protocol: &str, port: u16) -> String {
-    format!("cannot listen on 127.0.0.1:{port} ({protocol}); is `make run` running twice?")
+    format!(
+        "cannot listen on 127.0.0.1:{port} ({protocol}); is another wcdn-dev (`make run`) already running?"
+    )
 }

@@ -15,50 +15,76 @@ use wcdn_proto::Span;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Runs all of WCDN: three regions, a control plane, and a stand-in Walrus unless a public network is
-/// asked for.
+const AFTER_HELP: &str = "\
+Ports (on 127.0.0.1):
+  4500, 4501, 4600   Control plane: dashboard and REST API, gRPC API, admin
+  4510, 4520, 4530   First edge in us-west, eu-west and asia-pacific; add 2 for each further
+                     edge, and 1 for an edge's admin port
+  4580-4582          Tusky simulator
+  4583-4585          IPFS gateway simulator
+  4590-4597          Walrus simulator: publisher, 3 aggregators, 3 storage nodes, Sui full node
+  4610, 4620, 4630   Redis for each region, if redis-server is installed
+
+Examples:
+  wcdn-dev                                  Start with temporary data
+  wcdn-dev --data ./data --verbose          Keep data across restarts and print every address
+  wcdn-dev --data ./data --processes        Run edges and control planes as separate processes
+  make run ARGS=\"--edges-per-region 3\"      Pass options from a source checkout";
+
+const CONFIG_HELP: &str = "TOML file with edge settings to apply to every edge, in the format of \
+    node/config.example.toml. Optional. It does not configure the control plane, and wcdn-dev \
+    sets each edge's ID, region and ports itself";
+
+/// Run a complete WCDN network on this machine: edges in three regions, a control plane and a
+/// Walrus simulator.
 #[derive(Debug, Parser)]
-#[command(name = "wcdn-dev")]
+#[command(name = "wcdn-dev", after_help = AFTER_HELP)]
+#[command(mut_arg("config", |arg| arg.help(CONFIG_HELP).long_help(None)))]
+#[command(mut_arg("log", |arg| arg.default_value("warn")))]
 struct Args {
     #[command(flatten)]
     common: Common,
-    /// The Walrus behind the edges: local, testnet or mainnet.
+    /// Walrus network to fetch blobs from: local (the simulator), testnet or mainnet.
     #[arg(long, env = "WCDN_NETWORK", default_value = "local")]
     network: WalrusNetwork,
-    /// Edges in each region.
+    /// Number of edges in each region, from 1 to 5.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=5))]
     edges_per_region: u16,
-    /// Control planes; several share a PostgreSQL database, which must be installed.
+    /// Number of control planes, from 1 to 5. More than one requires PostgreSQL to be installed.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=5))]
     control_planes: u16,
-    /// Run each edge and each control plane in a process of its own, so that one can be killed and
-    /// started again. Their configurations and logs lie in the folder `processes` of --data. What you
-    /// start again is yours to stop.
+    /// Run each edge and control plane as a separate process, so that you can kill and restart them.
+    /// Requires --data; configuration files, logs and PID files are written to DIR/processes. wcdn-dev
+    /// does not stop processes that you restart yourself.
     #[arg(long, requires = "data")]
     processes: bool,
-    /// Keep blobs, the control plane's store and all keys in this folder; without it they are gone at
-    /// the end.
+    /// Directory in which to keep blobs, the database and keys across restarts. By default, all data is
+    /// deleted on exit.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// How long the stand-in answers 404 for a blob just stored, as real aggregators may.
+    /// How long the Walrus simulator returns 404 for a newly stored blob, as real aggregators can.
     #[arg(long, value_name = "TIME", default_value = "0s")]
     visible_after: Span,
-    /// Give the stand-in for Tusky an account of so many files, to be imported.
+    /// Number of sample files to create in the Tusky simulator, for testing imports.
     #[arg(long, value_name = "N", default_value_t = 0)]
     tusky_files: usize,
-    /// The API key of the control plane; one is made if there is none.
+    /// Print every address, process IDs and more example commands at startup.
+    #[arg(short, long)]
+    verbose: bool,
+    /// API key for the control plane. By default, one is generated.
     #[arg(env = "WCDN_DEV_KEY", hide_env_values = true, long = "dev-key", hide = true)]
     dev_key: Option<String>,
     #[command(subcommand)]
     part: Option<Part>,
 }
 
-/// What is run if not all.
+/// A component to run on its own.
 #[derive(Debug, Subcommand)]
 enum Part {
-    /// Run the stand-in Walrus alone: for edges elsewhere to fill from.
+    /// Run only the Walrus simulator, as an origin for edges that run elsewhere.
+    #[command(after_help = "Examples:\n  wcdn-dev --data ./data walrus --address 0.0.0.0")]
     Walrus {
-        /// Listen here: the publisher on port 4590, aggregators on those above.
+        /// IP address to listen on. The publisher uses port 4590 and the aggregators use 4591 to 4593.
         #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
         address: IpAddr,
     },
@@ -103,7 +129,7 @@ fn main() -> ExitCode {
         }
         if let Some(Part::Walrus { address }) = args.part {
             let standin = walrus::start(&topology, address, shutdown).await?;
-            tracing::info!(publisher = %standin.publisher_url, "stand-in Walrus serves");
+            println!("Walrus simulator started; the publisher is at {}", standin.publisher_url);
             standin.join().await;
             return Ok(());
         }
@@ -117,7 +143,7 @@ fn main() -> ExitCode {
                 return Ok(());
             };
             let cluster = started?;
-            welcome(Banner::of_processes(&cluster), cluster.infrastructure()).await?;
+            welcome(Banner::of_processes(&cluster), cluster.infrastructure(), args.verbose).await?;
             shutdown.cancelled().await;
             cluster.stop().await;
         } else {
@@ -126,7 +152,7 @@ fn main() -> ExitCode {
                 return Ok(());
             };
             let cluster = started?;
-            welcome(Banner::of(&cluster), &cluster).await?;
+            welcome(Banner::of(&cluster), &cluster, args.verbose).await?;
             shutdown.cancelled().await;
             cluster.stop().await;
         }
@@ -135,11 +161,16 @@ fn main() -> ExitCode {
 }
 
 /// Stores something to look at, if it can be, and says what there is.
-async fn welcome(banner: Banner<'_>, infrastructure: &Cluster) -> anyhow::Result<()> {
+async fn welcome(
+    banner: Banner<'_>,
+    infrastructure: &Cluster,
+    verbose: bool,
+) -> anyhow::Result<()> {
     let seeded = match infrastructure.standin() {
         Some(standin) => Some(seed::through_publisher(&standin.publisher_url).await?),
         None => None,
     };
-    println!("{}", banner.with_read_only_key().await.text(seeded.as_ref()));
+    let (banner, seeded) = (banner.with_read_only_key().await, seeded.as_ref());
+    println!("{}", if verbose { banner.verbose_text(seeded) } else { banner.text(seeded) });
     Ok(())
 }

@@ -28,7 +28,7 @@ pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
                 match timeout(PATIENCE, aggregator.status()).await {
                     Ok(Ok(())) => Ok(()),
                     Ok(Err(error)) => Err((operator.url, with_causes(&error))),
-                    Err(_) => Err((operator.url, format!("no answer for {PATIENCE:?}"))),
+                    Err(_) => Err((operator.url, format!("no response within {PATIENCE:?}"))),
                 }
             }
         })
@@ -42,9 +42,8 @@ pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
     }
     let (url, why) = example.map_or_else(Default::default, |(url, why)| (url.to_string(), why));
     bail!(
-        "none of the {asked} {network} aggregators can be reached (for one, {url}: {why}); \
-         this machine seems to have no way to the internet. Without WCDN_NETWORK, `make run` \
-         brings its own Walrus"
+        "none of the {asked} {network} aggregators can be reached (for example, {url}: {why}); check the \
+         internet connection, or omit --network and WCDN_NETWORK to use the local Walrus simulator"
     )
 }
 

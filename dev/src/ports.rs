@@ -21,5 +21,5 @@ pub fn quiet() -> anyhow::Result<u16> {
         TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok()
     };
     let mut ports = (0..TRIES).map(|_| rand::rng().random_range(QUIET)).filter(is_free);
-    ports.next().context("no port is free")
+    ports.next().context("cannot find a free port")
 }

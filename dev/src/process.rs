@@ -50,7 +50,10 @@ impl Process {
         // Ctrl-C in a terminal reaches every process of its group; this one is stopped by us.
         command.process_group(0);
         let child = command.spawn().with_context(|| format!("cannot start {}", path.display()))?;
-        let pid = child.id().context("it has ended")?;
+        let pid = child.id().context("the process exited immediately")?;
+        let pid_file = config.with_extension("pid");
+        fs::write(&pid_file, format!("{pid}\n"))
+            .with_context(|| format!("cannot write {}", pid_file.display()))?;
         let command = format!("{} --config {}", path.display(), config.display());
         let mut started = Self { child, pid, command, began: Value::Null };
         started.ready(&log, from, serves).await?;
@@ -68,10 +71,10 @@ impl Process {
                 return Ok(());
             }
             if let Some(status) = self.child.try_wait()? {
-                bail!("{} ended ({status}):\n{}", self.command, text.trim());
+                bail!("{} exited ({status}):\n{}", self.command, text.trim());
             }
             if Instant::now() > end {
-                bail!("{} did not serve within {READY_TIMEOUT:?}:\n{text}", self.command);
+                bail!("{} was not ready within {READY_TIMEOUT:?}:\n{text}", self.command);
             }
             sleep(Duration::from_millis(10)).await;
         }
@@ -108,10 +111,10 @@ impl Process {
             && kill_process(pid, Signal::TERM).is_ok()
             && timeout(STOP_TIMEOUT, self.child.wait()).await.is_err()
         {
-            tracing::warn!(pid = self.pid, after = ?STOP_TIMEOUT, "a process does not stop; killed");
+            tracing::warn!(pid = self.pid, after = ?STOP_TIMEOUT, "process did not stop before the timeout; killing it");
         }
         if let Err(error) = self.child.kill().await {
-            tracing::debug!(%error, "it had ended already");
+            tracing::debug!(%error, "process had already exited");
         }
     }
 }
@@ -125,10 +128,14 @@ fn says(line: &str, words: &str) -> Option<Value> {
 /// # Errors
 /// When it is not built.
 pub fn find(program: &str) -> anyhow::Result<PathBuf> {
-    let this = std::env::current_exe().context("cannot tell where this program is")?;
+    let this =
+        std::env::current_exe().context("cannot determine the path of the current executable")?;
     let found = this.ancestors().skip(1).take(2).map(|folder| folder.join(program));
     let found = found.into_iter().find(|path| path.exists());
     found.with_context(|| {
-        format!("{program} is not beside {}; cargo build --workspace --bins", this.display())
+        format!(
+            "cannot find {program} next to {}; build it with `cargo build --workspace --bins`",
+            this.display()
+        )
     })
 }

@@ -84,7 +84,7 @@ impl ProcessCluster {
         let infrastructure = Cluster::start_infrastructure(topology).await?;
         let place = infrastructure.home.path.join("processes");
         std::fs::create_dir_all(&place)
-            .with_context(|| format!("cannot make {}", place.display()))?;
+            .with_context(|| format!("cannot create {}", place.display()))?;
         let (processes, shutdown) = (TaskTracker::new(), CancellationToken::new());
         let control_planes = Vec::new();
         let mut cluster =
@@ -125,8 +125,9 @@ impl ProcessCluster {
             n => (format!("control-plane-{}", n + 1), format!("control plane {}", n + 1)),
         };
         let file = write(place, &file, &config)?;
-        let process = Process::start("wcdn-control-plane", &file, "control plane serves").await?;
-        let issuer_key = process.said("issuer_key").context("a control plane without a key")?;
+        let process = Process::start("wcdn-control-plane", &file, "control plane started").await?;
+        let issuer_key =
+            process.said("issuer_key").context("the control plane did not log its issuer key")?;
         let issuer_key = issuer_key.to_owned();
         let run = keep(&name, process, &self.processes, &self.shutdown);
         Ok(ControlPlaneProcess { name, grpc, http, admin, key, issuer_key, run })
@@ -206,9 +207,11 @@ fn keep(
     tasks.spawn(async move {
         match shutdown.run_until_cancelled(process.ended()).await {
             Some(Ok(status)) => {
-                println!("  {name} ended ({status}); start it again with\n    {command}")
+                println!("  {name} exited ({status}). To restart it, run:\n    {command}")
             }
-            Some(Err(error)) => tracing::warn!(name, %error, "cannot tell whether it runs"),
+            Some(Err(error)) => {
+                tracing::warn!(name, %error, "cannot check whether the process is running")
+            }
             None => process.stop().await,
         }
     });
@@ -232,7 +235,7 @@ fn beside(ports: Ports, documented: u16) -> anyhow::Result<SocketAddr> {
 /// Writes the configuration of a part, with whole paths: it may be started from anywhere.
 fn write(place: &Path, name: &str, config: &impl Serialize) -> anyhow::Result<PathBuf> {
     let file = std::path::absolute(place.join(format!("{name}.toml")))?;
-    let text = toml::to_string(config).context("a configuration that cannot be written")?;
+    let text = toml::to_string(config).context("cannot serialize the configuration as TOML")?;
     std::fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
     Ok(file)
 }

@@ -53,7 +53,9 @@ fn scopes() -> Vec<String> {
 /// A request with a key.
 fn shown<T>(message: T, key: &str) -> anyhow::Result<Request<T>> {
     let mut request = Request::new(message);
-    let key = key.parse::<AsciiMetadataValue>().context("an API key that no header can carry")?;
+    let key = key
+        .parse::<AsciiMetadataValue>()
+        .context("the API key contains characters that are not valid in a header")?;
     request.metadata_mut().insert("x-api-key", key);
     Ok(request)
 }

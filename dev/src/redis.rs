@@ -53,10 +53,11 @@ impl RedisServer {
     ) -> anyhow::Result<Self> {
         if let RedisAddress::Port(port) = address {
             // Another server there would answer in the place of ours.
-            std::net::TcpListener::bind(("127.0.0.1", port))
-                .with_context(|| format!("port {port} is taken; is another redis-server there?"))?;
+            std::net::TcpListener::bind(("127.0.0.1", port)).with_context(|| {
+                format!("port {port} is in use; is another redis-server running?")
+            })?;
         }
-        std::fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
         let log = dir.join("redis.log");
         let mut command = Command::new("redis-server");
         command.args(["--save", "", "--appendonly", "no", "--maxmemory-policy", "allkeys-lfu"]);
@@ -84,10 +85,10 @@ impl RedisServer {
         while !self.accepts().await {
             if let Some(status) = self.child.try_wait()? {
                 let said = std::fs::read_to_string(&self.log).unwrap_or_default();
-                bail!("redis-server ended ({status}): {}", said.trim());
+                bail!("redis-server exited ({status}): {}", said.trim());
             }
             if Instant::now() > end {
-                bail!("redis-server did not answer within {READY_TIMEOUT:?}");
+                bail!("redis-server did not respond within {READY_TIMEOUT:?}");
             }
             sleep(Duration::from_millis(5)).await;
         }
@@ -120,7 +121,7 @@ impl Drop for RedisServer {
         // It keeps nothing, so nothing is lost by ending it at once; one that was stopped with
         // SIGSTOP ends too.
         if let Err(error) = self.child.kill().and_then(|()| self.child.wait()) {
-            tracing::debug!(%error, "redis-server had ended already");
+            tracing::debug!(%error, "redis-server had already exited");
         }
     }
 }

@@ -69,7 +69,7 @@ pub enum WalrusNetwork {
 
 /// A word that names no network.
 #[derive(Debug, thiserror::Error)]
-#[error("{0:?} is no network: use local, testnet or mainnet")]
+#[error("unknown network {0:?}; use local, testnet or mainnet")]
 pub struct UnknownNetwork(String);
 
 impl FromStr for WalrusNetwork {

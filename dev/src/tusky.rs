@@ -93,7 +93,9 @@ impl Tuskys {
     /// # Errors
     /// When the publisher refuses them.
     pub async fn seed(&self, files: usize) -> anyhow::Result<()> {
-        seed::fill(&self.first, files).await.context("cannot seed an account at Tusky")
+        seed::fill(&self.first, files)
+            .await
+            .context("cannot create sample files in the Tusky simulator")
     }
 
     /// Waits until both have stopped.
@@ -106,7 +108,9 @@ impl Tuskys {
 async fn bind(ports: Ports, documented: u16) -> anyhow::Result<TcpListener> {
     let port = if ports == Ports::Documented { documented } else { 0 };
     let bound: io::Result<_> = TcpListener::bind(("127.0.0.1", port)).await;
-    bound.with_context(|| format!("cannot listen on port {port}; is `make run` running twice?"))
+    bound.with_context(|| {
+        format!("cannot listen on port {port}; is another wcdn-dev (`make run`) already running?")
+    })
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ pub async fn start(
         let port = if topology.ports == Ports::Documented { documented } else { 0 };
         let bound = TcpListener::bind((address, port)).await;
         bound.with_context(|| {
-            format!("cannot listen on {address}:{port}; is `make run` running twice?")
+            format!("cannot listen on {address}:{port}; is another wcdn-dev (`make run`) already running?")
         })
     };
     let publisher = bind(PUBLISHER_PORT).await?;
@@ -49,5 +49,5 @@ pub async fn start(
         max_body: topology.max_body,
         max_quilt_body: standin::MAX_QUILT_BODY,
     };
-    Standin::start(options, shutdown).await.context("cannot start the stand-in Walrus")
+    Standin::start(options, shutdown).await.context("cannot start the Walrus simulator")
 }

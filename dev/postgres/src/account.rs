@@ -25,7 +25,9 @@ impl Account {
         let users = std::fs::read_to_string("/etc/passwd").context("cannot read /etc/passwd")?;
         let named = |name| users.lines().find_map(|line| Self::parse(line, name));
         let found = named("postgres").or_else(|| named("nobody"));
-        found.context("PostgreSQL refuses to run as root, and there is no user postgres").map(Some)
+        found
+            .context("PostgreSQL cannot run as root, and no user named postgres or nobody exists")
+            .map(Some)
     }
 
     fn parse(line: &str, name: &str) -> Option<Self> {
@@ -39,16 +41,18 @@ impl Account {
     pub(crate) fn enter(&self, dir: &Path) -> anyhow::Result<()> {
         let mut test = Command::new("test");
         let entered = test.arg("-x").arg(dir).uid(self.uid).gid(self.gid).current_dir("/").status();
-        if !entered.context("cannot start a program")?.success() {
+        if !entered.context("cannot run `test` to check directory permissions")?.success() {
             let (name, dir) = (&self.name, dir.display());
-            bail!("PostgreSQL runs as {name}, who cannot get into {dir}; choose another folder");
+            bail!(
+                "PostgreSQL runs as user {name}, which cannot access {dir}; choose another directory"
+            );
         }
         Ok(())
     }
 
     /// Gives a file or folder to it.
     pub(crate) fn take(&self, path: &Path) -> anyhow::Result<()> {
-        let told = || format!("cannot give {} to the user {}", path.display(), self.name);
+        let told = || format!("cannot change the owner of {} to {}", path.display(), self.name);
         chown(path, Some(self.uid), Some(self.gid)).with_context(told)
     }
 }

@@ -116,7 +116,7 @@ impl Postgres {
     fn at(dir: &Path) -> anyhow::Result<Self> {
         let bin = programs::folder()?;
         let account = Account::unprivileged()?;
-        std::fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
         let dir = std::path::absolute(dir)?;
         if let Some(account) = &account {
             account.take(&dir)?;
@@ -164,7 +164,7 @@ impl Postgres {
                 done => return done,
             }
         }
-        bail!("no port is free")
+        bail!("cannot find a free port for PostgreSQL")
     }
 
     async fn run(&mut self, settings: &[(&str, &str)], addresses: &str) -> anyhow::Result<()> {
@@ -203,10 +203,10 @@ impl Postgres {
         while self.execute("postgres", "SELECT 1").await.is_err() {
             if let Some(told) = self.ended()? {
                 self.holder = None;
-                bail!("postgres ended: {told}");
+                bail!("PostgreSQL exited: {told}");
             }
             if Instant::now() > end {
-                bail!("postgres did not answer within {READY_TIMEOUT:?}");
+                bail!("PostgreSQL did not respond within {READY_TIMEOUT:?}");
             }
             sleep(Duration::from_millis(20)).await;
         }
@@ -215,7 +215,7 @@ impl Postgres {
 
     /// What it said last, if it has ended.
     fn ended(&mut self) -> anyhow::Result<Option<String>> {
-        let Some(holder) = &mut self.holder else { bail!("it was not started") };
+        let Some(holder) = &mut self.holder else { bail!("PostgreSQL was not started") };
         if holder.shell.try_wait()?.is_none() {
             return Ok(None);
         }
@@ -231,7 +231,7 @@ impl Postgres {
     /// # Errors
     /// When the server does not answer, or says no.
     pub async fn execute(&self, database: &str, statements: &str) -> anyhow::Result<String> {
-        let Some(holder) = &self.holder else { bail!("it does not run") };
+        let Some(holder) = &self.holder else { bail!("PostgreSQL is not running") };
         let mut psql = self.command("psql");
         psql.arg("-h").arg(&holder.socket).args(["-p", &self.port().to_string()]);
         psql.args(["-U", USER, "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1", "-d", database]);
@@ -256,7 +256,7 @@ impl Postgres {
     /// # Errors
     /// When it fails; what it said is in the error.
     pub async fn program(&self, name: &str, arguments: &[&OsStr]) -> anyhow::Result<String> {
-        let Some(holder) = &self.holder else { bail!("it does not run") };
+        let Some(holder) = &self.holder else { bail!("PostgreSQL is not running") };
         let mut program = self.command(name);
         program.arg("-h").arg(&holder.socket).args(["-p", &self.port().to_string(), "-U", USER]);
         program.args(arguments);

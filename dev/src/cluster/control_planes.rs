@@ -61,7 +61,9 @@ impl ControlPlanes {
             Some(_) => Postgres::create(&home.path.join("postgres")).await,
             None => Postgres::temporary().await,
         };
-        let mut postgres = made.context("several control planes share a PostgreSQL database")?;
+        let mut postgres = made.context(
+            "cannot set up PostgreSQL, which is required for more than one control plane",
+        )?;
         postgres.start(&[]).await?;
         postgres.create_database(DATABASE).await?;
         Ok(Self { postgres: Some(postgres), ..Self::default() })

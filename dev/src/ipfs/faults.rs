@@ -130,10 +130,10 @@ pub(super) async fn before(
 impl Faults {
     fn checked(self) -> Result<Self, String> {
         if !self.error_rate.is_none_or(|share| (0.0..=1.0).contains(&share)) {
-            return Err("error_rate lies between 0 and 1".to_owned());
+            return Err("error_rate must be between 0 and 1".to_owned());
         }
         for text in [&self.corrupt_block, &self.lacks].into_iter().flatten() {
-            text.parse::<Cid>().map_err(|error| format!("{text:?} is no CID: {error}"))?;
+            text.parse::<Cid>().map_err(|error| format!("invalid CID {text:?}: {error}"))?;
         }
         Ok(self)
     }
@@ -145,7 +145,7 @@ impl Faults {
         }
         let status = StatusCode::from_u16(self.status.unwrap_or(500));
         let status = status.unwrap_or(StatusCode::BAD_GATEWAY);
-        let mut response = (status, "this is a fault\n").into_response();
+        let mut response = (status, "injected fault\n").into_response();
         if matches!(status.as_u16(), 429 | 503 | 504) {
             let wait = self.retry_after_s.unwrap_or(1);
             response.headers_mut().insert(header::RETRY_AFTER, wait.into());

@@ -14,8 +14,8 @@ pub struct Sample {
     pub folder: Cid,
 }
 
-const TEXT: &str = "Hello from IPFS.\n\
-    An edge asked a gateway for this, and believed no byte of it before it had computed the CID again.\n";
+const TEXT: &str =
+    "Hello from IPFS.\nAn edge fetched this file from a gateway and verified it against its CID.\n";
 
 const SITE: [(&str, &str); 4] = [
     (

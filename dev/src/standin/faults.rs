@@ -220,10 +220,10 @@ impl Faults {
     fn check(&self) -> Result<(), &'static str> {
         let shares = [self.error_rate, self.latency_share, Some(self.dead_rows)];
         if !shares.into_iter().flatten().all(|share| (0.0..=1.0).contains(&share)) {
-            return Err("error_rate, latency_share and dead_rows lie between 0 and 1\n");
+            return Err("error_rate, latency_share and dead_rows must be between 0 and 1\n");
         }
         if self.read_mib_s < 0.0 || self.store_mib_s < 0.0 {
-            return Err("read_mib_s and store_mib_s are not negative\n");
+            return Err("read_mib_s and store_mib_s must not be negative\n");
         }
         Ok(())
     }

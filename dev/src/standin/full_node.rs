@@ -84,7 +84,7 @@ impl FullNode {
         } else if faults.token.as_ref().is_some_and(|it| Some(it.as_bytes()) != token) {
             Some(Status::unauthenticated("missing or wrong x-token").into_http())
         } else {
-            Some(Status::new(faults.code?, "it is told to say so").into_http())
+            Some(Status::new(faults.code?, "injected fault").into_http())
         }
     }
 

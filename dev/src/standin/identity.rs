@@ -49,6 +49,6 @@ impl std::fmt::Debug for Identity {
 fn compressed(point: &[u8]) -> io::Result<Vec<u8>> {
     match point {
         [4, rest @ .., last] if rest.len() == 63 => Ok([&[2 + (last & 1)], &rest[..32]].concat()),
-        _ => Err(io::Error::other("the key is not one of P-256")),
+        _ => Err(io::Error::other("the key is not a P-256 key")),
     }
 }

@@ -189,7 +189,10 @@ async fn store_quilt(
 }
 
 fn failed(error: &KeepError) -> Response {
-    tracing::warn!(error = error as &dyn std::error::Error, "the stand-in cannot store a blob");
+    tracing::warn!(
+        error = error as &dyn std::error::Error,
+        "the Walrus simulator cannot store a blob"
+    );
     internal()
 }
 

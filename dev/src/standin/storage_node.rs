@@ -83,7 +83,10 @@ async fn metadata(
     let faults = daemon.faults.lock().clone();
     let found = daemon.store.metadata(&faults.metadata_of.unwrap_or(id)).await;
     let found = found.map_err(|error| {
-        tracing::warn!(error = &error as &dyn std::error::Error, "the stand-in cannot hash a blob");
+        tracing::warn!(
+            error = &error as &dyn std::error::Error,
+            "the Walrus simulator cannot hash a blob"
+        );
         internal()
     })?;
     let mut metadata = found.ok_or(METADATA_NOT_FOUND)?.to_vec();

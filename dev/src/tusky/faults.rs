@@ -80,7 +80,7 @@ pub(super) async fn before(
         return response;
     }
     match faults.status.map(StatusCode::from_u16) {
-        Some(Ok(status)) => Trouble(status, "this is a fault").into_response(),
+        Some(Ok(status)) => Trouble(status, "injected fault").into_response(),
         Some(Err(_)) => StatusCode::BAD_GATEWAY.into_response(),
         None => next.run(request).await,
     }

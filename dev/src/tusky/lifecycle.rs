@@ -52,7 +52,7 @@ impl Account {
             self.tasks.spawn(async move {
                 let bringing = account.bring(vec![(id, content)], packing);
                 if let Some(Err(error)) = stop.run_until_cancelled(bringing).await {
-                    tracing::warn!(%error, "a file stays at the stand-in Tusky");
+                    tracing::warn!(%error, "the Tusky simulator cannot store a file on Walrus");
                 }
             });
         }
@@ -128,7 +128,7 @@ impl Account {
             tags: BTreeMap::new(),
         });
         let quilt = publisher.store_quilt(parts.collect(), options).await;
-        let quilt = quilt.context("the publisher takes no quilt")?;
+        let quilt = quilt.context("the publisher failed to store the quilt")?;
         for patch in &quilt.patches {
             let (quilt, patch_id) = (quilt.blob_id().to_string(), patch.id.to_string());
             let more = json!({"quiltId": quilt, "quiltPatchId": patch_id});
