@@ -1,4 +1,4 @@
-# The commands of the project. `make help` lists them.
+# Run `make help` to list the targets.
 SHELL := /bin/bash
 CARGO := cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)
@@ -14,33 +14,36 @@ COMPILE := $(if $(wildcard /sys/kernel/mm/transparent_hugepage),MALLOC_CONF=thp:
 # Lints and documentation see the crates through one program, so that each is checked once for both.
 LINTED := RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings RUSTDOCFLAGS=-Dwarnings
 
-.DEFAULT_GOAL := help
-.PHONY: help dashboard run build test upgrade check bench fuzz release cargo-is-here
+# Builds the CLI with the same features as `make run` and `make test`, so they share the compiled crates.
+BUILD_CLI := $(COMPILE) build $(TRIED) --workspace --bin wcdn
 
-help: ## list the commands
-	@grep -E '^[a-z]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z]+):.*## /  make \1\t/' | expand -t 16
+.DEFAULT_GOAL := help
+.PHONY: help dashboard run build test upgrade check references bench fuzz release cargo-is-here
+
+help: ## list the targets
+	@grep -E '^[a-z]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z]+):.*## /  make \1\t/' | expand -t 19
 
 cargo-is-here:
 	@command -v $(CARGO) >/dev/null || { echo "cargo is missing; install Rust with rustup (https://rustup.rs) or your distribution's package"; exit 1; }
 
 # The control plane takes the pages in that are there when it is built; without Node it has none.
-dashboard: ## build the web pages of the control plane
+dashboard: ## build the web dashboard
 	@dashboard/scripts/make build
 
-run: cargo-is-here dashboard ## build, and run three regions and a Walrus here; ARGS="--help" lists options
+run: cargo-is-here dashboard ## build and run three local regions with a Walrus simulator; ARGS="--help" lists options
 	@scripts/estimate
 	$(COMPILE) build $(TRIED) $(PROGRAMS:%=-p %)
 	@scripts/link-programs $(PROGRAMS)
 	@exec "$(TARGET)/debug/wcdn-dev" $(ARGS)
 
-build: cargo-is-here dashboard ## build the programs as they are installed, into target/release
+build: cargo-is-here dashboard ## build optimized binaries into target/release
 	$(COMPILE) build --release --locked $(PROGRAMS:%=-p %)
 
 # Many tests wait for something, so more of them run than there are cores.
 test: export RUST_TEST_THREADS ?= $(shell echo $$((3 * $$(getconf _NPROCESSORS_ONLN))))
 # Properties are tried with the same cases each time; `make fuzz` makes up others.
 test: export PROPTEST_RNG_SEED ?= 1
-test: cargo-is-here ## install what tests need, and run all of them; ARGS=purge runs what is about purges
+test: cargo-is-here ## install test tools and run all tests; ARGS=purge runs only tests that match "purge"
 	@scripts/install test
 	@dashboard/scripts/make build $(if $(ARGS),,--needed)
 	$(if $(ARGS),,@dashboard/scripts/make test)
@@ -48,22 +51,28 @@ test: cargo-is-here ## install what tests need, and run all of them; ARGS=purge 
 	$(CARGO) test $(TRIED) --workspace $(ARGS)
 	$(CARGO) test $(TRIED) --workspace --features wcdn-daemon/otlp --test otlp $(ARGS)
 
-upgrade: cargo-is-here ## replace the programs of an older commit while viewers ask for blobs; FROM=<commit>
+upgrade: cargo-is-here ## test a rolling upgrade under load from an older commit; set FROM=<commit>
 	@scripts/install test
 	CARGO="$(CARGO)" scripts/upgrade "$(FROM)"
 	$(COMPILE) build $(TRIED) --workspace --tests $(PROGRAMS:%=--bin %)
 	WCDN_OLDER="$(abspath $(TARGET))/upgrade/older" \
 	$(CARGO) test $(TRIED) --workspace --test deploy -- --ignored --nocapture an_older_version
 
-check: cargo-is-here ## formatting, lints, docs, file lengths
+check: cargo-is-here ## check formatting, lints, docs, file lengths and generated files
 	$(CARGO) fmt --all --check
 	@scripts/file-lengths
 	@dashboard/scripts/make check --needed
 	@python3 libs/python/generate.py --check
 	$(LINTED) $(COMPILE) check $(TRIED) --workspace --features wcdn-daemon/otlp --all-targets
 	$(LINTED) $(COMPILE) doc $(TRIED) --workspace --features wcdn-daemon/otlp --no-deps
+	$(BUILD_CLI)
+	@scripts/references --check
 
-bench: cargo-is-here ## micro benches, the edge beside other caches, and what was promised
+references: cargo-is-here ## regenerate the CLI, configuration and Helm values references
+	$(BUILD_CLI)
+	@scripts/references
+
+bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches, and check performance targets
 	@scripts/install bench
 	$(COMPILE) bench --locked -p wcdn-bench
 	$(COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn-bench
@@ -71,13 +80,13 @@ bench: cargo-is-here ## micro benches, the edge beside other caches, and what wa
 
 # First what the coverage leads to, FUZZ_SECONDS for each target. Then the properties, which are tests like
 # any other; what they may reject grows with the cases.
-fuzz: cargo-is-here ## bytes that break parsers: libFuzzer for FUZZ_SECONDS each, then properties
+fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property tests with more cases
 	@scripts/fuzz
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} PROPTEST_MAX_GLOBAL_REJECTS=1000000 \
 	$(CARGO) test --locked --release --no-fail-fast --lib -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-gossip -p wcdn-daemon -p wcdn-node -p wcdn-control-plane
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --bins -p wcdn
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --tests -p wcdn-encoding
 
-release: cargo-is-here dashboard ## archives, packages, images and the chart of this commit; ARGS="--arch arm64" for another machine
+release: cargo-is-here dashboard ## build archives, packages, images and the Helm chart; ARGS="--arch arm64" cross-compiles
 	@scripts/install release
 	scripts/release $(ARGS)

@@ -1,6 +1,6 @@
 # Values for one WCDN region. Only `region` has no default.
 #
-# A comment that starts with "# --" describes the value below it. After a change, run helm/values-table to update README.md.
+# A comment that starts with "# --" describes the value below it. After a change, run `make references` to update README.md.
 
 # -- Name of the region, such as `us-west`: 1 to 63 characters from `a-z 0-9 . - _`. Required.
 region: ""
@@ -72,7 +72,8 @@ edge:
   config: {}
   # -- Public URL of this region, used in file URLs. Defaults to the first ingress host or certificate name, else a pod address.
   url: ""
-  # -- Half of the memory limit is cache, unless `config.cache.memory` is set. There is no CPU limit: throttling delays all requests.
+  # -- Resource requests and limits. The cache uses half of the memory limit unless `config.cache.memory` is set. There
+  # is no CPU limit by default, because throttling delays all requests.
   resources:
     requests: {cpu: 500m, memory: 2Gi}
     limits: {memory: 2Gi}
@@ -85,7 +86,7 @@ edge:
   service:
     # -- Type of the Service for viewers.
     type: LoadBalancer
-    # -- `Local` preserves client addresses, which rate limits use.
+    # -- External traffic policy of the Service. `Local` preserves client IP addresses, which rate limits depend on.
     externalTrafficPolicy: Local
     # -- Load balancer class.
     loadBalancerClass: ""
@@ -125,7 +126,8 @@ edge:
   logLevel: ""
   # -- Update strategy of the workload.
   updateStrategy: {}
-  # -- `enabled`, and `minAvailable` or `maxUnavailable`. The default is `maxUnavailable: 1` if there are several replicas.
+  # -- PodDisruptionBudget settings: `enabled`, and either `minAvailable` or `maxUnavailable`. The default is
+  # `maxUnavailable: 1` if there are several replicas.
   podDisruptionBudget: {}
   # -- Additional pod labels.
   podLabels: {}
@@ -173,7 +175,8 @@ controlPlane:
   resources:
     requests: {cpu: 100m, memory: 512Mi}
     limits: {memory: 512Mi}
-  # -- Volume for the SQLite database and, in half of it, pending uploads. Kept on uninstall. Not used with PostgreSQL.
+  # -- Volume for the SQLite database and pending uploads, which may use half of it. Kept on uninstall. Not used with
+  # PostgreSQL.
   persistence: {existingClaim: "", size: 10Gi, storageClass: ""}
   postgres:
     # -- PostgreSQL URL without the password, such as `postgres://wcdn@db.example.com/wcdn?sslmode=verify-full`.
@@ -212,7 +215,7 @@ controlPlane:
   logLevel: ""
   # -- Update strategy of the StatefulSet.
   updateStrategy: {}
-  # -- As `edge.podDisruptionBudget`.
+  # -- PodDisruptionBudget settings, in the same format as `edge.podDisruptionBudget`.
   podDisruptionBudget: {}
   # -- Additional pod labels.
   podLabels: {}
@@ -228,7 +231,7 @@ controlPlane:
   tolerations: []
   # -- Affinity rules.
   affinity: {}
-  # -- As `edge.topologySpreadConstraints`.
+  # -- Topology spread constraints, with the same defaults as `edge.topologySpreadConstraints`.
   topologySpreadConstraints: []
   # -- Priority class.
   priorityClassName: ""
@@ -250,12 +253,12 @@ controlPlane:
 publisher:
   # -- Run a Walrus publisher, which stores uploads and pays from its wallet. It starts once the wallet is funded.
   enabled: false
-  # -- Defaults to `docker.io/mysten/walrus-service:NETWORK`. Add a digest to pin it.
+  # -- Publisher image. Defaults to `docker.io/mysten/walrus-service:NETWORK`. Add a digest to pin it.
   image: ""
   # -- Secret with a Sui wallet: `client.yaml` and `sui.keystore`. If empty, the publisher creates a wallet.
   wallet: {existingSecret: ""}
-  # -- Number of paying sub-wallets, and the WAL and SUI to keep in each: more than four files cost. With several, a retried upload
-  # may be paid for twice.
+  # -- Number of sub-wallets that pay for storage, and the amount of WAL and of SUI to keep in each. The balance must
+  # exceed the cost of four files. With several sub-wallets, a retried upload may be paid for twice.
   payers: {count: 1, balance: 6}
   # -- gRPC URL of a Sui full node with higher rate limits than the public one, such as `https://sui.example.com:443`.
   fullNode: ""
@@ -263,7 +266,8 @@ publisher:
   token: {existingSecret: ""}
   # -- Volume for the wallet. Kept on uninstall.
   persistence: {size: 1Gi, storageClass: "", accessMode: ReadWriteOncePod}
-  # -- The publisher stores four files at once, and each needs six times its size in memory.
+  # -- Resource requests and limits. The publisher stores four files at once, and each needs six times its size in
+  # memory.
   resources:
     requests: {cpu: 500m, memory: 1Gi}
     limits: {memory: 4Gi}
@@ -291,25 +295,25 @@ gossip:
 redis:
   # -- URLs of your own Redis, which the region's edges share as a cache. If empty, the chart runs Valkey.
   urls: []
-  # -- Whether it is a Redis Cluster.
+  # -- Whether `urls` lists nodes of a Redis Cluster.
   cluster: false
   # -- Redis user name.
   username: ""
-  # -- Secret with the password and, with `ca`, `ca.crt`.
+  # -- Secret with the Redis password, plus `ca.crt` if `ca` is true.
   existingSecret: ""
   # -- Key of the password in that Secret.
   existingSecretKey: password
-  # -- Verify the server with the CA in that Secret.
+  # -- Verify the Redis server's certificate with `ca.crt` from `existingSecret`.
   ca: false
 
 valkey:
   # -- Run Valkey if `redis.urls` is empty.
   enabled: true
-  # -- 1 for a single server; 3 or more for a cluster.
+  # -- Number of Valkey servers: 1 for a single server, or at least 3 for a cluster.
   replicas: 1
   # -- Valkey image.
   image: docker.io/valkey/valkey:8.1-alpine
-  # -- Three quarters of the memory limit are cache.
+  # -- Resource requests and limits. The cache uses three quarters of the memory limit.
   resources:
     requests: {cpu: 100m, memory: 1Gi}
     limits: {memory: 1Gi}
@@ -321,7 +325,7 @@ networkPolicy:
   metricsFrom: [{namespaceSelector: {}}]
   # -- NetworkPolicy peers that may call the control plane, besides edges and `kubectl port-forward`.
   controlPlaneFrom: []
-  # -- Egress rules for private addresses that no other value names.
+  # -- Additional egress rules, for private addresses that the chart cannot derive from other values.
   extraEgress: []
 
 monitoring:

@@ -84,6 +84,7 @@ async fn our_client_in_python_is_typed() {
         "generate.py",
         "src",
         "tests",
+        "../../scripts/references",
         "../../tests/clients/client.py",
         "../../tests/clients/wait_and_sign.py",
     ];

@@ -1,13 +1,10 @@
 //! The values that most charts accept, the README and the notes.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use serde_json::{Value, json};
 use toml::Table;
-use wcdn_tests::{
-    deploy::told,
-    helm::{self, MAJORS, Release, programs},
-};
+use wcdn_tests::helm::{self, MAJORS, Release, programs};
 
 fn with(values: &str) -> Release {
     Release::with(&["--set=region=us-west", "--set", values])
@@ -149,12 +146,6 @@ fn the_notes_state_the_upgrade_timeout_and_warn_about_an_empty_url() {
     }
     assert!(!notes("edge.url=https://cdn.example.com").contains("WARNING"));
     assert!(notes("controlPlane.maintenance=true").contains("restore - < backup.db"));
-}
-
-#[test]
-fn the_readme_describes_every_value() {
-    let check = Command::new(helm::file("values-table")).arg("--check").output().unwrap();
-    assert_eq!(told(check), "");
 }
 
 #[test]
