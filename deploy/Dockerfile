@@ -1,14 +1,14 @@
 # syntax=docker/dockerfile:1
-# The images of WCDN, from the root of the repository:
+# Builds the WCDN images. Run from the root of the repository:
 #
 #   docker build -f deploy/Dockerfile --target node .            the edge
 #   docker build -f deploy/Dockerfile --target control-plane .   the control plane, and the wcdn command line
-#   docker build -f deploy/Dockerfile --target walrus .          a stand-in Walrus, to try things with
+#   docker build -f deploy/Dockerfile --target walrus .          a Walrus simulator for testing
 #
-# For both architectures: docker buildx build --platform linux/amd64,linux/arm64 …; scripts/release makes them without Docker.
+# For both architectures: docker buildx build --platform linux/amd64,linux/arm64 …; scripts/release builds them without Docker.
 #
-# They hold programs and what those link, no shell; licences are in /usr/share/doc/wcdn. They need no privileges, and write
-# to /var/lib/wcdn only.
+# The images contain only the binaries and their libraries, with no shell. Licences are in /usr/share/doc/wcdn. They
+# need no privileges, and write only to /var/lib/wcdn.
 
 # The pages of the control plane, by a Node that dashboard/package.json takes. They are the same for every architecture.
 FROM --platform=$BUILDPLATFORM node:24-bookworm-slim AS dashboard

@@ -1,20 +1,23 @@
-# Three regions, each with two edges and a Redis of its own; two control planes before one PostgreSQL.
-# Edges fill from the public testnet, or from a stand-in Walrus that comes along:
+# Three regions, each with two edges and a Redis, and two control planes that share one PostgreSQL database. Edges fetch
+# from the public Walrus testnet:
 #
 #   deploy/keys
 #   docker compose -f deploy/compose.yaml up --detach --wait
+#
+# To use the bundled Walrus simulator instead:
+#
 #   export WCDN_EDGE_CONFIG=./config/edge-standin.toml WCDN_CONTROL_PLANE_CONFIG=./config/control-plane-standin.toml
 #   docker compose -f deploy/compose.yaml --profile standin up --detach --wait
 #
-# The profile "publisher" is a Walrus publisher of your own, "scanner" looks at what is uploaded: docs/uploads.md.
+# The "publisher" profile adds a Walrus publisher, and "scanner" adds a virus scanner. See docs/guides/uploads.md.
 #
-# Events travel by UDP between addresses that nodes tell each other, so those are fixed: 10.77.0.0/24 joins
-# the regions, and what only one region uses is reached only there. docs/deploy.md says more.
+# IP addresses are fixed because nodes advertise them to each other for UDP gossip. 10.77.0.0/24 connects all regions,
+# and each Redis is reachable only within its region. See docs/production/compose-systemd.md.
 name: wcdn
 
 x-program: &program
   restart: unless-stopped
-  # Who owns the secrets; see deploy/keys.
+  # Run as the owner of the secret files; see deploy/keys.
   user: "${WCDN_UID:-65532}:0"
   read_only: true
   cap_drop: [ALL]
@@ -29,7 +32,7 @@ x-edge: &edge
     target: node
   configs: [{source: edge.toml, target: /etc/wcdn/edge.toml}]
   secrets: [cluster.key]
-  # A drain takes 35 s at most.
+  # Draining takes up to 35 seconds.
   stop_grace_period: 45s
   ulimits:
     nofile: 65536
@@ -42,7 +45,7 @@ x-edge: &edge
 
 x-edge-environment: &edge-environment
   WCDN_CONFIG: /etc/wcdn/edge.toml
-  WCDN_GOSSIP__ISSUER_KEYS: '["${WCDN_ISSUER_KEY:?is made by deploy/keys}"]'
+  WCDN_GOSSIP__ISSUER_KEYS: '["${WCDN_ISSUER_KEY:?run deploy/keys first}"]'
 
 x-control-plane: &control-plane
   <<: *program
@@ -53,9 +56,9 @@ x-control-plane: &control-plane
     target: control-plane
   environment:
     WCDN_CONFIG: /etc/wcdn/control-plane.toml
-    # As .env has it, if it does: tcp://10.77.4.4:3310 with the profile "scanner".
+    # Passed through from .env. With the "scanner" profile, set it to tcp://10.77.4.4:3310.
     WCDN_UPLOADS__SCANNER:
-    # Uploads lie there while their ids are computed.
+    # Temporary space for computing the blob IDs of uploads.
     TMPDIR: /var/lib/wcdn
   configs: [{source: control-plane.toml, target: /etc/wcdn/control-plane.toml}]
   secrets: [api.key, cluster.key, postgres.password, publisher.jwt, signing.key]
@@ -75,7 +78,7 @@ x-control-plane: &control-plane
 x-redis: &redis
   image: redis:7.2-alpine
   restart: unless-stopped
-  # It is a cache: what it forgets is fetched again.
+  # No persistence: Redis is only a cache, and edges fetch lost entries again.
   command: [redis-server, --maxmemory, 256mb, --maxmemory-policy, allkeys-lfu, --save, "", --appendonly, "no"]
   user: "999:1000"
   read_only: true
@@ -94,7 +97,7 @@ x-redis: &redis
         memory: 384M
         pids: 64
 
-# Whoever waits for a control plane waits for one of them: edges start without any, too.
+# Edges wait for the first control plane only. They can also start without one.
 x-edge-needs: &edge-needs
   control-plane-1:
     condition: service_healthy
@@ -227,12 +230,12 @@ services:
     secrets: [postgres.password]
     read_only: true
     tmpfs: [/tmp, /run/postgresql]
-    # It begins as root, to take its folder into possession.
+    # The image starts as root to take ownership of its data directory.
     cap_drop: [ALL]
     cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, SETGID, SETUID]
     security_opt: ["no-new-privileges:true"]
     healthcheck:
-      # Over TCP: while it makes the database, it listens on its socket only.
+      # Check over TCP, because PostgreSQL listens only on its Unix socket while it initializes.
       test: [CMD, pg_isready, --host=127.0.0.1, --username=wcdn, --dbname=wcdn]
       interval: 5s
       timeout: 2s
@@ -249,24 +252,24 @@ services:
           memory: 512M
           pids: 256
 
-  # It pays for what is stored, from a wallet that it makes; `docker compose logs publisher` has its address.
+  # Pays for storage from a wallet that it creates. `docker compose logs publisher` shows the address to fund.
   publisher:
     <<: *program
     profiles: [publisher]
-    # For another one: testnet@sha256:…
+    # To pin the image, set WCDN_WALRUS_VERSION to testnet@sha256:…
     image: mysten/walrus-service:${WCDN_WALRUS_VERSION:-testnet}
     entrypoint: [sh, /etc/walrus/publisher.sh]
     environment:
       PUBLISHER_NETWORK: testnet
       PUBLISHER_HOME: /var/tmp/publisher
       PUBLISHER_JWT: /run/secrets/publisher.jwt
-      # MiB; more than uploads.max_file.
+      # Maximum request size in MiB. It must exceed uploads.max_file.
       PUBLISHER_MAX_BODY: "101"
-      # A full node of Sui that allows more than the public ones.
+      # Optional: URL of a Sui full node with higher rate limits than the public ones.
       PUBLISHER_FULL_NODE:
     configs: [{source: publisher.sh, target: /etc/walrus/publisher.sh}]
     secrets: [publisher.jwt]
-    # It knows no other signal, and whatever it stores is paid for.
+    # The publisher handles only SIGINT. The long grace period lets uploads that are already paid for finish.
     stop_signal: SIGINT
     stop_grace_period: 10m
     ulimits:
@@ -279,7 +282,7 @@ services:
     networks:
       control: {ipv4_address: 10.77.4.3}
       outside:
-    # The one folder of the image in which every user may write, so a volume there is as open.
+    # /var/tmp is the only directory in the image that every user can write to, and the volume inherits that.
     volumes: ["publisher:/var/tmp"]
     deploy:
       resources:
@@ -292,11 +295,11 @@ services:
     <<: *program
     profiles: [scanner]
     image: clamav/clamav:1.4
-    # Whose the folder with the signatures is.
+    # The owner of the virus signature directory.
     user: clamav
     entrypoint: [sh, /etc/clamav/scanner.sh]
     environment:
-      # MiB; uploads.max_file or more.
+      # Maximum file size in MiB. It must be at least uploads.max_file.
       SCANNER_MAX_FILE: "101"
     configs: [{source: scanner.sh, target: /etc/clamav/scanner.sh}]
     healthcheck:
@@ -352,7 +355,7 @@ networks:
   control:
     internal: true
     ipam: {config: [{subnet: 10.77.4.0/24}]}
-  # A way out for what only control planes may reach.
+  # Internet access for the publisher and the scanner, which only control planes may connect to.
   outside:
 
 volumes:

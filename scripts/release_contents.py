@@ -54,7 +54,7 @@ def pages():
         return
     _, *parts = PAGES_TEXT.split(file.read_text("utf-8"))
     if not parts:
-        sys.exit(f"{file} names no packages, and pages are made of some")
+        sys.exit(f"{file} lists no packages; rebuild the dashboard")
     for name, version, licence, text in zip(*[iter(parts)] * 4):
         yield name, version, licence, text.strip()
     for style in sorted(PAGES.glob("assets/*.css")):

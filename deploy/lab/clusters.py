@@ -79,7 +79,7 @@ class Clusters:
         given = taken(self._options.home)
         unknown = given.keys() - self.regions.keys()
         if unknown:
-            raise Unusable(f"there is no region {', '.join(unknown)} in this lab; up begins with all")
+            raise Unusable(f"unknown region {', '.join(unknown)}; pass all regions to up")
         for name in names or self.regions:
             self.regions[name].update(given[name], programs)
 

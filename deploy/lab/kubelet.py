@@ -119,4 +119,4 @@ class Kubelet:
         elif "exec" in hook:
             await run_inside(self.pod, hook["exec"]["command"])
         else:
-            raise Unusable(f"{self.pod.name} has a preStop of a kind that the lab lacks: {hook}")
+            raise Unusable(f"{self.pod.name} has a preStop hook that the lab does not support: {hook}")

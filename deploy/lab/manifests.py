@@ -15,7 +15,7 @@ READER = DEPLOY.parent / "target/tools/manifests/bin/python"
 # In the home of a lab.
 FILE = "manifests.json"
 
-# The only namespace there is, as docs/kubernetes.md has it.
+# The only namespace there is, as docs/production/kubernetes.md has it.
 NAMESPACE = "wcdn"
 
 
@@ -50,7 +50,7 @@ def take(home: Path, files: list) -> list:
     regions, changed = _files(home), []
     for file in files:
         if not file.exists():
-            raise Unusable(f"{file} is not there; helm template makes it: docs/kubernetes.md")
+            raise Unusable(f"{file} does not exist; create it with helm template, see docs/production/kubernetes.md")
         found = documents(file)
         region = file.name.split(".")[0]
         regions.setdefault(region, {})[file.name] = found + certificates(found)
@@ -99,7 +99,7 @@ def yaml(file: Path, text: str) -> list:
 
 def by_tool(file: Path) -> list:
     if not READER.exists():
-        raise Unusable(f"{file} is YAML, which nothing here reads; install python3-yaml, or hand in JSON")
+        raise Unusable(f"cannot read the YAML file {file}; install python3-yaml, or pass JSON")
     with tempfile.TemporaryDirectory() as folder:
         shutil.copy(file, folder)
         script = DEPLOY.parent / "tests/tools/manifests.py"
@@ -117,7 +117,7 @@ def certificates(documents: list) -> list:
 
 def certified(secret: str, names: list) -> dict:
     if not shutil.which("openssl"):
-        raise Unusable(f"openssl is not installed, and makes the certificate of {secret}")
+        raise Unusable(f"openssl is not installed; it is required to create the certificate for {secret}")
     with tempfile.TemporaryDirectory() as folder:
         key, certificate = Path(folder, "tls.key"), Path(folder, "tls.crt")
         command = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
@@ -125,6 +125,6 @@ def certified(secret: str, names: list) -> dict:
         command += ["-addext", "subjectAltName=" + ",".join(f"DNS:{name}" for name in names)]
         made = subprocess.run(command, capture_output=True, text=True, check=False)
         if made.returncode != 0:
-            raise Unusable(f"openssl makes no certificate for {secret}: {made.stderr.strip()}")
+            raise Unusable(f"openssl failed to create a certificate for {secret}: {made.stderr.strip()}")
         texts = {file.name: file.read_text() for file in (key, certificate)}
     return {"kind": "Secret", "metadata": {"name": secret}, "stringData": texts}

@@ -261,7 +261,7 @@ def variables(name: str) -> dict:
 def program(options: Options, name: str) -> str:
     file = options.programs / name
     if not file.exists():
-        raise Unusable(f"{file} is not there; make build, or name another folder by --programs")
+        raise Unusable(f"{file} does not exist; run make build, or set --programs")
     return str(file)
 
 
@@ -271,5 +271,5 @@ def found(name: str) -> str:
     places += sorted(glob.glob("/usr/lib/postgresql/*/bin"), reverse=True)
     file = shutil.which(name, path=os.pathsep.join(places))
     if not file:
-        raise Unusable(f"{name} is not installed; on Debian it is in redis-server or postgresql")
+        raise Unusable(f"{name} is not installed; on Debian, install redis-server or postgresql")
     return file

@@ -45,9 +45,9 @@ class Pod(Machine):
             "statefulset.kubernetes.io/pod-name": self.short_name,
         }
         if len(self.spec["containers"]) != 1 or "initContainers" in self.spec:
-            raise Unusable(f"{self.name} has several containers, and pods of the lab have one")
+            raise Unusable(f"{self.name} has several containers; the lab supports one per pod")
         if self.spec.get("hostNetwork"):
-            raise Unusable(f"{self.name} wants its machine's network, and pods of the lab have their own")
+            raise Unusable(f"{self.name} uses hostNetwork, which the lab does not support")
         self.definition = self.spec["containers"][0]
         self.folder = origin.options.home / "pods" / origin.region / self.short_name
         shutil.rmtree(self.folder, ignore_errors=True)
@@ -121,7 +121,7 @@ class Pod(Machine):
             folder = self.folder.with_name(f"{self.short_name}.{name}")
             shutil.rmtree(folder, ignore_errors=True)
         else:
-            raise Unusable(f"{self.name} has a volume {name} of a kind that the lab lacks: {source}")
+            raise Unusable(f"{self.name} has a volume {name} of a type that the lab does not support: {source}")
         folder.mkdir(parents=True, exist_ok=True)
         return Volume(path, folder=folder)
 
@@ -148,7 +148,7 @@ class Pod(Machine):
         fields = {"metadata.name": self.short_name, "status.podIP": self.address}
         fields |= {"metadata.namespace": "wcdn", "spec.nodeName": self.place}
         if path not in fields:
-            raise Unusable(f"{self.name} asks for {path}, which the lab does not know")
+            raise Unusable(f"{self.name} references the field {path}, which the lab does not support")
         return fields[path]
 
     def _command(self) -> list:
@@ -163,7 +163,7 @@ def programs(image: str, options: Options) -> dict:
         return {one: Path(program(options, one)) for one in OURS[name]}
     if name in OTHERS:
         return {one: Path(shutil.which(one) or found(other)) for one, other in OTHERS[name].items()}
-    raise Unusable(f"{image} is an image that the lab lacks; it has {', '.join([*OURS, *OTHERS])}")
+    raise Unusable(f"the lab does not support the image {image}; supported: {', '.join([*OURS, *OTHERS])}")
 
 
 def name_of(image: str) -> str:

@@ -50,7 +50,7 @@ class Probe:
         if "exec" in self._settings:
             return await run_inside(self._pod, self._settings["exec"]["command"]) == 0
         if "httpGet" not in self._settings:
-            raise Unusable(f"{self._pod.name} has a probe of a kind that the lab lacks: {self._settings}")
+            raise Unusable(f"{self._pod.name} has a probe that the lab does not support: {self._settings}")
         question = self._settings["httpGet"]
         reader, writer = await self._connect(self._pod, self._pod.port(question["port"]))
         with contextlib.closing(writer):

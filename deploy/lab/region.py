@@ -142,7 +142,7 @@ def known(manifests: Manifests) -> Manifests:
     for kind in LACKING:
         for one in manifests.all(kind):
             if "helm.sh/hook" not in one["metadata"].get("annotations", {}):
-                raise Unusable(f"{one['metadata']['name']} is a {kind}, and the lab runs StatefulSets")
+                raise Unusable(f"{one['metadata']['name']} is a {kind}; the lab supports only StatefulSets")
     return manifests
 
 

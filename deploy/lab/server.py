@@ -53,7 +53,7 @@ class Lab:
         near = [one for stage in [pods, *reversed(self.stages)] for one in stage if one.place == name]
         if not own + near:
             names = ", ".join(machine.name for machine in self.machines())
-            raise Unusable(f"there is no machine {name}; there are {names}")
+            raise Unusable(f"unknown machine {name}; choose from {names}")
         return (own + near)[0]
 
     async def start(self):
@@ -124,7 +124,7 @@ class Lab:
         try:
             listener.bind(("127.0.0.1", 0 if self.any_ports else port))
         except OSError as error:
-            raise Unusable(f"port {port} is taken, for {name}: {error}; see --any-ports") from error
+            raise Unusable(f"port {port} for {name} is in use: {error}; try --any-ports") from error
         address = "{}:{}".format(*listener.getsockname())
         self.doors.setdefault(name, {})[door] = address
         return listener
@@ -160,7 +160,7 @@ class Lab:
         end = self.loop.time() + READY_TIMEOUT
         while not await self._is_ready(machine):
             if not machine.runs():
-                raise Unusable(f"{machine.name} ended; its log is {self.log(machine)}")
+                raise Unusable(f"{machine.name} exited; its log is {self.log(machine)}")
             if self.loop.time() > end:
                 raise Unusable(f"{machine.name} is not ready; its log is {self.log(machine)}")
             await asyncio.sleep(0.05)
@@ -227,7 +227,7 @@ class Lab:
             answer, files = {"rootless": os.geteuid() != 0}, [machine.namespace, user]
             if isinstance(machine, Pod):
                 if not machine.runs():
-                    raise Unusable(f"{machine.name} does not run")
+                    raise Unusable(f"{machine.name} is not running")
                 files.append(machine.container.view(machine.process.pid))
                 self.loop.call_soon(os.close, files[-1])
                 answer["container"] = machine.container.user, machine.container.group
@@ -245,25 +245,25 @@ class Lab:
             link.loss = float(loss[0]) / 100 if loss else link.loss
         elif word == "apply":
             if not self.clusters:
-                raise Unusable("this lab was not made of manifests; see up --manifests")
+                raise Unusable("this lab was not started from manifests; see up --manifests")
             self.clusters.update(*arguments)
         elif word == "start":
             machine = self.named(*arguments)
             if isinstance(machine, Pod):
-                raise Unusable(f"{machine.name} is started again by itself")
+                raise Unusable(f"{machine.name} restarts automatically")
             if not machine.runs():
                 machine.start(self.log(machine))
         elif word == "stop":
             self.ended.set()
         elif word != "status":
-            raise Unusable(f"{word} is nothing that a lab can do")
+            raise Unusable(f"unknown command {word}")
         return self.status(), []
 
     def _know(self, places: tuple):
         unknown = set(places) - self.wan.places()
         if unknown:
             known = ", ".join(sorted(self.wan.places()))
-            raise Unusable(f"there is no place {', '.join(sorted(unknown))}; there are {known}")
+            raise Unusable(f"unknown region {', '.join(sorted(unknown))}; choose from {known}")
 
     def status(self) -> dict:
         clusters = self.clusters

@@ -1,5 +1,5 @@
-# What the lab has in the place of the internet, for `helm template` after the values of a region:
-# docs/kubernetes.md.
+# Points the chart at the lab's Walrus simulator. Pass it to `helm template` after a region's values. See
+# docs/production/kubernetes.md.
 
 edge:
   config:
@@ -13,9 +13,9 @@ edge:
 controlPlane:
   config:
     origin: *origins
-    # They have addresses for documentation, which no public server has.
+    # The simulator uses an address range that is reserved for documentation.
     health: {allow_private: true}
-    # No full node tells who stores blobs.
+    # The lab has no Sui full node to list storage nodes.
     walrus: {proofs: false}
   extraEnv:
     - {name: WCDN_WALRUS__NETWORK, value: local}

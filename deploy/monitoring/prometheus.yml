@@ -1,11 +1,11 @@
-# What Prometheus needs to watch a network outside of Kubernetes. The addresses are the admin ports of `make run`; put yours.
+# Prometheus configuration for WCDN outside Kubernetes. Replace the targets, which are the admin ports of `make run`.
 global:
   scrape_interval: 30s
   evaluation_interval: 30s
 
 rule_files: [rules/*.yaml]
 
-# Rules know what it is by the ends of these names. Region and node are in the metrics: give targets no such labels.
+# The rules match on the suffixes of these job names. Do not add region or node labels: the metrics already have them.
 scrape_configs:
   - job_name: wcdn-edge-nodes
     static_configs:
@@ -13,7 +13,7 @@ scrape_configs:
   - job_name: wcdn-control-plane-nodes
     static_configs:
       - targets: ["127.0.0.1:4600"]
-  # Walrus publishers of your own, if there are any.
+  # Your own Walrus publishers, if any.
   - job_name: wcdn-publisher
     static_configs:
       - targets: []

@@ -12,10 +12,14 @@ pub use self::families::{Families, Family, Kind};
 /// Files of `deploy/monitoring`, and what is in them if edges and control planes tell this.
 pub fn files(edge: &Families, control_plane: &Families) -> [(&'static str, String); 5] {
     [
-        ("metrics/edge.txt", edge.list("All that an edge tells at /metrics, without values.")),
+        (
+            "metrics/edge.txt",
+            edge.list("Metrics that an edge exposes at /metrics, without their values."),
+        ),
         (
             "metrics/control-plane.txt",
-            control_plane.list("All that a control plane tells at /metrics, without values."),
+            control_plane
+                .list("Metrics that a control plane exposes at /metrics, without their values."),
         ),
         ("dashboards/wcdn.json", overview::dashboard().text()),
         ("dashboards/wcdn-edges.json", details::of_edges(edge).text()),

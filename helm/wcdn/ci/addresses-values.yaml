@@ -1,4 +1,4 @@
-# Nodes that other regions reach at addresses of their own, without a control plane here.
+# Edges with external addresses for other regions, and no local control plane.
 region: asia-pacific
 keys: {existingSecret: wcdn-keys}
 edge:

@@ -1,4 +1,4 @@
-# An edge on each machine of a kind, in its network, behind a balancer that sends PROXY headers.
+# One edge per selected node, on the host network, behind a load balancer that uses the PROXY protocol.
 region: eu-west
 edge:
   kind: DaemonSet

@@ -1,4 +1,4 @@
-# Behind an ingress controller and a gateway, with a Redis that was there before.
+# Edges behind an ingress controller and a gateway, with an existing Redis.
 region: eu-west
 network: testnet
 edge:

@@ -1,4 +1,4 @@
-# Images by digest, both families of addresses, a gateway before control planes, and more in each pod.
+# Images pinned by digest, dual-stack Services, a gateway for the control plane, and extra pod settings.
 region: us-west
 image:
   digests:

@@ -1,4 +1,4 @@
-# Several control planes on a PostgreSQL, a cluster of Valkey, TLS by cert-manager, an autoscaler, and all that Prometheus wants.
+# Several control planes on PostgreSQL, a Valkey cluster, cert-manager, autoscaling and Prometheus monitoring.
 region: us-west
 commonLabels: {team: cdn}
 image: {registry: registry.example.com/wcdn/, pullSecrets: [{name: registry}]}

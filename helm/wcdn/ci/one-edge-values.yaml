@@ -1,4 +1,4 @@
-# An edge that orders its certificate itself.
+# A single edge that obtains its certificate with ACME.
 region: home
 edge:
   replicas: 1

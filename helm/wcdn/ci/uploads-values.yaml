@@ -1,4 +1,4 @@
-# Uploads from browsers, looked at for viruses, and stored by a publisher of the region's own.
+# Browser uploads with a virus scanner and a publisher.
 region: us-west
 controlPlane:
   tls: {enabled: true}

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Runs a Walrus publisher, which pays with a wallet of its own.
+# Runs a Walrus publisher that pays for storage from its own wallet.
 #
-#   publisher.sh             the first time it makes the wallet, and waits until there is money in it
-#   publisher.sh wallets     tells what the wallets have: WAL and SUI that can be spent
+#   publisher.sh             start the publisher; the first run creates the wallet and waits until it is funded
+#   publisher.sh wallets     show the spendable WAL and SUI in each wallet
 #
-# The folder PUBLISHER_HOME holds money. One process uses it: two would lock each other's coins for a day.
+# PUBLISHER_HOME contains the wallet keys. Only one process may use it: two would lock each other's coins for a day.
 set -eu
 umask 077
 
@@ -29,7 +29,7 @@ case $network in
     wal=0x8270feb7375eee355e64fdb69c50abb6b5f9393a722883c1cf45f8e26048810a::wal::WAL
     ;;
   *)
-    echo "PUBLISHER_NETWORK is $network; it is mainnet or testnet" >&2
+    echo "PUBLISHER_NETWORK is $network; it must be mainnet or testnet" >&2
     exit 2
     ;;
 esac
@@ -90,14 +90,14 @@ if [ "${1:-}" = wallets ]; then
 fi
 
 if [ -e "$home/main" ] && [ ! -e "$wallet" ]; then
-  echo "$home/main has no client.yaml; bring back all that was in it, or move it away for a new wallet" >&2
+  echo "$home/main has no client.yaml; restore the folder from a backup, or move it away to create a new wallet" >&2
   exit 2
 fi
 mkdir -p "$home/sub"
 if [ -n "${PUBLISHER_WALLET:-}" ]; then
   given=$(address "$PUBLISHER_WALLET/client.yaml")
   if [ -e "$wallet" ] && [ "$(address "$wallet")" != "$given" ]; then
-    echo "the wallet $(address "$wallet") is in $home, and $given is given; its money would be lost: move it first" >&2
+    echo "$home contains the wallet $(address "$wallet"), but the configured wallet is $given; move the existing wallet away first, or its funds would be lost" >&2
     exit 2
   fi
   mkdir -p "$home/main"
@@ -125,10 +125,10 @@ max_epochs_ahead: 53
 rpc_urls: ["$node"]
 END
 
-remedy="send $need WAL and $need SUI or more to $(address "$wallet")"
+remedy="send at least $need WAL and $need SUI to $(address "$wallet")"
 # Without money it would end, again and again.
 if [ ! -e "$home/sub/sui_client_0.yaml" ] && is_low; then
-  echo "the wallet waits for money: $remedy"
+  echo "waiting for the wallet to be funded: $remedy"
   trap exit INT TERM
   while is_low; do sleep 10; done
 fi

@@ -1,7 +1,7 @@
-# What is promised of each region over 30 days, and alerts when it is being missed:
-#   availability  999 of 1,000 requests are answered without a 5xx
-#   latency       99 of 100 answers from memory or Redis begin within 100 ms
-# What may be missed is the budget; a burn of 1 uses it up in exactly 30 days.
+# Service level objectives (SLOs) for each region over 30 days, with burn rate alerts:
+#   availability  99.9% of requests get a response other than 5xx
+#   latency       99% of cache hits from memory or Redis start their response within 100 ms
+# The allowed failures are the error budget. A burn rate of 1 uses it up in exactly 30 days.
 groups:
   - name: wcdn-slo
     rules:
@@ -19,7 +19,7 @@ groups:
       - record: region:wcdn_slo_allowed:rate5m
         labels: {slo: latency}
         expr: 0.01 * sum by (region) (rate(wcdn_response_head_seconds_count{source=~"memory|redis"}[5m]))
-      # Sums of what is recorded: days of every node's own series are more than Prometheus reads for one query.
+      # Longer windows reuse the recorded series, because days of per-edge series exceed Prometheus's query limits.
       - record: region:wcdn_slo_burn:rate5m
         expr: region:wcdn_slo_missed:rate5m / region:wcdn_slo_allowed:rate5m
       - record: region:wcdn_slo_burn:rate30m
@@ -32,7 +32,8 @@ groups:
         expr: sum_over_time(region:wcdn_slo_missed:rate5m[3d]) / sum_over_time(region:wcdn_slo_allowed:rate5m[3d])
       - record: region:wcdn_slo_burn:rate30d
         expr: sum_over_time(region:wcdn_slo_missed:rate5m[30d]) / sum_over_time(region:wcdn_slo_allowed:rate5m[30d])
-      # The long window says that it matters, the short one that it goes on. Ten requests, or it is chance.
+      # The long window shows that the burn is significant, the short one that it continues. Ten or fewer failed
+      # requests are ignored as noise.
       - alert: WcdnBudgetBurnsFast
         expr: >-
           (region:wcdn_slo_burn:rate1h > 14.4 and region:wcdn_slo_burn:rate5m > 14.4
@@ -40,11 +41,11 @@ groups:
           and sum_over_time(region:wcdn_slo_missed:rate5m[6h:5m]) * 300 > 10
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.region }} misses its {{ $labels.slo }}: what may fail in 30 days is used up within five"
+          summary: "{{ $labels.region }} will use up its 30-day {{ $labels.slo }} error budget within five days"
           description: >-
-            Burns {{ $value | printf "%.0f" }} times as fast as it may. See on the dashboard whether one node, one origin or all of
-            them fail; send viewers to another region meanwhile.
-          runbook: docs/operate.md#what-is-promised-of-a-region
+            The burn rate is {{ $value | printf "%.0f" }} times the sustainable rate. Check the dashboard to see whether one edge, one
+            origin or all of them are failing. Route viewers to another region in the meantime.
+          runbook: docs/operations/monitoring.md#service-level-objectives
       - alert: WcdnBudgetBurnsSlowly
         expr: >-
           region:wcdn_slo_burn:rate3d > 1 and region:wcdn_slo_burn:rate6h > 1
@@ -52,8 +53,8 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.region }} will miss its {{ $labels.slo }} over 30 days if this goes on"
+          summary: "{{ $labels.region }} is on track to miss its 30-day {{ $labels.slo }} objective"
           description: >-
-            Burns {{ $value | printf "%.1f" }} times as fast as it may. Nobody has to get up for it; look at errors and latency on
-            the dashboard within a day or two.
-          runbook: docs/operate.md#what-is-promised-of-a-region
+            The burn rate is {{ $value | printf "%.1f" }} times the sustainable rate. This is not urgent. Check errors and latency on the
+            dashboard within a day or two.
+          runbook: docs/operations/monitoring.md#service-level-objectives

@@ -1,4 +1,4 @@
-# What is wrong with uploads and those who store them on Walrus. `runbook` is a page of the repository.
+# Alerts for uploads and publishers. `runbook` is a path in the WCDN repository.
 groups:
   - name: wcdn-uploads
     rules:
@@ -7,17 +7,17 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The publisher {{ $labels.publisher }} stores nothing: its wallet may be empty"
-          description: "What was uploaded waits, or another publisher stores it. `wcdn origins` says why it fails; give its wallet WAL and SUI, as coins."
-          runbook: docs/uploads.md#a-publisher-of-your-own
+          summary: "Publisher {{ $labels.publisher }} cannot store files; its wallet may be empty"
+          description: "Uploads are queued or sent to another publisher. `wcdn origins` shows the error. Fund the wallet with WAL and SUI coins."
+          runbook: docs/production/mainnet.md#fund-the-publisher
       - alert: WcdnUploadsWait
         expr: max(wcdn_storing_open) > 0 unless sum(increase(wcdn_storing_seconds_count[30m])) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "Nothing that was uploaded gets to Walrus; wcdn files says why"
-          description: "{{ $value | printf \"%.0f\" }} files wait. Do publishers answer (`wcdn origins`), and is storing.max_frost_per_day spent?"
-          runbook: docs/troubleshooting.md#uploads-fail
+          summary: "Uploads are not reaching Walrus; wcdn files shows the cause"
+          description: "{{ $value | printf \"%.0f\" }} files are waiting. Check the publishers (`wcdn origins`) and whether the storing.max_frost_per_day budget is used up."
+          runbook: docs/operations/troubleshooting.md#uploads-fail
       - alert: WcdnRenewalsOverdue
         expr: max(wcdn_storing_renewals_overdue) > 0
         for: 15m
@@ -25,7 +25,7 @@ groups:
         annotations:
           summary: "Files have not been renewed, and expire when this epoch ends"
           description: "{{ $value | printf \"%.0f\" }} files are overdue. Check the publishers (`wcdn origins`), their wallets and storing.max_frost_per_day."
-          runbook: docs/uploads.md#expiry-and-renewal
+          runbook: docs/guides/files.md#expiry-and-renewal
       - alert: WcdnFilesExpiring
         expr: max(wcdn_storing_files_expiring) > 0
         for: 15m
@@ -33,16 +33,16 @@ groups:
         annotations:
           summary: "Files expire within 14 days, and their vaults do not renew"
           description: "{{ $value | printf \"%.0f\" }} files are affected. `wcdn audit --action vault.expiring` lists the vaults."
-          runbook: docs/uploads.md#expiry-and-renewal
-      # Of a publisher of your own, by what it tells itself.
+          runbook: docs/guides/files.md#expiry-and-renewal
+      # These alerts use the metrics of a publisher that you run yourself.
       - alert: WcdnPublisherGone
         expr: up{job=~".*-publisher"} == 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} does not answer; its log says whether it waits for money"
-          description: "It begins to answer once its wallet has enough, and its log says how much that is."
-          runbook: docs/uploads.md#a-publisher-of-your-own
+          summary: "Publisher {{ or $labels.pod $labels.instance }} is down; it may be waiting for funds"
+          description: "A new publisher starts only after its wallet is funded. Its log shows the address and the amount."
+          runbook: docs/production/mainnet.md#fund-the-publisher
       - alert: WcdnPublisherErrors
         expr: >-
           sum by (pod, instance) (increase(http_server_request_duration_seconds_count{job=~".*-publisher",
@@ -50,6 +50,6 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} answers 500: see what its wallet has"
-          description: "Walrus' publisher says so when it cannot pay, also where the money came as an address balance."
-          runbook: docs/uploads.md#a-publisher-of-your-own
+          summary: "Publisher {{ or $labels.pod $labels.instance }} is returning 500; check its wallet balance"
+          description: "The Walrus publisher returns 500 when it cannot pay. It can spend only coins, not funds sent as a Sui address balance."
+          runbook: docs/production/mainnet.md#fund-the-publisher

@@ -87,7 +87,7 @@ impl Dashboard {
             "time": {"from": "now-6h", "to": "now"},
             "templating": {"list": variables},
             "links": [{
-                "type": "dashboards", "tags": ["wcdn"], "title": "More of WCDN", "icon": "external link", "tooltip": "",
+                "type": "dashboards", "tags": ["wcdn"], "title": "WCDN dashboards", "icon": "external link", "tooltip": "",
                 "asDropdown": false, "includeVars": true, "keepTime": true, "targetBlank": false,
             }],
         });

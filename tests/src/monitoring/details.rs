@@ -20,7 +20,7 @@ pub(super) fn of_edges(told: &Families) -> Dashboard {
     let job = Variable { name: "job", label: "job", of: "wcdn_connections" };
     let variables = [job].into_iter().chain(region_and_node()).collect();
     let rows = rows(told, &Of { filter: EDGES, process: "node" });
-    Dashboard { uid: "wcdn-edges", title: "WCDN: all of edges", variables, rows }
+    Dashboard { uid: "wcdn-edges", title: "WCDN: edge metrics", variables, rows }
 }
 
 /// All that control planes tell, which belong to no region.
@@ -31,7 +31,7 @@ pub(super) fn of_control_planes(told: &Families) -> Dashboard {
         Variable { name: "node", label: "instance", of: r#"wcdn_control_store_up{job=~"$job"}"# },
     ];
     let rows = rows(told, &Of { filter, process: "instance" });
-    Dashboard { uid: "wcdn-control-planes", title: "WCDN: all of control planes", variables, rows }
+    Dashboard { uid: "wcdn-control-planes", title: "WCDN: control plane metrics", variables, rows }
 }
 
 /// A row for what begins alike, and a last one for what is alone.

@@ -27,12 +27,13 @@ pub(super) fn dashboard() -> Dashboard {
 fn regions() -> Vec<Panel> {
     let burn = r#"1 - region:wcdn_slo_burn:rate30d{region=~"$region"}"#;
     vec![
-        numbers("Edges that answer", "short", "count by (region) (wcdn_connections{EDGES})", "{{region}}"),
+        numbers("Edges up", "short", "count by (region) (wcdn_connections{EDGES})", "{{region}}"),
         numbers("Nodes by state", "short", "max by (state) (wcdn_control_nodes{CONTROL})", "{{state}}")
-            .about("As control planes see them: a lost one is not heard of, an unconfirmed one may lack a purge."),
-        numbers("Budget left", "percentunit", burn, "{{region}} {{slo}}").about(
-            "What may still fail of 30 days, or of as many as Prometheus keeps. Below zero less was kept than is promised. \
-             By the recording rules that lie beside this dashboard.",
+            .about("Node states as reported by the control planes. A lost node is disconnected. An unconfirmed node \
+                may have missed a purge."),
+        numbers("Error budget remaining", "percentunit", burn, "{{region}} {{slo}}").about(
+            "Share of the 30-day error budget that remains, or of a shorter period if Prometheus keeps less \
+             data. A negative value means that the SLO was missed. Requires the WCDN recording rules.",
         ),
         numbers(
             "Alerts",
@@ -40,7 +41,7 @@ fn regions() -> Vec<Panel> {
             r#"count by (alertname) (ALERTS{alertname=~"Wcdn.*",alertstate="firing"})"#,
             "{{alertname}}",
         )
-        .about("By the rules that lie beside this dashboard; empty if none fires."),
+        .about("Firing alerts from the WCDN alerting rules. Empty if none is firing."),
     ]
 }
 
@@ -51,11 +52,13 @@ fn requests() -> Vec<Panel> {
         rates("Requests by region", "reqps", "region", "wcdn_requests_total{EDGES}"),
         rates("Requests by status", "reqps", "status", "wcdn_requests_total{EDGES}"),
         rates("Requests by source", "reqps", "source", "wcdn_requests_total{EDGES}")
-            .about("Where the bytes came from; edge is what needed none, such as 304 and refusals."),
+            .about("Source of the response body. The source edge covers responses that need no content, such as 304 \
+                and rejected requests."),
         lines("Hit rate by tier", "percentunit", tiers, "{{source}}")
-            .about("Of all answers with content. Memory, redis and peer are hits; walrus and ipfs had to be fetched."),
-        rates("Sent to viewers", "Bps", "region", "wcdn_response_bytes_total{EDGES}"),
-        lines("Connections of viewers", "short", "sum by (region) (wcdn_connections{EDGES})", "{{region}}"),
+            .about("Share of responses with content, by source. memory, redis and peer are cache hits; walrus and \
+                ipfs are misses."),
+        rates("Bandwidth to viewers", "Bps", "region", "wcdn_response_bytes_total{EDGES}"),
+        lines("Viewer connections", "short", "sum by (region) (wcdn_connections{EDGES})", "{{region}}"),
     ]
 }
 
@@ -64,11 +67,11 @@ fn latency() -> Vec<Panel> {
         let rate = "rate(wcdn_response_head_seconds_bucket{EDGES}[RATE])";
         format!("histogram_quantile(0.99, sum by (le, {label}) ({rate}))")
     };
-    let all = times("Time to the head", "wcdn_response_head_seconds", EDGES);
+    let all = times("Time to first byte", "wcdn_response_head_seconds", EDGES);
     vec![
-        all.about("From the head of a request to that of its response."),
-        lines("99 of 100, by source", "s", &by("source"), "{{source}}"),
-        lines("99 of 100, by region", "s", &by("region"), "{{region}}"),
+        all.about("Time from receiving the request headers to sending the response headers."),
+        lines("p99 time to first byte by source", "s", &by("source"), "{{source}}"),
+        lines("p99 time to first byte by region", "s", &by("region"), "{{region}}"),
     ]
 }
 
@@ -77,42 +80,44 @@ fn errors() -> Vec<Panel> {
                   / sum by (region) (rate(wcdn_requests_total{EDGES}[RATE]))";
     vec![
         lines("Failed requests", "percentunit", failed, "{{region}}")
-            .about("The share that is answered with a 5xx."),
-        rates("Work refused", "ops", "node, reason", "wcdn_shed_total{EDGES}")
-            .about("For lack of room, by the limit that was reached."),
-        rates("Responses cut", "ops", "region", "wcdn_responses_cut_total{EDGES}")
-            .about("They ended before their last byte; many are viewers who left."),
+            .about("Share of requests that get a 5xx response."),
+        rates("Rejected requests", "ops", "node, reason", "wcdn_shed_total{EDGES}").about(
+            "Requests rejected because of overload or rate limits, by the limit that was reached.",
+        ),
+        rates("Aborted responses", "ops", "region", "wcdn_responses_cut_total{EDGES}").about(
+            "Responses that ended before their last byte, often because the viewer disconnected.",
+        ),
     ]
 }
 
 fn origins() -> Vec<Panel> {
     vec![
-        rates("Bytes from origins", "Bps", "region", "wcdn_origin_bytes_total{EDGES}"),
+        rates("Bandwidth from origins", "Bps", "region", "wcdn_origin_bytes_total{EDGES}"),
         rates(
             "Requests to origins",
             "reqps",
             "origin, outcome",
             "wcdn_origin_requests_total{EDGES}",
         ),
-        rates("Fills by result", "ops", "result", "wcdn_fills_total{EDGES}"),
+        rates("Cache fills by result", "ops", "result", "wcdn_fills_total{EDGES}"),
         lines(
-            "Health of origins",
+            "Origin health score",
             "short",
             "max by (kind, origin) (wcdn_origin_health_score{CONTROL})",
             "{{kind}} {{origin}}",
         )
-        .about("From 0 to 100, as the control planes probe them."),
+        .about("Score from 0 to 100, based on the control planes' health checks."),
     ]
 }
 
 fn uploads() -> Vec<Panel> {
     let took = times("Time to store", "wcdn_storing_seconds", CONTROL);
     vec![
-        lines("Files that wait for Walrus", "short", "max(wcdn_storing_open{CONTROL})", "files"),
+        lines("Files waiting to be stored", "short", "max(wcdn_storing_open{CONTROL})", "files"),
         rates("Stored on Walrus", "ops", "publisher", "wcdn_storing_seconds_count{CONTROL}"),
-        took.about("How long publishers take."),
+        took.about("Time that a publisher takes to store an upload on Walrus."),
         rates(
-            "Failures of publishers",
+            "Publisher failures",
             "ops",
             "publisher, reason",
             "wcdn_storing_failures_total{CONTROL}",
@@ -125,18 +130,24 @@ fn control_planes() -> Vec<Panel> {
     let commits = times("Time to commit", "wcdn_control_commit_seconds", CONTROL);
     vec![
         rates("Changes by kind", "ops", "kind", "wcdn_control_changes_total{CONTROL}")
-            .about("Purges, blocks, pins and whatever else the log has."),
-        commits.about("How long a change takes to be in the log."),
-        lines("Events not applied", "short", behind, "{{region}}")
-            .about("How far the last edge of a region is behind what it knows of."),
+            .about("Purges, blocks, pins and other changes written to the event log."),
+        commits.about("Time to write a change to the event log."),
+        lines("Event lag", "short", behind, "{{region}}").about(
+            "Number of known events that the slowest edge in each region has not applied yet.",
+        ),
         lines(
-            "Sessions of edges",
+            "Connected edges",
             "short",
             "sum by (instance) (wcdn_control_sessions{CONTROL})",
             "{{instance}}",
         ),
-        rates("Calls refused", "ops", "reason", "wcdn_control_refused_calls_total{CONTROL}"),
-        lines("The store answers", "bool_yes_no", "wcdn_control_store_up{CONTROL}", "{{instance}}"),
+        rates("Rejected API calls", "ops", "reason", "wcdn_control_refused_calls_total{CONTROL}"),
+        lines(
+            "Database reachable",
+            "bool_yes_no",
+            "wcdn_control_store_up{CONTROL}",
+            "{{instance}}",
+        ),
     ]
 }
 

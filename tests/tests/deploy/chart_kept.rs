@@ -59,7 +59,10 @@ async fn another_region_is_refused_where_edges_have_volumes() {
     let cluster = Cluster::with(installed(REGION, "StatefulSet")).await;
     assert!(cluster.template(REGION).is_ok());
     let said = cluster.template("region=eu-west").unwrap_err();
-    for words in ["region is eu-west, and was us-west", "kubectl --namespace wcdn delete pvc"] {
+    for words in [
+        "region is eu-west, but the edge volumes belong to region us-west",
+        "kubectl --namespace wcdn delete pvc",
+    ] {
         assert!(said.contains(words), "{words} is not in {said}");
     }
     let forgetful = |region: &str| format!("region={region},edge.persistence.enabled=false");

@@ -94,7 +94,7 @@ fn it_refuses_what_would_not_work() {
     let folder = tempfile::tempdir().unwrap();
     for (options, names, word) in [
         (&[][..], &["us-west"][..], "--domain is missing"),
-        (&["--domain", "cdn.example.com"], &["us_west"], "us_west is no region"),
+        (&["--domain", "cdn.example.com"], &["us_west"], "invalid region us_west"),
         (&["--domain", "cdn.example.com", "--control-planes", "mars"], &["us-west"], "mars"),
         (
             &["--domain", "a.example", "--control-planes", "a,b"],

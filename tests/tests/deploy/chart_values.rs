@@ -15,7 +15,10 @@ const MISTAKES: &[(&str, &[&str])] = &[
     ("edge.config.listen.edge=0.0.0.0:80", &["listen"]),
     ("edge.config.cache.memory=2GiB", &["edge.resources.limits.memory is 2Gi", "three quarters"]),
     ("edge.resources=null", &["resources"]),
-    ("edge.tls.acme.names={a.example}", &["edge.tls.acme is for a single edge", "edge.tls.issuer"]),
+    (
+        "edge.tls.acme.names={a.example}",
+        &["edge.tls.acme requires a single edge", "edge.tls.issuer"],
+    ),
     (
         "edge.replicas=1,edge.persistence.enabled=false,edge.tls.acme.names={a.example}",
         &["edge.persistence.enabled"],
@@ -34,7 +37,7 @@ const MISTAKES: &[(&str, &[&str])] = &[
     ("edge.external.type=NodePort", &["without edge.external.addresses"]),
     (
         "edge.external.type=NodePort,edge.external.addresses={192.0.2.1:30001}",
-        &["edge.external.addresses names 1, and edge.replicas is 2"],
+        &["edge.external.addresses lists 1, and edge.replicas is 2"],
     ),
     ("edge.external.addresses={192.0.2.1:30001,192.0.2.2:30001}", &["LoadBalancer or NodePort"]),
     (
@@ -101,7 +104,7 @@ const MISTAKES: &[(&str, &[&str])] = &[
     ),
     (
         "controlPlane.gateway.enabled=true,controlPlane.gateway.hostnames={*.example},controlPlane.gateway.grpcHostnames={a.example}",
-        &["a gateway gives a name to REST or to gRPC"],
+        &["use separate hostnames for REST and gRPC"],
     ),
     ("image.digests.edge=latest", &["digests"]),
     ("edge.ipFamilies={IPv5}", &["ipFamilies"]),
@@ -110,7 +113,7 @@ const MISTAKES: &[(&str, &[&str])] = &[
         &["publisher.resources.limits.memory is 4Gi", "need 24600 MiB"],
     ),
     ("publisher.enabled=true,controlPlane.enabled=false", &["only control planes use a publisher"]),
-    ("scanner.enabled=true,controlPlane.enabled=false", &["only control planes take uploads"]),
+    ("scanner.enabled=true,controlPlane.enabled=false", &["only control planes accept uploads"]),
     ("publisher.payers.balance=half", &["balance"]),
 ];
 

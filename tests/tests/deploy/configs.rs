@@ -111,5 +111,5 @@ fn a_key_that_does_not_belong_to_the_rest_is_noticed() {
     fs::remove_file(deployment.path("secrets/signing.key")).unwrap();
     let mut keys = Command::new(deployment.path("keys"));
     let said = told(keys.arg(program("wcdn-control-plane")).output().unwrap());
-    assert!(said.contains("has another WCDN_ISSUER_KEY"), "{said}");
+    assert!(said.contains("WCDN_ISSUER_KEY that does not match"), "{said}");
 }

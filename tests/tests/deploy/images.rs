@@ -150,7 +150,7 @@ fn pages_are_still_to_be_built(context: &Path) {
     }
     let mut build = Command::new(context.join("scripts/release-programs"));
     let build = build.arg("amd64").arg(context.join("out")).env("CARGO", "false").output();
-    assert!(told(build.unwrap()).contains("would have no pages"));
+    assert!(told(build.unwrap()).contains("dashboard has not been built"));
 }
 
 #[test]

@@ -78,7 +78,7 @@ async fn lists_and_dashboards_are_those_of_what_programs_tell() {
         }
         assert!(
             text == fs::read_to_string(file(name)).unwrap_or_default(),
-            "{name} is not what programs tell; run the tests with WCDN_WRITE_MONITORING=1, and look at it"
+            "{name} is out of date; rerun this test with WCDN_WRITE_MONITORING=1 and review the diff"
         );
     }
 }

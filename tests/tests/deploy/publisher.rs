@@ -128,7 +128,9 @@ impl Drop for Started {
 async fn a_wallet_is_made_once_and_used_as_soon_as_it_has_money() {
     let container = Container::with(6 * ONE).await;
     let first = container.start();
-    container.says("the wallet waits for money: send 7 WAL and 7 SUI or more to 0x").await;
+    container
+        .says("waiting for the wallet to be funded: send at least 7 WAL and 7 SUI to 0x")
+        .await;
     let address = container.address();
     container.money.store(8 * ONE, SeqCst);
     container.says(" publisher --bind-address 0.0.0.0:31415").await;
@@ -193,7 +195,7 @@ async fn it_tells_what_can_be_spent() {
 async fn an_address_balance_without_coins_is_not_counted() {
     let container = Container::with(0).await;
     let _started = container.start();
-    container.says("the wallet waits for money").await;
+    container.says("waiting for the wallet to be funded").await;
     let Output { stdout, .. } = container.script().arg("wallets").output().unwrap();
     let expected = format!("{} WAL 0.00 SUI 0.00\n", container.address());
     assert_eq!(String::from_utf8(stdout).unwrap(), expected);

@@ -197,6 +197,6 @@ fn units_of_the_package_find_their_programs_and_users() {
 fn a_part_that_is_none_is_refused_before_anything_is_made() {
     let folder = tempfile::tempdir().unwrap();
     let output = script("022").arg("--to").arg(folder.path()).arg("windows").output().unwrap();
-    assert!(told(output).contains("windows is no part of a release"));
+    assert!(told(output).contains("unknown release part windows"));
     assert_eq!(fs::read_dir(folder).unwrap().count(), 0);
 }

@@ -53,7 +53,7 @@ fn a_release_for_the_other_architecture_says_so_everywhere() {
         script.arg("--to").arg(release.path()).args(["debian", "images"]);
         told(script.output().unwrap())
     };
-    assert!(make("amd64").contains("wcdn is not for amd64"));
+    assert!(make("amd64").contains("wcdn is not built for amd64"));
     assert_eq!(make("arm64"), "");
 
     let package = named(release.path(), "wcdn_", "_arm64.deb");

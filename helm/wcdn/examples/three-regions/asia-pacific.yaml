@@ -3,7 +3,7 @@ keys: {existingSecret: wcdn-keys}
 edge:
   url: https://asia-pacific.cdn.example.com
   service:
-    # external-dns makes the name; without it, point the name at the address of the service.
+    # external-dns creates this DNS record. Without external-dns, point the name at the Service's address.
     annotations: {external-dns.alpha.kubernetes.io/hostname: asia-pacific.cdn.example.com}
   tls:
     issuer: {name: letsencrypt, kind: ClusterIssuer}

@@ -53,14 +53,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: wcdn-edge-nodes, instance: "edge:4511"}
             exp_annotations:
-              summary: "edge:4511 does not answer"
-              description: "Is it up, and may Prometheus reach its admin port? Other nodes serve its viewers, and take over its pins."
-              runbook: docs/troubleshooting.md#an-edge-is-not-ready
+              summary: "edge:4511 is down or unreachable"
+              description: "Check that it is running and that Prometheus can reach its admin port. Other edges take over a failed edge's viewers and pins."
+              runbook: docs/operations/troubleshooting.md#an-edge-is-not-ready
           - exp_labels: {severity: warning, job: wcdn-control-plane-nodes, pod: wcdn-control-plane-0, instance: "10.0.0.1:4600"}
             exp_annotations:
-              summary: "wcdn-control-plane-0 does not answer"
-              description: "Is it up, and may Prometheus reach its admin port? Other nodes serve its viewers, and take over its pins."
-              runbook: docs/troubleshooting.md#an-edge-is-not-ready
+              summary: "wcdn-control-plane-0 is down or unreachable"
+              description: "Check that it is running and that Prometheus can reach its admin port. Other edges take over a failed edge's viewers and pins."
+              runbook: docs/operations/troubleshooting.md#an-edge-is-not-ready
 
   - name: one region goes dark, another loses one edge of two
     interval: 1m
