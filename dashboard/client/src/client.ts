@@ -1,4 +1,4 @@
-/** Calls by their names: `client.call("getBlob", { id })`. */
+/** Calls API operations by name: `client.call("getBlob", { id })`. */
 
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
@@ -6,13 +6,13 @@ import type { File } from "./generated/schemas.js";
 import { type Message, messages } from "./messages.js";
 import { type UploadOptions, upload, type WaitOptions, waitForFile } from "./uploads.js";
 
-/** Whom to ask, and as whom. */
+/** Connection settings. */
 export interface Settings {
-  /** Of the control plane, such as "https://control.example.com"; in a browser, that of the page if left out. */
+  /** Base URL of the control plane, such as "https://control.example.com". In a browser, it defaults to the page's origin. */
   url?: string;
   /** An API key. */
   key?: string | undefined;
-  /** Instead of the one that is there. */
+  /** Custom `fetch` implementation. Defaults to the global one. */
   fetch?: typeof fetch;
 }
 
@@ -20,13 +20,13 @@ export interface Options {
   signal?: AbortSignal | undefined;
 }
 
-/** What follows the name of a call. Where nothing has to be said, it can be left out. */
+/** Arguments after the operation name. The parameters are optional if none is required. */
 export type Taken<Name extends keyof Operations> =
   Record<never, never> extends Operations[Name]["takes"]
     ? [takes?: Operations[Name]["takes"], options?: Options]
     : [takes: Operations[Name]["takes"], options?: Options];
 
-/** What goes into a header, and its name there. */
+/** Parameters that are sent as headers, with their header names. */
 const HEADERS: Record<string, string> = {
   idempotencyKey: "idempotency-key",
   ifMatch: "if-match",
@@ -46,10 +46,10 @@ export class Client {
   }
 
   /**
-   * Makes a call, and reads the answer.
+   * Calls an operation and returns its parsed JSON response.
    *
-   * @throws {ApiError} if it is refused or fails
-   * @throws {Unreachable} if nobody answers
+   * @throws {ApiError} if the control plane returns an error
+   * @throws {Unreachable} if no response is received
    */
   async call<Name extends keyof Operations>(
     name: Name,
@@ -64,7 +64,7 @@ export class Client {
     }
   }
 
-  /** The same, for whoever wants a header such as `etag`, or an answer that is no JSON. */
+  /** Like `call`, but returns the raw `Response`, for reading headers such as `etag` or a body that is not JSON. */
   async ask<Name extends keyof Operations>(
     name: Name,
     ...[takes, options]: Taken<Name>
@@ -72,7 +72,7 @@ export class Client {
     return this.#send(name, takes ?? {}, options);
   }
 
-  /** What happens, as it happens: of `liveEvents` and `watchTraffic`. */
+  /** Streams the server-sent events of `liveEvents` or `watchTraffic`. */
   async *listen<Name extends "liveEvents" | "watchTraffic">(
     name: Name,
     ...[takes, options]: Taken<Name>
@@ -127,12 +127,12 @@ export class Client {
   }
 }
 
-/** Whoever broke it off hears that; everybody else, that nobody answers. */
+/** Returns the original error if the caller aborted the request, and `Unreachable` otherwise. */
 function cut(error: unknown, options?: Options): unknown {
   return options?.signal?.aborted ? error : new Unreachable(error);
 }
 
-/** Each of what a call takes has its place: the path, the query, a header or the body. */
+/** Distributes an operation's parameters over the path, query, headers and body. */
 export function placed(path: string, takes: object) {
   const query = new URLSearchParams();
   const headers = new Headers();

@@ -1,28 +1,28 @@
-/** What can go wrong with a call. */
+/** Errors that the client throws. */
 
 import type { FieldProblem, File, ProblemDocument } from "./generated/schemas.js";
 
-/** The control plane answered that it cannot be done. */
+/** The control plane returned an error response. */
 export class ApiError extends Error {
   override readonly name = "ApiError";
 
   constructor(
-    /** Stable, such as "SCOPE_MISSING"; `/docs/errors` explains each. */
+    /** Stable error code, such as "SCOPE_MISSING". `/docs/errors` lists all codes. */
     readonly code: string,
-    /** Of HTTP. */
+    /** HTTP status code. */
     readonly status: number,
-    /** What is wrong, and the remedy. */
+    /** Description of the error and how to fix it. */
     message: string,
-    /** By which the request is found in logs. */
+    /** Request ID, for finding the request in the server's logs. */
     readonly requestId: string,
     readonly fields: readonly FieldProblem[],
-    /** Seconds until it makes sense to ask again. */
+    /** Seconds to wait before retrying, from the Retry-After header. */
     readonly retryAfter: number | undefined,
   ) {
     super(message);
   }
 
-  /** What a response says that is not as it should be. */
+  /** Creates the error from an error response. */
   static async of(response: Response): Promise<ApiError> {
     const { headers, status, statusText } = response;
     const problem = await response.json().catch(() => undefined);
@@ -38,16 +38,16 @@ export class ApiError extends Error {
   }
 }
 
-/** Nobody answered: whether anything was done is not known. */
+/** No response was received. The request may or may not have taken effect. */
 export class Unreachable extends Error {
   override readonly name = "Unreachable";
 
   constructor(cause: unknown) {
-    super("the control plane does not answer", { cause });
+    super("cannot reach the control plane", { cause });
   }
 }
 
-/** The file was uploaded, but Walrus does not store it. */
+/** The file was uploaded, but storing it on Walrus failed or its storage has expired. */
 export class UploadFailed extends Error {
   override readonly name = "UploadFailed";
 

@@ -1,4 +1,4 @@
-/** A typed client of the WCDN control plane, for browsers and programs. */
+/** Typed client for the WCDN REST API, for browsers and Node.js. */
 
 export { Client, type Settings, type Taken } from "./client.js";
 export { ApiError, Unreachable, UploadFailed, WaitTimeout } from "./errors.js";

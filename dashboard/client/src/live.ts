@@ -1,15 +1,15 @@
-/** What `watchTraffic` sends each second. The description has no words for what streams hold. */
+/** Types of the messages that `watchTraffic` sends every second. The OpenAPI document does not describe stream contents. */
 
 import type { Figures } from "./generated/schemas.js";
 
-/** What edges did in a second. */
+/** Traffic of all edges during one second. */
 export interface LiveTraffic {
   at?: string | null;
   total: Figures;
   nodes: LiveNode[];
 }
 
-/** What one of them did, and how its machine is. */
+/** Traffic and resource usage of one edge. */
 export interface LiveNode {
   node: string;
   region: string;
@@ -17,18 +17,18 @@ export interface LiveNode {
   load: NodeLoad;
 }
 
-/** How a machine is. */
+/** Resource usage of an edge. */
 export interface NodeLoad {
-  /** Thousandths of all its cores, by the edge. */
+  /** CPU usage of the edge, in thousandths of all cores. */
   cpu: number;
   memoryBytes: number;
   memoryLimitBytes: number;
   diskBytes: number;
   diskFreeBytes: number;
-  /** Held in the cache, and what it may hold. */
+  /** Bytes in the cache. `cacheLimitBytes` is its capacity. */
   cacheBytes: number;
   cacheLimitBytes: number;
   connections: number;
-  /** Since the edge started, in seconds. */
+  /** Seconds since the edge started. */
   uptimeS: number;
 }

@@ -1,14 +1,14 @@
-/** Server-sent events, as `fetch` reads them: an `EventSource` cannot send a key. */
+/** Parser for server-sent events. It uses `fetch`, because `EventSource` cannot send an API key header. */
 
-/** One of them. */
+/** One server-sent event. */
 export interface Message {
-  /** By which whoever comes again says what was heard last. */
+  /** Event ID. Pass it as `lastEventId` to resume the stream after this event. */
   id: string;
   event: string;
   data: string;
 }
 
-/** Reads a stream to its end, as the HTML standard says (§ 9.2.6). */
+/** Yields the events in a stream until it ends (HTML standard, § 9.2.6). */
 export async function* messages(body: ReadableStream<Uint8Array>): AsyncGenerator<Message> {
   const decoder = new TextDecoder();
   const reader = body.getReader();

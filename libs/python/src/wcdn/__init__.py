@@ -1,4 +1,4 @@
-"""A typed client of the WCDN control plane."""
+"""Typed client for the WCDN REST API."""
 
 from .calls import etag
 from .client import Client

@@ -1,4 +1,4 @@
-"""How a call is made: each of what it takes has its place in the request."""
+"""Builds API requests and parses their responses."""
 
 import json
 from collections.abc import Generator, Mapping
@@ -15,32 +15,37 @@ from .transport import Body, Transport
 Values = Mapping[str, str | int | bool | None]
 
 STREAM_S = 60.0
-"""A stream says every 15 seconds that it is alive."""
+"""Read timeout for event streams, which send a keep-alive every 15 seconds."""
 
 FILES_S = 300.0
-"""Large files are hashed and scanned before they are answered for."""
+"""Timeout for uploads. The server hashes and scans large files before it responds."""
 
 
 class Answer(dict[str, Any]):
-    """An answer that knows its revision."""
+    """A JSON response with its ETag."""
 
     etag: str | None = None
 
 
 def etag(answer: object) -> str:
-    """The revision of what was answered, for `if_match` and `if_none_match`."""
+    """Returns the ETag of a response, for use as `if_match` or `if_none_match`."""
     if isinstance(answer, Answer) and answer.etag:
         return answer.etag
-    raise ValueError("it has no ETag: only what is asked for by itself has one, such as get_file")
+    raise ValueError("this value has no ETag; fetch the resource by itself, as get_file does")
 
 
 class Calls:
-    """Whom to ask, and as whom."""
+    """Connection settings and request helpers."""
 
     def __init__(self, url: str, key: str | None = None, *, timeout: float = 30.0) -> None:
-        """`url` is such as "https://control.example.com"; `timeout` is for how many seconds it may be silent."""
+        """Creates a client.
+
+        - `url`: base URL of the control plane, such as "https://control.example.com"
+        - `key`: API key
+        - `timeout`: seconds without a response before `Unreachable` is raised
+        """
         if urlsplit(url).scheme not in ("http", "https"):
-            raise ValueError(f"{url!r} is no address: write https://… or http://…")
+            raise ValueError(f"invalid URL {url!r}; it must start with https:// or http://")
         self._home = f"{url.rstrip('/')}/api/v1"
         self._key = key
         self._timeout = timeout
@@ -55,7 +60,7 @@ class Calls:
         body: Body | None = None,
         least: float = 0.0,
     ) -> HTTPResponse:
-        """Sends a request, whose answer may take `least` seconds, if calls may not take longer."""
+        """Sends a request. `least` is the minimum timeout, in seconds."""
         asked = urlencode(written(query))
         said = written(headers)
         if self._key:
@@ -72,7 +77,7 @@ class Calls:
         headers: Values | None = None,
         body: object = None,
     ) -> HTTPResponse:
-        """Makes a call whose answer is a file, which is read as it comes."""
+        """Sends a request and returns the response as a stream."""
         said = dict(headers or {})
         if isinstance(body, Form):
             said["Content-Type"] = body.content_type
@@ -84,7 +89,7 @@ class Calls:
         return self._send(method, path, query, said, text.encode())
 
     def _call(self, method: str, path: str, **takes: Any) -> Any:
-        """Makes a call, and reads the answer."""
+        """Sends a request and parses the JSON response."""
         response = self._open(method, path, **takes)
         try:
             with response:
@@ -97,7 +102,7 @@ class Calls:
         return answer
 
     def _list(self, method: str, path: str, *, query: Values | None = None) -> Pages[Any]:
-        """A list, of which nothing is asked for yet."""
+        """Returns a lazy iterator over a paginated list."""
         takes = dict(query or {})
 
         def ask(cursor: str | None) -> Any:
@@ -110,7 +115,7 @@ class Calls:
     def _listen(
         self, method: str, path: str, *, query: Values | None = None, headers: Values | None = None
     ) -> Generator[Message, None, None]:
-        """What happens from now on."""
+        """Opens a stream of server-sent events."""
         response = self._send(method, path, query, headers, least=STREAM_S)
 
         def heard() -> Generator[Message, None, None]:
@@ -124,11 +129,11 @@ class Calls:
 
 
 def quoted(text: str) -> str:
-    """A text as one part of a path."""
+    """Percent-encodes one path segment."""
     return quote(text, safe="")
 
 
 def written(values: Values | None) -> dict[str, str]:
-    """What there is of these, as JSON has it: "true", not "True"."""
+    """Omits None values and formats the rest as in JSON: "true", not "True"."""
     said = {name: it for name, it in (values or {}).items() if it is not None}
     return {name: json.dumps(it) if isinstance(it, bool) else str(it) for name, it in said.items()}

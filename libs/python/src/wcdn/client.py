@@ -1,4 +1,4 @@
-"""The client: every call of the API, and uploads of any size."""
+"""The client: all API operations, plus uploads of any size."""
 
 import math
 import os
@@ -15,7 +15,7 @@ from .generated.schemas import File
 from .uploads import Listener, Progress, Upload, is_passing
 
 FORM_BYTES = 1 << 20
-"""What is sent by one request: to send it again costs less than to ask where to go on."""
+"""Files up to this size are sent in one request, because resending is cheaper than resuming."""
 
 MAX_WAIT_S = 25.0
 """The longest that the control plane holds one request."""
@@ -25,7 +25,7 @@ PAUSE_S = 0.5
 
 
 class Client(Operations):
-    """A client of a control plane. Threads may share it."""
+    """Client for a WCDN control plane. It is safe to share between threads."""
 
     def upload(
         self,
@@ -40,13 +40,13 @@ class Client(Operations):
         resume: str | None = None,
         wait: float | None = None,
     ) -> File:
-        """Uploads a file, of which more than 1 MiB survives a broken line.
+        """Uploads a file. Uploads larger than 1 MiB resume after a dropped connection.
 
-        - `source`: a path, bytes or a stream, which is read from where it is
-        - `name`: in the vault, with its folders; that of the path if it is left out
-        - `epochs`: for how many Walrus keeps it, if it is not what the vault has
-        - `progress`: hears how far it is
-        - `resume`: an upload that broke off: `Unreachable.upload`, or `Progress.upload`
+        - `source`: a path, bytes, or a stream, which is read from its current position
+        - `name`: file name in the vault, including folders; defaults to the path's base name
+        - `epochs`: number of Walrus epochs to store the file for; defaults to the vault's setting
+        - `progress`: callback that receives a `Progress` as data is sent
+        - `resume`: ID of an interrupted upload, from `Unreachable.upload` or `Progress.upload`
         - `wait`: wait up to this many seconds until the file's URLs work; see `wait_for_file`
         """
         if wait is not None:
@@ -54,7 +54,7 @@ class Client(Operations):
         if isinstance(source, str | os.PathLike):
             name = name or os.path.basename(source)
         if not name:
-            raise ValueError("name is missing: only a path has one")
+            raise ValueError("name is required unless source is a path")
         tags = [tags] if isinstance(tags, str) else list(tags)
         with opened(source) as stream:
             length = length_of(stream)
@@ -123,14 +123,14 @@ def duration(seconds: float) -> str:
 
 
 def opened(source: str | os.PathLike[str] | bytes | BinaryIO) -> nullcontext[BinaryIO] | BinaryIO:
-    """A stream to be read. One that was open before stays so."""
+    """Opens the source as a stream. A stream that the caller passed in is left open."""
     if isinstance(source, str | os.PathLike):
         return open(source, "rb")
     return nullcontext(BytesIO(source) if isinstance(source, bytes) else source)
 
 
 def length_of(stream: BinaryIO) -> int | None:
-    """How much is left of it, if that can be told."""
+    """Returns the number of bytes remaining, or None if the stream is not seekable."""
     if not stream.seekable():
         return None
     here = stream.tell()

@@ -1,4 +1,4 @@
-"""What can go wrong with a call."""
+"""Exceptions that the client raises."""
 
 import json
 from http.client import HTTPResponse
@@ -7,7 +7,7 @@ from .generated.schemas import FieldProblem, File
 
 
 class ApiError(Exception):
-    """The control plane answered that it cannot be done."""
+    """The control plane returned an error response."""
 
     def __init__(
         self,
@@ -20,16 +20,16 @@ class ApiError(Exception):
     ) -> None:
         super().__init__(status, code, message, request_id, fields, retry_after)
         self.status = status
-        """Of HTTP."""
+        """HTTP status code."""
         self.code = code
-        """Stable, such as "SCOPE_MISSING"; `/docs/errors` explains each."""
+        """Stable error code, such as "SCOPE_MISSING". `/docs/errors` lists all codes."""
         self.message = message
-        """What is wrong, and the remedy."""
+        """Description of the error and how to fix it."""
         self.request_id = request_id
-        """By which the request is found in logs."""
+        """Request ID, for finding the request in the server's logs."""
         self.fields = fields
         self.retry_after = retry_after
-        """Seconds until it makes sense to ask again."""
+        """Seconds to wait before retrying, from the Retry-After header."""
 
     def __str__(self) -> str:
         of = f" (request {self.request_id})" if self.request_id else ""
@@ -37,7 +37,7 @@ class ApiError(Exception):
 
     @classmethod
     def of(cls, response: HTTPResponse) -> "ApiError":
-        """What a response says that is not as it should be."""
+        """Creates the exception from an error response."""
         try:
             problem = json.loads(response.read())
         except ValueError:
@@ -58,17 +58,17 @@ class ApiError(Exception):
 
 
 class Unreachable(ConnectionError):
-    """Nobody answered: whether anything was done is not known."""
+    """No response was received. The request may or may not have taken effect."""
 
     upload: str | None = None
-    """Of an upload that had begun: what `Client.upload` takes as `resume`."""
+    """ID of the interrupted upload, if any. Pass it to `Client.upload` as `resume`."""
 
     def __init__(self, cause: object) -> None:
-        super().__init__(f"the control plane does not answer: {cause}")
+        super().__init__(f"cannot reach the control plane: {cause}")
 
 
 class UploadFailed(Exception):
-    """The file was uploaded, but Walrus does not store it."""
+    """The file was uploaded, but storing it on Walrus failed or its storage has expired."""
 
     def __init__(self, file: File) -> None:
         super().__init__(file)

@@ -1,4 +1,4 @@
-"""Forms with files, as browsers send them (`multipart/form-data`, RFC 7578)."""
+"""Multipart forms with files (`multipart/form-data`, RFC 7578)."""
 
 import secrets
 from collections.abc import Iterable, Iterator
@@ -12,12 +12,15 @@ class FormFile(NamedTuple):
 
     name: str
     content: bytes | BinaryIO
-    """A stream is read as it is sent, once."""
+    """File content. A stream is read once, while the request is sent."""
     content_type: str | None = None
 
 
 class Form:
-    """Fields in their order: `Form(vault="photos", tag=["summer", "sea"], file=FormFile("cat.jpg", content))`."""
+    """A multipart form. Fields are sent in the order given.
+
+    Example: `Form(vault="photos", tag=["summer", "sea"], file=FormFile("cat.jpg", content))`
+    """
 
     def __init__(self, **fields: str | int | FormFile | Iterable[str | FormFile]) -> None:
         self._fields = [
@@ -32,7 +35,7 @@ class Form:
         return f"multipart/form-data; boundary={self._mark}"
 
     def written(self) -> bytes | Iterator[bytes]:
-        """What is sent: all of it where it is there, and else as it comes."""
+        """Returns the encoded body: bytes, or an iterator if any file is a stream."""
         files = [value for _, value in self._fields if isinstance(value, FormFile)]
         is_there = all(isinstance(file.content, bytes) for file in files)
         return b"".join(self._pieces()) if is_there else self._pieces()
@@ -57,5 +60,5 @@ class Form:
 
 
 def escaped(text: str) -> str:
-    """A name between quotes, as the HTML standard has it."""
+    """Escapes a quoted field or file name according to the HTML standard."""
     return text.replace('"', "%22").replace("\r", "%0D").replace("\n", "%0A")

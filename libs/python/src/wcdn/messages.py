@@ -1,4 +1,4 @@
-"""Server-sent events, as the HTML standard has them (§ 9.2.6)."""
+"""Parser for server-sent events (HTML standard, § 9.2.6)."""
 
 import codecs
 import json
@@ -13,20 +13,20 @@ LINE_END = re.compile(r"\r\n|\n|\r(?!\Z)")
 
 @dataclass(frozen=True)
 class Message:
-    """One of them."""
+    """One server-sent event."""
 
     id: str
-    """By which whoever comes again says what was heard last."""
+    """Event ID. Pass it as `last_event_id` to resume the stream after this event."""
     event: str
     data: str
 
     def json(self) -> Any:
-        """The data, read."""
+        """Parses `data` as JSON."""
         return json.loads(self.data)
 
 
 def messages(body: Iterable[bytes]) -> Iterator[Message]:
-    """Reads a stream to its end."""
+    """Yields the events in a stream until it ends."""
     decoder = codecs.getincrementaldecoder("utf-8-sig")("replace")
     id, event, data, rest = "", "", list[str](), ""
     for part in body:

@@ -1,4 +1,4 @@
-"""Lists, which the control plane gives page by page."""
+"""Iteration over paginated lists."""
 
 from collections.abc import Callable, Iterator
 from typing import Generic, TypeVar
@@ -9,7 +9,7 @@ Item = TypeVar("Item")
 
 
 class Pages(Iterator[Item], Generic[Item]):
-    """All items of a list. Each page is asked for when it is needed."""
+    """Iterator over all items of a list. It fetches each page on demand."""
 
     def __init__(self, ask: Callable[[str | None], Page[Item]]) -> None:
         self._ask = ask
@@ -26,7 +26,7 @@ class Pages(Iterator[Item], Generic[Item]):
             self._rest = iter(self.page()["items"])
 
     def page(self) -> Page[Item]:
-        """The next page as it is: with its `next`, whoever makes the same call with that as `cursor` goes on."""
+        """Fetches the next page. To continue in a later call, pass its `next` as `cursor`."""
         if self._is_last:
             return {"items": [], "next": None}
         page = self._ask(self._cursor)

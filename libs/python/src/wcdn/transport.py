@@ -1,4 +1,4 @@
-"""Requests as the standard library makes them: through the proxy of the environment, and to nobody but who was asked."""
+"""HTTP transport based on the standard library. It honours the proxy environment variables."""
 
 import ssl
 from collections.abc import Iterable, Iterator, Mapping
@@ -13,7 +13,7 @@ Body = bytes | Iterable[bytes]
 
 
 class Transport:
-    """Sends requests, from any thread. Redirects are not followed: the key would go along."""
+    """Thread-safe request sender. It does not follow redirects, which could leak the API key."""
 
     def __init__(self) -> None:
         self._opener = OpenerDirector()
@@ -24,9 +24,9 @@ class Transport:
     def send(
         self, method: str, url: str, headers: Mapping[str, str], body: Body | None, timeout: float
     ) -> HTTPResponse:
-        """An answer, of which the head is there.
+        """Returns the response as soon as its headers arrive.
 
-        Raises `ApiError` if it is a refusal, and `Unreachable` if there is none.
+        Raises `ApiError` for an error response, and `Unreachable` if there is no response.
         """
         made = body if body is None or isinstance(body, bytes) else _made(body)
         request = Request(url, made, dict(headers), method=method)
@@ -44,7 +44,7 @@ class Transport:
 
 
 class _NotMade(Exception):
-    """Why there is no more of a body: that is no matter of the line, though it may look so."""
+    """Wraps an error from reading the request body, so it is not mistaken for a network error."""
 
     def __init__(self, why: OSError) -> None:
         super().__init__(why)
@@ -59,7 +59,7 @@ def _made(body: Iterable[bytes]) -> Iterator[bytes]:
 
 
 class _Hearing(HTTPConnection):
-    """Hears an answer that comes before all of the body was sent, as a proxy gives it that takes no large ones."""
+    """Reads a response that arrives before the whole body is sent, such as a proxy's 413."""
 
     def endheaders(self, message_body: Any = None, *, encode_chunked: bool = False) -> None:
         try:
@@ -85,7 +85,7 @@ class _Http(HTTPHandler):
 class _Https(HTTPSHandler):
     @cached_property
     def trust(self) -> ssl.SSLContext:
-        """To read it takes longer than most calls."""
+        """Cached, because loading the CA certificates takes longer than most requests."""
         return ssl.create_default_context()
 
     def https_open(self, req: Request) -> HTTPResponse:

@@ -1,4 +1,4 @@
-"""Uploads that go on where they broke off, by tus 1.0: what was acknowledged is there for good."""
+"""Resumable uploads (tus 1.0). Bytes that the server has acknowledged are never sent again."""
 
 import time
 from base64 import b64encode
@@ -14,10 +14,10 @@ from .generated.schemas import File
 from .transport import Body
 
 PART_BYTES = 16 << 20
-"""What is held in memory, since it may have to be sent again."""
+"""Size of each part, which stays in memory in case it must be sent again."""
 
 RETRY_S = (0.5, 1.0, 3.0, 5.0, 10.0, 20.0, 20.0)
-"""A minute in all: longer than a control plane takes to begin anew."""
+"""Retry delays. They total one minute, which is longer than a control plane takes to restart."""
 
 BYTES = "application/offset+octet-stream"
 
@@ -25,20 +25,20 @@ Done = TypeVar("Done")
 
 
 class Progress(NamedTuple):
-    """How far an upload is."""
+    """Progress of an upload, in bytes."""
 
     sent: int
     total: int | None
-    """None while the end of a stream is not seen."""
+    """Total size, or None until the end of a stream is reached."""
     upload: str | None
-    """What `Client.upload` takes as `resume`; None of a small file, which is sent at once."""
+    """ID to pass to `Client.upload` as `resume`. None for a small file sent in one request."""
 
 
 Listener = Callable[[Progress], object]
 
 
 class Upload:
-    """An upload under way."""
+    """A resumable upload in progress."""
 
     def __init__(
         self, api: Operations, source: BinaryIO, length: int | None, listener: Listener | None
@@ -49,9 +49,9 @@ class Upload:
         self._listener = listener
         self._id = ""
         self._received = 0
-        """Bytes that the control plane has, as far as is known here."""
+        """Number of bytes that the control plane is known to have received."""
         self._knows_length = length is not None
-        """Whether the control plane does."""
+        """Whether the control plane knows the total length."""
         self._failures = 0
 
     def begin(self, metadata: dict[str, str]) -> None:
@@ -64,7 +64,7 @@ class Upload:
         self._id = location.rsplit("/", 1)[-1]
 
     def resume(self, id: str) -> None:
-        """Goes on with an upload that had begun, where it is."""
+        """Resumes an earlier upload at the offset that the server reports."""
         self._id = id
         self._persist(self._find)
         if self._source.seekable():
@@ -73,7 +73,7 @@ class Upload:
             read(self._source, self._received)
 
     def finish(self) -> File:
-        """Sends all that is missing."""
+        """Sends the remaining bytes and returns the file."""
         at = self._received
         while at != self._length or not self._knows_length:
             part = self._next(at)
@@ -81,25 +81,25 @@ class Upload:
             at += len(part)
         file = self._persist(lambda: self._api.get_upload(self._id)).get("file")
         if file is None:
-            raise ApiError(404, "FILE_UNKNOWN", "it was uploaded, and deleted or replaced since")
+            raise ApiError(404, "FILE_UNKNOWN", "the uploaded file was since deleted or replaced")
         return file
 
     def _next(self, at: int) -> bytes:
-        """The part that follows. At its end a stream says how long it was."""
+        """Reads the next part. Reaching the end of a stream determines the total length."""
         most = PART_BYTES if self._length is None else min(PART_BYTES, self._length - at)
         part = read(self._source, most)
         if len(part) < most:
             if self._length is not None:
-                raise EOFError(f"the file ends after {at + len(part)} bytes of {self._length}")
+                raise EOFError(f"the file ended after {at + len(part)} of {self._length} bytes")
             self._length = at + len(part)
         return part
 
     def _deliver(self, part: bytes, at: int) -> None:
-        """Sends what the control plane does not have of a part."""
+        """Sends the bytes of a part that the control plane has not received yet."""
         if self._failures:
             self._find()
         if not at <= self._received <= at + len(part):
-            raise Unreachable(f"it has {self._received} bytes, and had {at}")
+            raise Unreachable(f"unexpected upload offset {self._received}; expected {at}")
         missing = part[self._received - at :]
         tells_length = self._length is not None and not self._knows_length
         if not missing and not tells_length:
@@ -124,7 +124,7 @@ class Upload:
                 self._listener(Progress(sent, self._length, self._id))
 
     def _find(self) -> None:
-        """Asks where the upload is. One that has got further may fail as often as at first."""
+        """Fetches the upload's offset. Progress resets the failure count."""
         upload = self._api.get_upload(self._id)
         if upload["received"] > self._received:
             self._failures = 0
@@ -139,7 +139,7 @@ class Upload:
             return {name.lower(): value for name, value in response.headers.items()}
 
     def _persist(self, step: Callable[[], Done]) -> Done:
-        """Does something, and again as long as that may help."""
+        """Runs a step, retrying transient errors with backoff."""
         while True:
             try:
                 done = step()
@@ -156,14 +156,14 @@ class Upload:
 
 
 def is_passing(error: ApiError | Unreachable) -> bool:
-    """Whether the same may succeed a little later."""
+    """Returns whether an error is transient, so that a retry may succeed."""
     if isinstance(error, Unreachable) or error.retry_after:
         return True
     return error.status in (502, 503, 504) or error.code == "UPLOAD_OFFSET"
 
 
 def read(source: BinaryIO, most: int) -> bytes:
-    """So many bytes, or all that are left: a stream may give fewer than it is asked for."""
+    """Reads `most` bytes, or all that remain. A single read may return fewer."""
     parts, missing = list[bytes](), most
     while missing and (part := source.read(min(missing, PART_BYTES))):
         parts.append(part)
