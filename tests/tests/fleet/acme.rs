@@ -48,7 +48,7 @@ async fn an_edge_without_a_certificate_gets_one_and_serves_with_it() {
     let authority = Authority::start().await;
     let edge = AcmeEdge::start(&authority, |_| {});
     is_ready(&edge).await;
-    assert_eq!(remark(&edge).await, "no certificate for TLS yet; it is being ordered\n");
+    assert_eq!(remark(&edge).await, "no TLS certificate yet; an ACME order is in progress\n");
     let refused = edge.connect().await.unwrap_err().to_string();
     assert!(refused.contains("AccessDenied"), "{refused}");
     assert_eq!(edge.get("/status").await.body, "OK", "the plain port serves meanwhile");
@@ -121,8 +121,9 @@ async fn an_authority_that_refuses_leaves_the_old_certificate_and_the_reason_is_
     authority.allow(1);
     eventually("a renewal is refused", || async {
         remark(&edge).await
-            == "the certificate is not renewed: the authority refuses a new order: API error: too \
-                many certificates (urn:ietf:params:acme:error:rateLimited)\n"
+            == "cannot renew the TLS certificate: the certificate authority rejected the request \
+                for a new order: API error: too many certificates \
+                (urn:ietf:params:acme:error:rateLimited)\n"
     })
     .await;
     assert!(failures(&edge).await >= 1.0);
@@ -141,7 +142,8 @@ async fn a_name_that_leads_elsewhere_is_not_certified_and_the_reason_is_told() {
     eventually("an order fails", || async { failures(&edge).await >= 1.0 }).await;
     let told = remark(&edge).await;
     for words in [
-        "no certificate for TLS yet: the authority cannot prove the names; port 80 of each must lead",
+        "no TLS certificate yet: the certificate authority cannot validate the domains; \
+         port 80 of each domain must reach this edge",
         "localhost: API error: answered 404, and not the token",
     ] {
         assert!(told.contains(words), "{told}");
@@ -173,7 +175,7 @@ async fn an_edge_that_starts_again_and_again_does_not_order_again_and_again() {
         edge = edge.start_again(&authority, slowly).await;
         is_ready(&edge).await;
         let told = remark(&edge).await;
-        assert!(told.contains("before this start"), "{told}");
+        assert!(told.contains("before this restart"), "{told}");
     }
     assert_eq!(authority.counts().orders, 1);
 }

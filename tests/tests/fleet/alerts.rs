@@ -65,8 +65,8 @@ async fn slack_hears_within_half_a_minute_that_an_origin_died_and_once_that_it_i
     fleet.fault(0, json!({"refuse": true})).await;
     let told = meanwhile(&fleet, slack.hears(ILL, SOON)).await;
     let told = told.expect("it is told within half a minute");
-    assert!(told.starts_with("warning: lost origins of aggregator-1"), "{told}");
-    assert!(told.contains("`wcdn origins` says why"), "it says what to do: {told}");
+    assert!(told.starts_with("warning: unavailable origins (aggregator-1)"), "{told}");
+    assert!(told.contains("Run `wcdn origins` to see why"), "it says what to do: {told}");
 
     // It comes and goes, and each time somebody notices.
     for _ in 0..10 {
@@ -80,7 +80,7 @@ async fn slack_hears_within_half_a_minute_that_an_origin_died_and_once_that_it_i
     fleet.fault(0, json!({})).await;
     operator.probe(&[ILL]).await;
     let told = slack.hears(ILL, CALM).await.expect("it is told that it is back");
-    assert!(told.starts_with("over after "), "one alert for all of it: {told}");
+    assert!(told.starts_with("resolved after "), "one alert for all of it: {told}");
 }
 
 #[tokio::test]

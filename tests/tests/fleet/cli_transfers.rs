@@ -12,14 +12,14 @@ use wcdn_tests::{Fleet, bytes, program::program};
 use crate::uploads::{Uploader, fault, fleet};
 
 /// A user with a working directory and an API key.
-struct User {
-    home: TempDir,
+pub(crate) struct User {
+    pub(crate) home: TempDir,
     endpoint: String,
     key: String,
 }
 
 impl User {
-    fn of(fleet: &Fleet) -> Self {
+    pub(crate) fn of(fleet: &Fleet) -> Self {
         let control_plane = fleet.cluster.control_plane().unwrap();
         let endpoint = format!("http://{}", control_plane.grpc);
         Self { home: tempfile::tempdir().unwrap(), endpoint, key: control_plane.key.clone() }
@@ -32,21 +32,22 @@ impl User {
         Self { key: key["key"].as_str().unwrap().to_owned(), ..Self::of(fleet) }
     }
 
-    fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+    pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) {
         let path = self.home.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, content).unwrap();
     }
 
-    async fn run(&self, line: &str) -> Output {
+    pub(crate) async fn run(&self, line: &str) -> Output {
         let mut command = Command::new(program("wcdn"));
         command.args(line.split_whitespace()).current_dir(&self.home).env_clear();
+        command.env("HOME", self.home.path());
         command.env("WCDN_ENDPOINT", &self.endpoint).env("WCDN_API_KEY", &self.key);
         command.stdin(std::process::Stdio::null()).output().await.unwrap()
     }
 
     /// Runs a command that must succeed, and returns its standard output and standard error.
-    async fn succeed(&self, line: &str) -> (String, String) {
+    pub(crate) async fn succeed(&self, line: &str) -> (String, String) {
         let output = self.run(line).await;
         assert!(output.status.success(), "{line}: {output:?}");
         (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
@@ -98,7 +99,7 @@ async fn a_private_vault_offers_a_signed_url_before_the_public_one() {
         let reply = fleet.client.get(url).await;
         assert_eq!((reply.status, &reply.body[..]), (StatusCode::OK, &b"private"[..]), "{url}");
         assert_eq!(text.find("http"), text.find(url), "{text}");
-        assert!(after(text, "blob-ID URLs").contains("public and permanent"), "{text}");
+        assert!(after(text, "blob URLs").contains("public and permanent"), "{text}");
     }
     let user = User::uploading(&fleet, &operator).await;
     user.write("b.txt", "private too");

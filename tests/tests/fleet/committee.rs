@@ -117,7 +117,7 @@ async fn a_chain_that_lies_costs_time_and_never_a_wrong_byte() {
     let operator = fleet.operator();
     eventually("the operator is told that nobody is left", || async {
         let known = operator.status().await.committee.expect("it is read");
-        known.problem.contains("names no storage node that can be asked (2 have no address")
+        known.problem.contains("lists no usable storage node (2 lack a valid key or an address")
     })
     .await;
     fetch(&fleet, 0, 2).await;

@@ -101,11 +101,23 @@ async fn each_way_to_fail_has_its_reason() {
     .await;
     let (operator, blob) = (fleet.operator(), fleet.store(bytes(1, 100)).await);
     for (fault, result, reason) in [
-        (json!({"latency_ms": 9_000}), "timeout", "no answer within 500ms"),
-        (json!({"html": true}), "wrong", "answers 200 for a blob that does not exist, not 404"),
+        (json!({"latency_ms": 9_000}), "timeout", "no response within 500ms"),
+        (
+            json!({"html": true}),
+            "wrong",
+            "returned HTTP 200 instead of 404 for a blob that does not exist",
+        ),
         (json!({"refuse": true}), "broken", "connection"),
-        (json!({"status": 500}), "error", "answers 500 for a blob that does not exist, not 404"),
-        (json!({"status": 429}), "throttled", "answers 429 for a blob that does not exist"),
+        (
+            json!({"status": 500}),
+            "error",
+            "returned HTTP 500 instead of 404 for a blob that does not exist",
+        ),
+        (
+            json!({"status": 429}),
+            "throttled",
+            "returned HTTP 429 instead of 404 for a blob that does not exist",
+        ),
         (json!({}), "ok", ""),
     ] {
         fleet.fault(1, fault.clone()).await;
@@ -141,7 +153,10 @@ async fn a_known_blob_is_read_from_everybody_and_who_lacks_it_is_told_apart() {
     assert_eq!(read().await, ["missing", "missing", "missing"]);
     for health in operator.health().await {
         // Not its state: on a busy machine it may be slow.
-        assert_ne!(health.reason, "has no such blob", "what nobody has is held against nobody");
+        assert_ne!(
+            health.reason, "did not find the blob",
+            "what nobody has is held against nobody"
+        );
     }
     fleet.store(body).await;
     fleet.fault(2, json!({"status": 404})).await;
@@ -150,7 +165,7 @@ async fn a_known_blob_is_read_from_everybody_and_who_lacks_it_is_told_apart() {
     assert_eq!(results, ["missing", "ok", "ok"]);
     let lacking = operator.health_of("aggregator-3").await;
     assert_eq!(lacking.probes[0].result, "missing");
-    assert_eq!(lacking.reason, "has no such blob");
+    assert_eq!(lacking.reason, "did not find the blob");
     assert!(lacking.score < 100);
 }
 
@@ -203,6 +218,6 @@ async fn a_list_of_operators_is_fetched_from_where_it_is_published() {
     let fleet = fleet(|topology| topology.control.health.interval = Span::secs(600)).await;
     let source = Source::Url(format!("{}/operators.json", publisher.url()));
     let told = fleet.operator().refresh(source).await.unwrap_err();
-    assert!(told.message().contains("a network of your own has no public operators"), "{told}");
+    assert!(told.message().contains("a private network has no public operator list"), "{told}");
     assert_eq!(publisher.requests(), 1, "the control plane asked there itself");
 }

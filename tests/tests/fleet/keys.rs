@@ -73,8 +73,8 @@ async fn burst(
 async fn limited_as(fleet: &Fleet, edge: usize, key: &str) -> &'static str {
     let (_, told) = burst(fleet, edge, Some(("x-api-key", key)), 30).await;
     match &told.first().expect("somebody who asks so often is refused")[..] {
-        "this API key sends too many requests" => "key",
-        "this address sends too many requests" => "address",
+        "rate limit exceeded: too many requests with this API key" => "key",
+        "rate limit exceeded: too many requests from this IP address" => "address",
         other => panic!("{other}"),
     }
 }
@@ -87,7 +87,10 @@ async fn a_key_is_limited_at_its_own_rate_and_no_other_key_by_it() {
     let shown = ("x-api-key", slow.as_str());
     let (good, told) = burst(&fleet, 0, Some(shown), 10).await;
     assert_eq!((good, told.len()), (3, 7));
-    assert!(told.iter().all(|told| told == "this API key sends too many requests"), "{told:?}");
+    assert!(
+        told.iter().all(|told| told == "rate limit exceeded: too many requests with this API key"),
+        "{told:?}"
+    );
     let bearer = format!("Bearer {slow}");
     assert_eq!(burst(&fleet, 0, Some(("authorization", &bearer)), 1).await.0, 0, "it is the same");
     assert_eq!(fleet.metric("wcdn_shed_total", "requests_per_key").await, 8.0);
@@ -120,7 +123,7 @@ async fn a_key_that_is_none_is_as_good_as_no_key() {
         ("authorization", "Bearer nonsense"),
     ] {
         let (good, told) = burst(&fleet, 0, Some((name, value)), 30).await;
-        assert!(good < 30 && told.iter().all(|told| told.contains("this address")), "{value}");
+        assert!(good < 30 && told.iter().all(|told| told.contains("this IP address")), "{value}");
     }
     assert_eq!(limited_as(&fleet, 1, "nonsense").await, "address");
     assert_eq!(burst(&fleet, 1, Some(("x-api-key", &key)), 20).await.0, 20);

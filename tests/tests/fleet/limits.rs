@@ -224,7 +224,7 @@ async fn the_rate_of_requests_is_limited_and_a_reload_changes_it() {
     config.limits.requests_per_second_per_client = 1;
     config.limits.max_headers = 0;
     let told = node.reload(&config).unwrap_err().to_string();
-    assert_eq!(told, "limits.max_headers is 0; the least is 1");
+    assert_eq!(told, "limits.max_headers is 0; the minimum is 1");
     assert_eq!(fleet.get("/status").await.status, StatusCode::OK, "the old limits stay");
 }
 

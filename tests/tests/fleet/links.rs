@@ -55,7 +55,7 @@ async fn assert_not_good(fleet: &Fleet, path: &str, why: &str) {
 async fn ends(fleet: &Fleet, path: &str) {
     for edge in 0..fleet.cluster.edges().len() {
         let url = fleet.edge(edge, path);
-        eventually("it has ended", async || is_told(&fleet.client.get(&url).await, "has ended"))
+        eventually("it has ended", async || is_told(&fleet.client.get(&url).await, "has expired"))
             .await;
     }
 }
@@ -150,13 +150,17 @@ async fn a_link_is_good_for_what_it_was_made_for_until_it_ends_or_is_withdrawn()
     let (of_file, of_folder) = (signed(&file), signed(&folder));
     let (fields, _) = of_file.rsplit_once('~').unwrap();
     for (link, path, why) in [
-        (of_file, "trip/deep/dog.txt", "is of another file"),
-        (of_folder, "plan.txt", "is of another file"),
-        (&of_file.replace("~f~", "~d1~"), "trip/cat.txt", "was changed"),
-        (fields, "trip/cat.txt", "is not whole"),
-        ("x", "trip/cat.txt", "is not whole"),
-        (signed(&cat(json!({"headOnly": true})).await), "trip/cat.txt", "does not give it"),
-        (signed(&cat(json!({"network": "203.0.113.0/24"})).await), "trip/cat.txt", "this network"),
+        (of_file, "trip/deep/dog.txt", "for a different file"),
+        (of_folder, "plan.txt", "for a different file"),
+        (&of_file.replace("~f~", "~d1~"), "trip/cat.txt", "was modified"),
+        (fields, "trip/cat.txt", "is malformed"),
+        ("x", "trip/cat.txt", "is malformed"),
+        (signed(&cat(json!({"headOnly": true})).await), "trip/cat.txt", "allows only HEAD"),
+        (
+            signed(&cat(json!({"network": "203.0.113.0/24"})).await),
+            "trip/cat.txt",
+            "your IP address",
+        ),
     ] {
         assert_not_good(&fleet, &format!("/cdn/l/{link}/photos/{path}"), why).await;
     }
@@ -175,7 +179,7 @@ async fn a_link_is_good_for_what_it_was_made_for_until_it_ends_or_is_withdrawn()
     assert_refused(&fleet, &file, "NAME_NOT_FOUND").await;
     owner.has_vault(private).await;
     filled(&fleet, &owner, "photos", &[("trip/cat.txt", "another cat")]).await;
-    assert_not_good(&fleet, &file, "is of another file").await;
+    assert_not_good(&fleet, &file, "for a different file").await;
 
     let rotate = (Method::POST, "/vaults/photos/link-key/rotate");
     let first = cat(json!({})).await;
@@ -186,7 +190,7 @@ async fn a_link_is_good_for_what_it_was_made_for_until_it_ends_or_is_withdrawn()
     }
     changed(&fleet, &owner, rotate, &Value::Null).await;
     for link in [&first, &second] {
-        assert_not_good(&fleet, link, "has been withdrawn").await;
+        assert_not_good(&fleet, link, "has been revoked").await;
     }
     assert_leads(&fleet, &cat(json!({})).await, "another cat").await;
 }

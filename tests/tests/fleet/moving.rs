@@ -96,7 +96,7 @@ async fn an_account_that_says_nothing_is_asked_again_and_that_is_told() {
     let import = async || uploader.ask(Method::GET, &path, "text/plain", "").await.json();
     eventually("it is told", async || {
         let problem = import().await["problem"].clone();
-        problem.as_str().is_some_and(|it| it.contains("said nothing for 30 s"))
+        problem.as_str().is_some_and(|it| it.contains("did not respond within 30 s"))
     })
     .await;
     fault(&tusky, json!({})).await;

@@ -93,7 +93,7 @@ async fn a_name_leads_every_region_to_the_newest_version_that_walrus_has() {
     let publisher = fleet.publisher();
     uploads::fault(&publisher, json!({"status": 429})).await;
     let file = owner.upload_to("notes", "trip/day 1.txt", &Bytes::from("rainy")).await;
-    owner.is_told(&file, "has too much to do").await;
+    owner.is_told(&file, "is overloaded").await;
     assert_leads(&fleet, path, "sunny").await;
     uploads::fault(&publisher, json!({})).await;
     owner.sees(&file, "certified", 3).await;

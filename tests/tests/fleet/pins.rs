@@ -104,7 +104,7 @@ async fn a_blob_that_finds_no_room_says_so_and_evicts_nothing() {
     assert_eq!(told.over_budget, 2, "{told:?}");
     let standing = operator.standing(&ids[2]).await;
     assert_eq!((standing.state(), standing.over_budget), (PinState::OverBudget, 3));
-    assert!(standing.reason.contains("others fill cache.pinned_memory"), "{standing:?}");
+    assert!(standing.reason.contains("not enough of cache.pinned_memory"), "{standing:?}");
     for id in &ids[..2] {
         assert_eq!(operator.standing(id).await.state(), PinState::Held);
         assert_ready(&fleet, id).await;
@@ -193,7 +193,7 @@ async fn a_blob_too_large_to_be_held_whole_is_named_as_such() {
     let told = operator.settled_pins(&[id]).await;
     assert_eq!(told.degraded, 1, "{told:?}");
     let reason = &told.troubled[0].standing.as_ref().unwrap().reason;
-    assert!(reason.contains("it has 3 MiB; up to 2 MiB are held as a whole"), "{reason}");
+    assert!(reason.contains("too large to pin (3 MiB); the maximum is 2 MiB"), "{reason}");
 }
 
 #[tokio::test]

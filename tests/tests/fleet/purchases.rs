@@ -143,7 +143,7 @@ async fn an_unreported_cost_is_estimated_for_a_quilt_and_a_blob_that_walrus_has_
     let file = uploader.upload_to("icons", "b", &bytes(2, 100)).await;
     uploader.is_told(&file, "--max-quilt-body-size").await;
     fault(&publisher, json!({"unconfirmed": true})).await;
-    uploader.is_told(&file, "too few storage nodes").await;
+    uploader.is_told(&file, "did not get enough confirmations").await;
     fault(&publisher, json!({})).await;
     let file = uploader.sees(&file, "certified", 0).await;
     assert_eq!((&file["costFrost"], &file["estimatedCostFrost"]), (&json!(PRICE), &json!(PRICE)));

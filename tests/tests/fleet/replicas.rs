@@ -78,7 +78,7 @@ async fn assert_store_failed(control_plane: &ControlPlane) {
     let refused = barrier(control_plane).await.unwrap_err();
     let reason = refused.get_error_details().error_info().unwrap().reason.clone();
     assert_eq!((refused.code(), reason), (Code::Unavailable, "STORE_FAILED".to_owned()));
-    assert!(refused.message().contains("store"), "{refused}");
+    assert!(refused.message().contains("the database request failed"), "{refused}");
     assert!(began.elapsed() < Duration::from_secs(25), "it took {:?}", began.elapsed());
 }
 

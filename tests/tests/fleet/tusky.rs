@@ -84,10 +84,10 @@ async fn a_file_waits_while_tusky_does_not_take_it_and_says_why() {
     let (fleet, uploader) = fleet(|_| {}).await;
     has_papers(&uploader).await;
     for (seed, (faults, why)) in (0..).zip([
-        (json!({"full": true}), "has no room left"),
-        (json!({"status": 503}), "fails with 503"),
-        (json!({"status": 401}), "refuses the key"),
-        (json!({"refuse": true}), "broke off the connection"),
+        (json!({"full": true}), "is out of storage quota"),
+        (json!({"status": 503}), "failed with status 503"),
+        (json!({"status": 401}), "rejected the API key"),
+        (json!({"refuse": true}), "dropped the connection"),
     ]) {
         fault(&first(&fleet), faults).await;
         let file = uploader.upload_to("papers", &seed.to_string(), &bytes(seed, 5_000)).await;
@@ -120,7 +120,7 @@ async fn what_never_gets_to_walrus_is_given_up_and_publishers_may_have_it_then()
     let content = bytes(1, 5_000);
     let file = uploader.upload_to("papers", "a", &content).await;
     let failed = uploader.sees(&file, "failed", 0).await;
-    assert_eq!(failed["problem"], "tusky-v1 has it, and Walrus does not yet");
+    assert_eq!(failed["problem"], "tusky-v1 received the file but has not stored it on Walrus yet");
     let patch = json!({"backend": null}).to_string();
     let done = uploader.ask(Method::PATCH, "/vaults/papers", "application/json", patch).await;
     assert_eq!(done.status, StatusCode::OK, "{done:?}");
@@ -135,7 +135,7 @@ async fn a_control_plane_that_starts_again_sends_nothing_twice() {
     has_papers(&uploader).await;
     fault(&first(&fleet), json!({"step_ms": 2_000})).await;
     let file = uploader.upload_to("papers", "a", &bytes(1, 5_000)).await;
-    uploader.is_told(&file, "tusky-v1 has it").await;
+    uploader.is_told(&file, "tusky-v1 received the file").await;
     fleet.stop_control_plane().await;
     fleet.start_control_plane().await;
     let http = fleet.cluster.control_plane().unwrap().http;

@@ -198,16 +198,16 @@ async fn whatever_a_publisher_does_a_file_is_stored_in_the_end_and_paid_for_once
     let publisher = fleet.publisher();
     uploader.has_vault(json!({"name": "photos"})).await;
     for (seed, (faults, why)) in (0..).zip([
-        (json!({"status": 429}), "has too much to do"),
-        (json!({"status": 400}), "refuses it"),
-        (json!({"max_body": 4_999}), "takes no file as large as this"),
+        (json!({"status": 429}), "is overloaded"),
+        (json!({"status": 400}), "rejected the upload"),
+        (json!({"max_body": 4_999}), "rejected the file as too large"),
         (json!({"wallet_frost": 7}), "its wallet may be empty"),
         (json!({"fail_after_payment": true}), "its wallet may be empty"),
-        (json!({"unconfirmed": true}), "too few storage nodes"),
-        (json!({"silent": true}), "did not answer within 2 s"),
-        (json!({"other_blob": true}), "but the bytes that it was sent are"),
+        (json!({"unconfirmed": true}), "did not get enough confirmations"),
+        (json!({"silent": true}), "did not respond within 2 s"),
+        (json!({"other_blob": true}), "but the uploaded data has blob ID"),
         (json!({"error_in_success": true}), "failed to certify"),
-        (json!({"refuse": true}), "broke off the connection"),
+        (json!({"refuse": true}), "dropped the connection"),
     ]) {
         fault(&publisher, faults.clone()).await;
         let content = bytes(seed, 5_000);
@@ -256,7 +256,7 @@ async fn what_no_publisher_takes_fails_in_the_end_and_is_tried_anew_when_it_come
     let file = uploader.upload("large", &content).await;
     let failed = uploader.sees(&file, "failed", 0).await;
     let problem = failed["problem"].as_str().unwrap();
-    assert!(problem.starts_with("publisher-1 takes no file as large as this; raise"), "{problem}");
+    assert!(problem.starts_with("publisher-1 rejected the file as too large; raise"), "{problem}");
     fault(&fleet.publisher(), json!({})).await;
     uploader.upload("again", &content).await;
     let stored = uploader.sees(&file, "certified", 3).await;

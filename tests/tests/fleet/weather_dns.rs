@@ -76,7 +76,7 @@ async fn a_silent_dns_fails_misses_in_time_by_name_and_heals() {
     assert!(start.elapsed() < Duration::from_secs(5), "its deadline is 300 ms");
     assert_eq!((reply.status, reply.code().as_str()), (StatusCode::BAD_GATEWAY, "ORIGINS_FAILED"));
     let message = reply.json()["error"]["message"].as_str().unwrap().to_owned();
-    let why = "named: the addresses of origin.test cannot be found: no answer for 300ms";
+    let why = "named: cannot resolve origin.test: DNS lookup timed out after 300ms";
     assert!(message.contains(why), "{message}");
     assert!(named.dns.questions() > 0 && named.origin.requests() == 0);
 

@@ -118,10 +118,12 @@ async fn all_origins_dead_for_one_region_are_told_by_it_and_ejected_for_nobody()
 #[tokio::test]
 async fn one_that_takes_nine_seconds_or_answers_pages_is_told_with_why_and_seen_by_no_viewer() {
     // Whoever sends pages is found out by what it says of blobs that do not exist, or by an edge that was sent one.
-    let pages =
-        ["answers 200 for a blob that does not exist, not 404", "sent bytes that are not the blob"];
+    let pages = [
+        "returned HTTP 200 instead of 404 for a blob that does not exist",
+        "returned data that does not match the blob ID",
+    ];
     for (fault, reasons) in [
-        (json!({"latency_ms": 9_000}), &["no answer within 2s"][..]),
+        (json!({"latency_ms": 9_000}), &["no response within 2s"][..]),
         (json!({"html": true}), &pages),
     ] {
         // An ejected one is told with why it was ejected, so nobody may be late for being busy.
@@ -245,7 +247,7 @@ async fn who_lies_to_an_edge_is_ejected_for_all_and_returns_when_it_is_honest_ag
     assert!(took < Duration::from_secs(15), "it took {took:?}");
     operator.sees_origin("aggregator-3", OriginState::Ejected).await;
     let health = operator.health_of("aggregator-3").await;
-    assert_eq!(health.reason, "sent bytes that are not the blob");
+    assert_eq!(health.reason, "returned data that does not match the blob ID");
     assert!(health.score <= 10 && health.lied_at_ms > 0, "{health:?}");
     assert!(health.origin.unwrap().automatic);
     let pool = operator.pool().await;
@@ -325,7 +327,7 @@ async fn slow_then_lying_then_dead_no_fetch_fails_and_the_health_tells_why() {
         })
         .await;
         fleet.fault(0, json!({"corrupt": true})).await;
-        told(OriginState::Ejected, "sent bytes that are not the blob").await;
+        told(OriginState::Ejected, "returned data that does not match the blob ID").await;
         fleet.fault(0, json!({})).await;
         eventually("it returns", || async {
             operator.pool().await.origins.iter().all(|origin| !origin.ejected)
@@ -344,5 +346,5 @@ async fn slow_then_lying_then_dead_no_fetch_fails_and_the_health_tells_why() {
     assert!(served.load(SeqCst) > 50, "{served:?}");
     let changes = operator.health_of("aggregator-1").await.changes;
     let reasons: Vec<_> = changes.iter().map(|change| change.reason.as_str()).collect();
-    assert!(reasons.contains(&"sent bytes that are not the blob"), "{reasons:?}");
+    assert!(reasons.contains(&"returned data that does not match the blob ID"), "{reasons:?}");
 }

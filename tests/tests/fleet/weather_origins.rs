@@ -193,7 +193,10 @@ async fn no_origin_is_asked_more_at_once_than_it_may_be() {
     for reply in busy {
         assert_eq!(reply.code(), "ORIGINS_BUSY");
         let message = reply.json()["error"]["message"].as_str().unwrap().to_owned();
-        assert!(message.contains("aggregator-2: not asked: 2 requests are under way"), "{message}");
+        assert!(
+            message.contains("aggregator-2: skipped: at its limit of 2 concurrent requests"),
+            "{message}"
+        );
     }
     assert_eq!(fleet.metric("wcdn_origin_in_flight", "").await, 0.0);
 }
