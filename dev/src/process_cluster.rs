@@ -156,7 +156,7 @@ impl ProcessCluster {
         });
         control_plane::introduce(&mut config, &control_planes.collect::<Vec<_>>());
         let file = write(place, &name, &config)?;
-        let process = Process::start("wcdn-node", &file, "edge serves").await?;
+        let process = Process::start("wcdn-node", &file, "edge started").await?;
         let run = keep(&name, process, &self.processes, &self.shutdown);
         let (url, admin_url) = (format!("http://{edge}"), format!("http://{admin}"));
         Ok(EdgeProcess { name, region, url, admin_url, run })

@@ -248,7 +248,7 @@ async fn a_viewer_who_stays_is_told_to_go_before_the_edge_does() {
     let text = fs::read_to_string(&config).unwrap().replace("300ms", "30s");
     fs::write(&config, text).unwrap();
     let edge = Edge::start(&config);
-    edge.says("edge serves").await;
+    edge.says("edge started").await;
     let mut viewer = TcpStream::connect(ports.edge()).unwrap();
     let mut ask = || {
         viewer.write_all(b"GET /status HTTP/1.1\r\nhost: edge\r\n\r\n").unwrap();

@@ -158,7 +158,7 @@ impl EdgeProcess {
     /// When it does not come up.
     pub async fn start_again(&mut self) {
         self.kill();
-        let program = Program::start("wcdn-node", &self.config, "edge serves").await;
+        let program = Program::start("wcdn-node", &self.config, "edge started").await;
         let address = |key: &str| program.began[key].as_str().expect("an address").to_owned();
         self.url = format!("http://{}", address("edge"));
         self.admin_url = format!("http://{}", address("admin"));

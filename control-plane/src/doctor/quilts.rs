@@ -23,7 +23,7 @@ const PAGE: u32 = 20_000;
 const MAX_LISTED: usize = 200;
 
 const FULL_SEARCH: &str =
-    "Run the query under \"Mixed quilts\" in docs/operations/troubleshooting.md for the full list.";
+    "Run the query under \"Finding mixed quilts\" in docs/internals/storage.md for the full list.";
 
 /// Returns a warning for each mixed quilt, and one more if the search is incomplete.
 pub(super) async fn check(store: &Store) -> Vec<Check> {
@@ -71,7 +71,7 @@ fn warning(quilt: &MixedQuilt) -> Check {
         ),
         format!(
             "Treat the private files as disclosed. `wcdn files --blob={}` lists them; see \"Mixed quilts\" in \
-             docs/operations/troubleshooting.md.",
+             docs/security.md.",
             quilt.id
         ),
     )

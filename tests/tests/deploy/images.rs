@@ -185,7 +185,7 @@ async fn an_edge_serves_from_its_image() {
     eventually("the edge serves", || {
         let said = fs::read_to_string(log.path()).unwrap();
         assert!(edge.try_wait().unwrap().is_none(), "{said}");
-        async move { said.contains("edge serves") }
+        async move { said.contains("edge started") }
     })
     .await;
     edge.kill().unwrap();
