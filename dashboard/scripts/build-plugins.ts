@@ -60,9 +60,11 @@ export function limited(): Plugin {
         });
         const size = sizes.reduce((sum, it) => sum + it, 0);
         if (size > FIRST_LOAD) {
-          this.error(`the first page needs ${size} bytes, packed; ${FIRST_LOAD} is the most`);
+          this.error(
+            `the initial page load is ${size} bytes compressed, which exceeds the limit of ${FIRST_LOAD}`,
+          );
         }
-        this.info(`the first page needs ${size} of ${FIRST_LOAD} bytes, packed`);
+        this.info(`the initial page load is ${size} bytes compressed (limit: ${FIRST_LOAD})`);
       },
     },
   };

@@ -20,7 +20,7 @@ export function first(file: string): Plugin {
         },
       });
       const [output] = "output" in built ? built.output : [];
-      if (output?.type !== "chunk") return this.error(`${file} makes no script`);
+      if (output?.type !== "chunk") return this.error(`building ${file} produced no script`);
       const hash = createHash("sha256").update(output.code).digest("base64url").slice(0, 8);
       src = `/assets/first-${hash}.js`;
       this.emitFile({ type: "asset", fileName: src.slice(1), source: output.code });

@@ -6,6 +6,7 @@ import { RouterProvider } from "@tanstack/react-router";
 import { StrictMode, startTransition } from "react";
 import { createRoot } from "react-dom/client";
 import { queries } from "./api/queries";
+import { shareSession } from "./api/tabs";
 import { router } from "./router";
 import { loadAhead } from "./ui/ahead";
 
@@ -14,6 +15,8 @@ if (import.meta.env.MODE === "demo") {
   const { begin } = await import("./demo/begin");
   await begin();
 }
+
+shareSession();
 
 const root = document.getElementById("root");
 if (!root) throw new Error("index.html has no #root");

@@ -123,7 +123,7 @@ export async function request<Name extends Operation>(
     throw new ApiError(
       "SCOPE_MISSING",
       403,
-      `the key lacks the scope ${scopes}`,
+      `the API key does not have the required scope: ${scopes}`,
       "",
       [],
       undefined,
@@ -142,7 +142,7 @@ export async function request<Name extends Operation>(
   }
   if (name !== "listFiles") return answer;
   // A search reads a limited number of files per request, so an empty page need not be the last.
-  const { items, next } = answer as Page<unknown>;
-  if (items.length > 0 || !next) return answer;
+  const { items, folders, next } = answer as Page<unknown>;
+  if (items.length > 0 || folders?.length || !next) return answer;
   return request(name, { ...takes, cursor: next } as Takes<Name>, signal);
 }

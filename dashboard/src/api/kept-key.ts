@@ -1,16 +1,31 @@
-/** The key by which a tab asks: it keeps it, and forgets it when it is closed. */
+/** The API key's secret, kept in this tab's session storage and never in local storage. */
 
-const KEPT = "wcdn-key";
+const SECRET = "wcdn-key";
 
-/** The text of the key that the tab had before it was loaded anew. */
+/**
+ * Marks the last sign-out in this browser. Each tab copies the marker when it signs in, and its key is valid only while
+ * the two match. This also signs out tabs that were suspended or closed at the time and are restored later.
+ */
+const SIGN_OUT = "wcdn-sign-out";
+
+const lastSignOut = () => localStorage.getItem(SIGN_OUT) ?? "";
+
+/** Returns this tab's secret, unless the user has since signed out in any tab. */
 export function keptKey(): string | undefined {
-  return sessionStorage.getItem(KEPT) ?? undefined;
+  if ((sessionStorage.getItem(SIGN_OUT) ?? "") !== lastSignOut()) forgetKey();
+  return sessionStorage.getItem(SECRET) ?? undefined;
 }
 
 export function keepKey(text: string): void {
-  sessionStorage.setItem(KEPT, text);
+  sessionStorage.setItem(SECRET, text);
+  sessionStorage.setItem(SIGN_OUT, lastSignOut());
 }
 
 export function forgetKey(): void {
-  sessionStorage.removeItem(KEPT);
+  sessionStorage.removeItem(SECRET);
+}
+
+/** Invalidates the key of every tab. Other open tabs receive a `storage` event. */
+export function invalidateKeptKeys(): void {
+  localStorage.setItem(SIGN_OUT, String(Math.random()));
 }

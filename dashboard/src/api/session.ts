@@ -2,7 +2,7 @@
 
 import { Client, type Key, OPERATIONS, type Operations } from "@wcdn/client";
 import { create } from "zustand";
-import { forgetKey, keepKey } from "./kept-key";
+import { forgetKey, invalidateKeptKeys, keepKey } from "./kept-key";
 import { forgetLinkKey } from "./link-key";
 import { oneByOne } from "./one-by-one";
 import { has } from "./scopes";
@@ -37,16 +37,23 @@ export async function signIn(
 ): Promise<void> {
   const client = new Client({ key: text, fetch: use });
   const { key } = await client.call(by);
-  if (!key) throw new Error("the control plane knows no key of this request");
+  if (!key) throw new Error("the control plane did not recognize the API key");
   keepKey(text);
   forgetLinkKey();
   useSession.setState({ client, key });
 }
 
+/** Signs out this tab only, such as when its key is rejected. Other tabs may use a different key. */
 export function signOut(): void {
   forgetKey();
   forgetLinkKey();
   useSession.setState({ client: new Client(), key: undefined });
+}
+
+/** Signs out every tab, at the user's request. */
+export function signOutAllTabs(): void {
+  invalidateKeptKeys();
+  signOut();
 }
 
 /** Whether a key with these scopes may make a call: one of those that it names is enough. */

@@ -42,14 +42,14 @@ export function controlPlane(own: Answers = {}): typeof fetch {
   return async (input, init) => {
     const url = new URL(String(input), "http://demo");
     const asked = find(init?.method ?? "GET", url.pathname.replace("/api/v1", ""));
-    if (!asked) return problem(new Refusal(404, "NO_PATH", "there is nothing at this path"));
+    if (!asked) return problem(new Refusal(404, "NO_PATH", "path not found"));
     const { name, taken } = asked;
     const stream = streams[name as keyof Streams];
     if (stream) return streamed(stream, init?.signal ?? new AbortController().signal);
     const takes = { ...taken, ...Object.fromEntries(url.searchParams), ...bodyOf(init?.body) };
     const answer = answers[name] as ((takes: object) => unknown) | undefined;
     try {
-      if (!answer) throw new Refusal(501, "NO_DEMO", `the demo has no answer to ${name}`);
+      if (!answer) throw new Refusal(501, "NO_DEMO", `the demo does not implement ${name}`);
       const gives = answer(takes);
       if (gives === undefined) return new Response(null, { status: 204 });
       // Files come as they are.

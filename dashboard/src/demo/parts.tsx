@@ -31,7 +31,7 @@ const SERIES = [
   { name: "p95", values: P95 },
   { name: "p50", values: P50, kind: "other" as const },
 ];
-const MARKS = [{ at: NOW - 12 * MINUTE, name: "node silent" }];
+const MARKS = [{ at: NOW - 12 * MINUTE, name: "node unreachable" }];
 
 interface Row {
   id: string;
@@ -67,16 +67,16 @@ export default function Parts() {
   return (
     <>
       <PageHeader
-        name="Parts"
+        name="Components"
         tone="warn"
-        sentence="Parts of pages, in every state that they have."
-        detail="Copy from here before you invent."
-        actions={<Button kind="main">The one thing to do</Button>}
+        sentence="Shared UI components in each of their states"
+        detail="Reuse these components before you add a new one."
+        actions={<Button kind="main">Primary action</Button>}
       />
-      <Notice tone="warn" action={<Button>Try now</Button>}>
-        <b>A notice.</b> It concerns the whole page.
+      <Notice tone="warn" action={<Button>Retry now</Button>}>
+        <b>A notice.</b> Notices apply to the whole page.
       </Notice>
-      <Stats label="Key figures">
+      <Stats label="Key metrics">
         <Stat
           name="Hit rate"
           value={percent(0.948)}
@@ -93,17 +93,17 @@ export default function Parts() {
           points={P50}
           past={P50.map((it) => it - 90)}
         />
-        <Stat name="First byte, p95" value={micros(31_000)} />
+        <Stat name="TTFB (p95)" value={micros(31_000)} />
         <Stat name="Loading" value={undefined} />
       </Stats>
       <div className="grid grid-cols-[minmax(0,1fr)] gap-4 lg:grid-cols-2">
-        <Panel title="Chart" note="a hole stays one">
-          <Chart label="First byte" times={TIMES} series={SERIES} format={micros} marks={MARKS} />
+        <Panel title="Chart" note="missing data is shown as a gap">
+          <Chart label="TTFB" times={TIMES} series={SERIES} format={micros} marks={MARKS} />
         </Panel>
-        <Panel title="Small things" aside={<More />}>
+        <Panel title="Badges, values and buttons" aside={<More />}>
           <PanelBody className="grid gap-3">
             <Line>
-              <Badge>served</Badge> <Badge tone="warn">silent</Badge>{" "}
+              <Badge>served</Badge> <Badge tone="warn">unreachable</Badge>{" "}
               <Badge tone="bad">failed</Badge>
               <Tag>pinned</Tag>
             </Line>
@@ -119,7 +119,7 @@ export default function Parts() {
               <Button disabled>Disabled</Button>
             </Line>
             <Segments
-              label="Measure"
+              label="Metric"
               value={measure}
               change={setMeasure}
               of={[
@@ -136,7 +136,7 @@ export default function Parts() {
             <Meter label="Cache" value={61} most={100} />
             <Confirms />
           </PanelBody>
-          <PanelFoot>What explains the panel.</PanelFoot>
+          <PanelFoot>The footer explains the panel.</PanelFoot>
         </Panel>
         <Panel title="Fields">
           <PanelBody className="grid gap-3">
@@ -144,7 +144,7 @@ export default function Parts() {
             <Field label="Name" hint="Unique among all keys.">
               {(control) => <Input {...control} />}
             </Field>
-            <Field label="Network" problem="10.0.0.0/40 is no network">
+            <Field label="Network" problem="10.0.0.0/40 is not a valid CIDR range">
               {(control) => <Input {...control} defaultValue="10.0.0.0/40" />}
             </Field>
             <Line>
@@ -152,7 +152,7 @@ export default function Parts() {
                 <option>slack</option>
                 <option>email</option>
               </Select>
-              <Checkbox aria-label="Sure" />
+              <Checkbox aria-label="Confirm" />
             </Line>
           </PanelBody>
         </Panel>
@@ -166,11 +166,11 @@ export default function Parts() {
             line="wcdn webhooks create"
             actions={
               <Button kind="main">
-                <Plus /> New webhook
+                <Plus /> Create webhook
               </Button>
             }
           >
-            A webhook tells your systems when an upload is served or a purge is done.
+            Webhooks notify your systems when an upload is available or a purge completes.
           </Blank>
         </Panel>
         <Panel>
@@ -181,7 +181,7 @@ export default function Parts() {
               new ApiError(
                 "OVERDUE",
                 504,
-                "the database did not answer within 5 s",
+                "the database did not respond within 5 s",
                 "tfgzfh0k3m5p7r9tvx2ah4d1",
                 [],
                 undefined,
@@ -190,7 +190,7 @@ export default function Parts() {
           />
         </Panel>
       </div>
-      <Panel title="100,000 rows" note="j and k go, x selects, Enter opens">
+      <Panel title="100,000 rows" note="j and k move, x selects, Enter opens">
         <DataTable
           label="Files"
           items={ROWS}
@@ -223,12 +223,14 @@ function More() {
       }
     >
       <MenuItem run={() => toast.done("Link copied", { label: "Undo", run: () => {} })}>
-        Say so
+        Show success toast
       </MenuItem>
       <MenuItem
-        run={() => toast.failed("hero.avif was not pinned", new Error("us-west has no room"))}
+        run={() =>
+          toast.failed("Could not pin hero.avif", new Error("us-west has reached its memory limit"))
+        }
       >
-        Fail
+        Show error toast
       </MenuItem>
     </Menu>
   );
@@ -253,7 +255,7 @@ function Confirms() {
         action="Eject"
         run={close}
       >
-        Its 6 % of fetches go to 7 other origins. Return it whenever you like.
+        This origin handles 6 % of fetches, which will move to the other 7 origins.
       </ConfirmDialog>
       <ConfirmDialog
         isOpen={open === "some"}
@@ -269,7 +271,7 @@ function Confirms() {
         ]}
         line="wcdn purge --from-file - --wait"
       >
-        One is pinned and is fetched anew. Browsers keep what they have.
+        One file is pinned and will be fetched again. A purge does not clear browser caches.
       </ConfirmDialog>
       <ConfirmDialog
         isOpen={open === "all"}
@@ -284,7 +286,7 @@ function Confirms() {
           ["Nodes", "14"],
         ]}
       >
-        Every region starts empty.
+        This empties the cache in every region.
       </ConfirmDialog>
     </Line>
   );

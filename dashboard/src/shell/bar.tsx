@@ -10,8 +10,8 @@ import { words } from "./words";
 
 export function Bar({ openMenu, openPalette }: { openMenu: () => void; openPalette: () => void }) {
   return (
-    <header className="sticky top-0 z-10 flex h-12 items-center gap-2 border-b bg-background px-6 max-sm:static max-sm:grid max-sm:h-auto max-sm:grid-cols-2 max-sm:gap-1.5 max-sm:px-3 max-sm:py-1.5">
-      <div className="flex min-w-0 flex-[0_1_420px] gap-2 max-sm:col-span-2">
+    <header className="sticky top-0 z-10 flex h-12 items-center gap-2 border-b bg-background px-6 max-sm:static max-sm:h-auto max-sm:flex-wrap max-sm:gap-1.5 max-sm:px-3 max-sm:py-1.5">
+      <div className="flex min-w-0 flex-[0_1_420px] gap-2 max-sm:flex-1">
         <Button
           size="icon"
           aria-label={words.menu}
@@ -39,7 +39,6 @@ export function Bar({ openMenu, openPalette }: { openMenu: () => void; openPalet
         aria-label={words.theme}
         title={words.theme}
         onClick={turnTheme}
-        className="max-sm:justify-self-end"
       >
         <SunMoon />
       </Button>

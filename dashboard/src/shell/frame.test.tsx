@@ -26,6 +26,23 @@ describe("the frame", () => {
     expect(names).toEqual(["Overview", "Pins", "Settings"]);
   });
 
+  it.each([
+    ["/", true, true],
+    ["/analytics", true, true],
+    ["/nodes", true, false],
+    ["/nodes?node=eu-west-1", true, true],
+    ["/explorer", true, false],
+    ["/keys", false, false],
+    ["/settings", false, false],
+  ])("shows only the pickers that %s uses", async (path, hasRegion, hasRange) => {
+    const { container } = await visit(path);
+    const toolbar = container.querySelector("header")?.textContent ?? "";
+    expect([toolbar.includes("All regions"), toolbar.includes("Last hour")]).toEqual([
+      hasRegion,
+      hasRange,
+    ]);
+  });
+
   it("goes to a page by g and its letter", async () => {
     const { router } = await visit("/settings");
     await userEvent.keyboard("gn");

@@ -1,5 +1,6 @@
-/** Where and when: what pages are about. */
+/** The region and time range pickers, shown only on pages that use them. */
 
+import { useLocation } from "@tanstack/react-router";
 import { Clock, Globe } from "lucide-react";
 import { useCall } from "@/api/calls";
 import { useMay } from "@/api/session";
@@ -9,12 +10,20 @@ import { useZone, zoneName } from "@/format/times";
 import { Picker } from "@/ui/picker";
 import { words } from "./words";
 
+/** Pages that filter by region. Files and Uploads use it to choose which region's URLs to copy. */
+const REGION_PAGES = ["/", "/analytics", "/explorer", "/files", "/uploads", "/nodes"];
+const RANGE_PAGES = ["/", "/analytics"];
+
 export function Pickers() {
+  const { pathname, search } = useLocation();
+  const page = pathname.replace(/(.)\/$/, "$1");
+  // The Nodes page has a chart only while a node is open.
+  const hasRange = RANGE_PAGES.includes(page) || (page === "/nodes" && "node" in search);
   return (
-    <>
-      <RegionPicker />
-      <RangePicker />
-    </>
+    <div className="flex gap-2 empty:hidden max-sm:order-last max-sm:w-full max-sm:gap-1.5 max-sm:*:flex-1">
+      {REGION_PAGES.includes(page) && <RegionPicker />}
+      {hasRange && <RangePicker />}
+    </div>
   );
 }
 
@@ -27,7 +36,7 @@ function RegionPicker() {
   if (!seesNodes && !region) return null;
   const noted = (of: string) => {
     const there = nodes.filter((node) => of === "" || node.region === of);
-    return `${there.filter(isServing).length} of ${there.length}`;
+    return words.nodesServing(there.filter(isServing).length, there.length);
   };
   const choices = [
     { value: "", name: words.allRegions, note: noted("") },

@@ -2,7 +2,7 @@
 
 import { Link } from "@tanstack/react-router";
 import { KeyRound, LogOut } from "lucide-react";
-import { admits, type Operation, signOut, useSession } from "@/api/session";
+import { admits, type Operation, signOutAllTabs, useSession } from "@/api/session";
 import { Button } from "@/ui/button";
 import { GROUPS, type Section } from "./sections";
 import { Trouble } from "./trouble";
@@ -79,7 +79,7 @@ function Caller() {
         size="icon"
         aria-label={words.signOut}
         title={words.signOut}
-        onClick={signOut}
+        onClick={signOutAllTabs}
       >
         <LogOut className="size-3.5" />
       </Button>

@@ -76,7 +76,7 @@ describe("a link with a key", () => {
       },
     });
     await open("/#key=wcdn_old", "wcdn_kept");
-    await screen.findByText("The link did not sign you in: the API key was revoked");
+    await screen.findByText("Could not sign in with the link: the API key was revoked");
     expect([keptKey(), linkKey()]).toEqual([undefined, undefined]);
     answer();
     await userEvent.type(screen.getByLabelText("API key"), "wcdn_new{Enter}");

@@ -40,7 +40,7 @@ const words = translated({
     table: "Table",
     time: "Time",
     summary: (name: string, from: string, to: string, now: string) =>
-      `${name}: between ${from} and ${to}, ${now} at the end.`,
+      `${name}: minimum ${from}, maximum ${to}, latest ${now}.`,
   },
 });
 

@@ -29,7 +29,7 @@ interface Props {
   line?: string;
 }
 
-const words = translated({ en: { cancel: "Cancel", type: "Type" } });
+const words = translated({ en: { cancel: "Cancel", type: "To confirm, type" } });
 
 export function ConfirmDialog({ isOpen, close, children, action, run, ...rest }: Props) {
   const { title, isRunning = false, harms = false, reach, typed, line } = rest;

@@ -11,15 +11,15 @@ const words = translated({
   en: {
     copy: "Copy",
     copied: "Copied",
-    copyId: "Copy id",
+    copyId: "Copy ID",
     copyCommand: "Copy command",
-    failed: "The browser does not let this page copy; select the text instead",
+    failed: "The browser blocked clipboard access. Select the text and copy it manually",
   },
 });
 
 interface CopyProps {
   text: string;
-  /** What is copied, such as "Copy id". */
+  /** What is copied, such as "Copy ID". */
   label?: string;
   className?: string;
 }

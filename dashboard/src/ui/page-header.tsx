@@ -32,16 +32,14 @@ export function PageHeader({ name, tone = "ok", sentence, detail, actions }: Pro
     <header className="grid items-start gap-x-4 gap-y-0.5 sm:grid-cols-[minmax(0,1fr)_auto]">
       <div className="grid min-w-0 gap-0.5">
         <h1 className="text-xl tracking-[-0.01em] max-sm:text-lg">{name}</h1>
-        <p id="page-status" className="flex gap-1.5 text-md" aria-live="polite">
+        <p id="page-status" className="flex min-h-5 gap-1.5 text-md" aria-live="polite">
           {tone === "warn" && <TriangleAlert aria-hidden className={`${icon} text-warn`} />}
           {tone === "bad" && <CircleX aria-hidden className={`${icon} text-destructive`} />}
           <span className="min-w-0 wrap-anywhere">{sentence}</span>
         </p>
         {detail && <p className="max-w-[100ch] text-muted-foreground">{detail}</p>}
       </div>
-      {actions && (
-        <div className="flex flex-wrap items-center gap-2 max-sm:mt-1.5">{actions}</div>
-      )}
+      {actions && <div className="flex flex-wrap items-center gap-2 max-sm:mt-1.5">{actions}</div>}
     </header>
   );
 }

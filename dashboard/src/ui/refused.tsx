@@ -11,7 +11,7 @@ interface Props {
   title?: string;
 }
 
-const words = translated({ en: { request: "Request" } });
+const words = translated({ en: { request: "Request ID" } });
 
 export function Refused({ error, title }: Props) {
   const fields = error instanceof ApiError ? error.fields : [];

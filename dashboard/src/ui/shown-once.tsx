@@ -9,9 +9,10 @@ import { Dialog } from "./dialog";
 
 const words = translated({
   en: {
-    warning: "This is the only time it is shown.",
+    warning: "Copy this secret now. It will not be shown again.",
     done: "I have stored it",
-    copy: (name: string) => `Copy ${name.toLowerCase()}`,
+    copy: (name: string) =>
+      `Copy ${name.replace(/^[A-Z](?=[a-z])/, (first) => first.toLowerCase())}`,
   },
 });
 

@@ -42,13 +42,13 @@ export function Spark({ points, past = [], range, warnFrom, className }: Props) 
   );
 }
 
-/** From the least to the most of what is known, with room around a line that is flat. */
+/** Returns the range of the points with padding. Non-negative data is not padded below zero. */
 export function scale(points: readonly (number | null)[]): [least: number, most: number] {
   const known = points.filter((point) => point !== null);
   if (known.length === 0) return [0, 1];
   const [least, most] = [Math.min(...known), Math.max(...known)];
   const room = (most - least) * 0.1 || Math.abs(most) * 0.1 || 1;
-  return [least - room, most + room];
+  return [least < 0 ? least - room : Math.max(0, least - room), most + room];
 }
 
 /** Lines with holes where nothing is known. */

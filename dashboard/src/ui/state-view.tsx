@@ -14,8 +14,8 @@ const words = translated({
   en: {
     loading: "Loading",
     again: "Try again",
-    refused: (what: string) => `This key may not see ${what}`,
-    failed: (what: string) => `No answer about ${what}`,
+    refused: (what: string) => `Your API key does not have permission to view ${what}`,
+    failed: (what: string) => `Could not load ${what}`,
   },
 });
 
@@ -27,7 +27,7 @@ interface Query<Data> {
 
 interface Props<Data> {
   query: Query<Data>;
-  /** What was to be read, as in "The audit log could not be read". */
+  /** What was to be read, as in "Could not load the audit log". */
   what: string;
   /** Of the size that the data will have; rows if left out. */
   loading?: ReactNode;

@@ -45,7 +45,7 @@ export const answers: Answers = {
     const good = read.filter(({ id }) => /^[\w-]{43}$/.test(id));
     const damaged = read.filter((line) => !good.includes(line));
     if (damaged[0] && String(lenient) !== "true") {
-      throw new Refusal(400, "INVALID", `line ${damaged[0].number} has no id`);
+      throw new Refusal(400, "INVALID", `line ${damaged[0].number} does not contain an ID`);
     }
     const fresh = good.filter(({ id }) => !blocks.now.has(id));
     const isDry = String(dryRun) === "true";
@@ -60,7 +60,11 @@ export const answers: Answers = {
       already: good.length - fresh.length,
       allowed: 0,
       damaged: damaged.length,
-      damagedLines: damaged.map(({ number, text }) => ({ number, text, problem: "has no id" })),
+      damagedLines: damaged.map(({ number, text }) => ({
+        number,
+        text,
+        problem: "does not contain an ID",
+      })),
       notServed: { hashed: 0, ipfs: 0, ipns: 0 },
       changes: isDry || fresh.length === 0 ? [] : [commit("block", fresh.length)],
     };

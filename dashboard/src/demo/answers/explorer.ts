@@ -23,7 +23,8 @@ function holdingOf(node: string, region: string): Holding {
 
 function explain(id: string): Explanation {
   const nodes = NODES.map(({ node, region, state }): NodeHolding => {
-    if (state !== "live") return { node, region, unanswered: "it did not answer within 2 s" };
+    if (state !== "live")
+      return { node, region, unanswered: "the node did not respond within 2 s" };
     return { node, region, holding: holdingOf(node, region) };
   });
   return { id, nodes, blocked: isBlocked(id), pinned: isPinned(id) };
@@ -42,7 +43,11 @@ askEdgesInstead(async (input) => {
   const [source, ms] = TIERS[node.replace(/-\d+$/, "")] ?? ["memory", "0.4"];
   const id = pathname.split("/").at(-1) ?? "";
   if (isBlocked(id)) {
-    const error = { code: "BLOCKED", message: "this is withheld", requestId: "658rjxgfayqf9m9j" };
+    const error = {
+      code: "BLOCKED",
+      message: "this content is blocked",
+      requestId: "658rjxgfayqf9m9j",
+    };
     return Response.json({ error }, { status: 451 });
   }
   const isHit = source === "memory";

@@ -11,7 +11,7 @@ const nodes = remembered(() => new Map(NODES.map((node) => [node.node, node])));
 
 function change(id: string, to: Pick<Node, "cordoned" | "cordonReason">): Node {
   const node = nodes.now.get(id);
-  if (!node) throw new Refusal(404, "NODE_UNKNOWN", `no node is called ${id}`);
+  if (!node) throw new Refusal(404, "NODE_UNKNOWN", `node ${id} not found`);
   const changed = { ...node, ...to };
   nodes.now.set(id, changed);
   return changed;
@@ -20,6 +20,6 @@ function change(id: string, to: Pick<Node, "cordoned" | "cordonReason">): Node {
 export const answers: Answers = {
   listNodes: () => ({ head: HEAD, items: [...nodes.now.values()] }),
   cordonNode: ({ id, body }) =>
-    change(id, { cordoned: true, cordonReason: body?.reason || "by hand" }),
+    change(id, { cordoned: true, cordonReason: body?.reason || "cordoned manually" }),
   uncordonNode: ({ id }) => change(id, { cordoned: false, cordonReason: null }),
 };

@@ -16,9 +16,9 @@ const NAMES = [
   "prairie",
   "atoll",
 ];
-const LIE = "sent bytes that are not the blob";
+const LIE = "returned data that does not match the blob ID";
 /** Whoever runs an origin chooses what it says: no page may take that for more than text. */
-const HOSTILE = `answered 500: "><script>alert('wcdn')</script> \u202etxt.exe ${"and-so-on-".repeat(30)}`;
+const HOSTILE = `returned HTTP 500: "><script>alert('wcdn')</script> \u202etxt.exe ${"and-so-on-".repeat(30)}`;
 
 const pool = remembered(() => ({
   revision: 12,
@@ -80,7 +80,7 @@ function health({ name, url, ejected, reason }: Origin, kind: string, at: number
   const isBroke = name === "quay";
   const hasLied = name === "baltic";
   const state = ejected ? "ejected" : isBroke ? "unhealthy" : isUnsteady ? "degraded" : "healthy";
-  const why = reason ?? (isUnsteady ? HOSTILE : isBroke ? "has no WAL left to pay with" : null);
+  const why = reason ?? (isUnsteady ? HOSTILE : isBroke ? "the wallet has no WAL left" : null);
   const since = hasLied ? new Date(EJECTED).toISOString() : ago(9_000 * MINUTE);
   return {
     name,
@@ -103,7 +103,12 @@ function health({ name, url, ejected, reason }: Origin, kind: string, at: number
         : name === "mesa"
           ? [
               { at: ago(600 * MINUTE), from: "ejected", to: "healthy", reason: null },
-              { at: ago(735 * MINUTE), from: "healthy", to: "ejected", reason: "answered 503" },
+              {
+                at: ago(735 * MINUTE),
+                from: "healthy",
+                to: "ejected",
+                reason: "returned HTTP 503",
+              },
             ]
           : [],
   };

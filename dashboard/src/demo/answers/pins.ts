@@ -27,11 +27,11 @@ function standing(at: number): Omit<Pin, "id"> {
   const note = NOTES[at % NOTES.length] ?? "";
   const held = { expected: 8, held: 8, failed: 0, overBudget: 0, state: "held" };
   if (at === 41) {
-    const reason = "asia-pacific-3 has not answered since it fell silent";
+    const reason = "asia-pacific-3 is unreachable";
     return { ...known, note, standing: { ...held, held: 7, state: "degraded", reason } };
   }
   if (at === 112) {
-    const reason = "sa-east-1: 64 MiB for pins are full";
+    const reason = "sa-east-1 has reached its 64 MiB memory limit for pins";
     return {
       ...known,
       note,

@@ -57,7 +57,7 @@ export function commit(kind: string, ids: number) {
 
 function changeOf(id: string) {
   const it = purges.now.find((made) => made.id === id);
-  if (!it) throw new Refusal(404, "CHANGE_UNKNOWN", `there is no change ${id}`);
+  if (!it) throw new Refusal(404, "CHANGE_UNKNOWN", `change ${id} not found`);
   const position = `1795733607446:${8_860 - purges.now.indexOf(it)}`;
   return {
     id,

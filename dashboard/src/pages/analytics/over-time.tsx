@@ -43,7 +43,7 @@ export function OverTime({ measure, choose, traffic, past }: Props) {
       aside={
         <div className="max-w-full overflow-x-auto @max-[680px]:hidden">
           <Segments
-            label={words.kind}
+            label={words.metric}
             value={measure}
             change={choose}
             of={NAMES.map((name) => [name, words.measures[name]] as const)}

@@ -53,7 +53,7 @@ export function Analytics() {
       <PageHeader
         name={frame.pages.analytics}
         tone={said?.tone ?? "ok"}
-        sentence={said?.sentence ?? frame.pages.analytics}
+        sentence={said?.sentence}
         detail={said?.detail}
         actions={
           <CsvButton

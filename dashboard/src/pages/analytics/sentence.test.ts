@@ -15,20 +15,21 @@ describe("the sentence of analytics", () => {
   it("compares requests with those before", () => {
     expect(sentence({ total, before: { ...total, requests: 800 } }, "1h")).toEqual({
       tone: "ok",
-      sentence: "1 k requests in the last hour, 25 % more than before.",
-      detail: "90.0 % of lookups were hits. 4 MB sent, 400 kB fetched from origins.",
+      sentence: "1 k requests in the last hour, up 25 % from the previous period",
+      detail:
+        "The cache hit rate was 90.0 %. Edges served 3.81 MiB and fetched 391 KiB from origins.",
     });
     expect(sentence({ total, before: { ...total, requests: 2_000 } }, "7d").sentence).toBe(
-      "1 k requests in the last 7 days, 50 % fewer than before.",
+      "1 k requests in the last 7 days, down 50 % from the previous period",
     );
     expect(sentence({ total, before: { ...total, requests: 0 } }, "24h").sentence).toBe(
-      "1 k requests in the last 24 hours.",
+      "1 k requests in the last 24 hours",
     );
   });
 
   it("says first that requests fail", () => {
     const said = sentence({ total: { ...total, serverErrors: 80 }, before: total }, "1h");
-    expect(said).toMatchObject({ tone: "bad", sentence: "8.0 % of requests fail." });
+    expect(said).toMatchObject({ tone: "bad", sentence: "8.0 % of requests are failing" });
   });
 
   it("tells silence from a sudden one", () => {
@@ -36,8 +37,8 @@ describe("the sentence of analytics", () => {
     expect(sentence({ total: nothing, before: nothing }, "1h").tone).toBe("ok");
     expect(sentence({ total: nothing, before: total }, "1h")).toEqual({
       tone: "warn",
-      sentence: "Nobody asked for anything in the last hour.",
-      detail: "There were 1 k requests in as long a time before.",
+      sentence: "No requests in the last hour",
+      detail: "The previous period had 1 k requests.",
     });
   });
 });

@@ -23,7 +23,7 @@ export function sentence({ total, before }: Pick<Traffic, "total" | "before">, r
   const isFailing = failing >= FAILING;
   const hits = hitRate(total);
   const detail = [
-    isFailing && requests + compared(total.requests, before.requests),
+    isFailing && `${requests}${compared(total.requests, before.requests)}.`,
     hits !== null && say.hits(text(percent(hits))),
     // No share: what is uploaded is fetched by every region, also where nobody asks for it.
     total.bytes > 0 && say.sent(text(bytes(total.bytes)), text(bytes(total.originBytes))),

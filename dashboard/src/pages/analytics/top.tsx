@@ -6,6 +6,7 @@ import { FileSearch } from "lucide-react";
 import { useMemo } from "react";
 import { useCall } from "@/api/calls";
 import { count, percent } from "@/format/numbers";
+import { TopVersion } from "@/pages/overview/top-version";
 import { button } from "@/ui/button";
 import { Bytes, Value } from "@/ui/figure";
 import { Foreign } from "@/ui/foreign";
@@ -31,7 +32,10 @@ interface Props {
 export function Top({ kinds, kind, by, choose, of, requests }: Props) {
   const takes = { kind, by, ...of };
   const top = useCall("listTop", { ...takes, limit: 20 });
-  const columns = useMemo(() => columnsOf(kind, requests), [kind, requests]);
+  const columns = useMemo(
+    () => columnsOf(kind, requests, top.data?.items),
+    [kind, requests, top.data],
+  );
   return (
     <Panel
       title={words.top}
@@ -65,7 +69,7 @@ export function Top({ kinds, kind, by, choose, of, requests }: Props) {
       </div>
       <StateView
         query={top}
-        what={words.top}
+        what={words.theTop}
         empty={({ items }) =>
           items.length === 0 && (
             <PanelBody className="text-muted-foreground">{words.nothing}</PanelBody>
@@ -80,9 +84,17 @@ export function Top({ kinds, kind, by, choose, of, requests }: Props) {
   );
 }
 
-function columnsOf(kind: Kind, requests: number | undefined): Column<Item>[] {
+function columnsOf(
+  kind: Kind,
+  requests: number | undefined,
+  items: readonly Item[] | undefined,
+): Column<Item>[] {
   const columns: Column<Item>[] = [
-    { id: "name", head: words.heads[kind], cell: (item) => <Name kind={kind} item={item} /> },
+    {
+      id: "name",
+      head: words.heads[kind],
+      cell: (item) => <Name kind={kind} item={item} items={items} />,
+    },
     {
       id: "requests",
       head: words.byRequests,
@@ -112,7 +124,16 @@ function columnsOf(kind: Kind, requests: number | undefined): Column<Item>[] {
 }
 
 /** Leads to the same page about it alone, where edges count that, and of a name to its file. */
-function Name({ kind, item: { name, file } }: { kind: Kind; item: Item }) {
+function Name({
+  kind,
+  item,
+  items,
+}: {
+  kind: Kind;
+  item: Item;
+  items: readonly Item[] | undefined;
+}) {
+  const { name, file } = item;
   if (kind === "country") return countryName(name) ?? (name || words.none);
   if (isSampled(kind) || name === "") {
     return <Foreign of={name} none={words.none} />;
@@ -135,6 +156,7 @@ function Name({ kind, item: { name, file } }: { kind: Kind; item: Item }) {
       >
         <Foreign fit="lines" of={file || name} />
       </Link>
+      <TopVersion item={item} items={items} />
       {kind === "content" && (
         <Link
           to="/explorer"

@@ -77,7 +77,7 @@ export function Usage({ month, owner, choose }: Props) {
     >
       <StateView
         query={usage}
-        what={words.usage}
+        what={words.theUsage}
         empty={() =>
           items.length === 0 && (
             <PanelBody className="text-muted-foreground">{words.noUsage}</PanelBody>

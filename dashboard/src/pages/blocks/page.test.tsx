@@ -26,12 +26,12 @@ describe("the page of blocks", () => {
     await user.click(screen.getByRole("button", { name: "Block IDs" }));
     await user.click(screen.getByLabelText(/^IDs or URLs/));
     await user.paste(`${ID} court order\n<script>`);
-    await user.click(screen.getByRole("button", { name: "Count first" }));
-    const sure = await screen.findByRole("dialog", { name: "Withhold 1 ID?" });
-    const run = within(sure).getByRole<HTMLButtonElement>("button", { name: "Withhold 1 ID" });
+    await user.click(screen.getByRole("button", { name: "Review blocks" }));
+    const sure = await screen.findByRole("dialog", { name: "Block 1 ID?" });
+    const run = within(sure).getByRole<HTMLButtonElement>("button", { name: "Block 1 ID" });
     expect(within(sure).getByText("<script>")).toBeTruthy();
     expect(run.disabled).toBe(true);
-    await user.click(within(sure).getByRole("checkbox", { name: "Leave it out" }));
+    await user.click(within(sure).getByRole("checkbox", { name: "Skip the invalid line" }));
     await user.click(run);
     await vi.waitFor(() => expect(asked).toHaveBeenLastCalledWith({ lenient: "true" }));
     expect(asked.mock.calls[0]).toEqual([{ dryRun: "true", lenient: "true" }]);

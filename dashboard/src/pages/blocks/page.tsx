@@ -63,7 +63,7 @@ export function Blocks() {
         }
       />
       <Panel
-        title={frame.pages.blocks}
+        title={words.title}
         aside={
           <SearchField
             aria-label={words.search}

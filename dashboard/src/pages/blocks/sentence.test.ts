@@ -10,15 +10,16 @@ describe("the sentence of blocks", () => {
       block("ops", "2026-12-21T02:51:00Z"),
     ];
     expect(withheld(blocks, false, new Date("2026-12-22T03:12:00Z"))).toEqual({
-      sentence: "2 IDs are withheld from viewers.",
-      detail: "Every edge answers 451. The latest is by trust-desk, 21 minutes ago.",
+      sentence: "2 IDs blocked",
+      detail:
+        "Edges return HTTP 451 for blocked IDs. The latest block was added by trust-desk 21 minutes ago.",
     });
   });
 
   it("does not call the latest what may not be", () => {
     expect(withheld([block("ops", "2026-12-21T02:51:00Z")], true)).toEqual({
-      sentence: "More than 1 ID is withheld from viewers.",
+      sentence: "More than 1 ID blocked",
     });
-    expect(withheld([]).sentence).toBe("Nothing is withheld.");
+    expect(withheld([]).sentence).toBe("0 IDs blocked");
   });
 });

@@ -1,4 +1,4 @@
-/** What the page of blocks says. */
+/** Text of the Blocks page. */
 
 import { plural, translated } from "@/format/words";
 
@@ -6,54 +6,57 @@ const ids = (many: number) => plural(many, "# ID", "# IDs");
 
 export const words = translated({
   en: {
-    theBlocks: "blocks",
+    theBlocks: "blocked IDs",
+    title: "Blocked IDs",
     id: "ID",
     reason: "Reason",
-    by: "By",
-    since: "Since",
-    search: "Find an ID or a reason",
-    nothingSo: "No block has this in its ID or its reason.",
-    nothingYet: "Not among those that were read; scroll the whole list to read more.",
-    none: "Nothing is withheld",
+    by: "Blocked by",
+    since: "Blocked at",
+    search: "Search by ID or reason",
+    nothingSo: "No blocks match your search",
+    nothingYet:
+      "The search covers only the rows loaded so far. Clear it and scroll down to load more.",
+    none: "No blocked IDs",
     noneDetail:
-      "An ID that is blocked is answered with 451 by every edge, and transfers of it are cut.",
+      "When you block an ID, every edge returns HTTP 451 for it and aborts downloads in progress.",
     unblock: "Unblock",
-    unblockSure: "Serve it again?",
-    unblockDetail: "Every edge fetches it anew as soon as a viewer asks.",
-    unblocked: "1 ID is no longer withheld",
-    notUnblocked: "It is still withheld",
+    unblockSure: "Unblock this ID?",
+    unblockDetail: "Edges will serve this content again, fetching it on the next request.",
+    unblocked: "1 ID unblocked",
+    notUnblocked: "Could not unblock the ID",
     new: "Block IDs",
-    list: "IDs or URLs, one a line, each with its reason behind it",
-    listHint: "Or a compact denylist (IPIP-383).",
-    file: "Or a file with them",
-    tooLarge: "It is larger than 8 MiB. wcdn blocks import takes it in parts.",
-    otherwise: "Reason",
-    otherwiseHint: "For IDs of which the list says nothing",
-    count: "Count first",
+    list: "IDs or URLs",
+    listHint:
+      "One per line, optionally followed by a reason. You can also paste an IPFS compact denylist (IPIP-383).",
+    file: "Or load the list from a file",
+    tooLarge: "The file is larger than 8 MiB. Use wcdn blocks import for larger lists.",
+    otherwise: "Default reason",
+    otherwiseHint: "Used for lines that have no reason of their own.",
+    count: "Review blocks",
     cancel: "Cancel",
     back: "Back",
-    failed: "Nothing was withheld",
-    sure: (many: number) => `Withhold ${ids(many)}?`,
-    nothingNew: "Nothing to withhold",
-    run: (many: number) => `Withhold ${ids(many)}`,
-    done: (many: number) => plural(many, "1 ID is withheld", "# IDs are withheld"),
-    reach: { new: "New", already: "Withheld already", damaged: "Damaged lines" },
+    failed: "Could not block the IDs",
+    sure: (many: number) => `Block ${ids(many)}?`,
+    nothingNew: "No new IDs to block",
+    run: (many: number) => `Block ${ids(many)}`,
+    done: (many: number) => `${ids(many)} blocked`,
+    reach: { new: "New IDs", already: "Already blocked", damaged: "Invalid lines" },
     effect:
-      "Every edge answers 451 for them, and cuts transfers under way. You can unblock them again.",
+      "Every edge will return HTTP 451 for these IDs and abort downloads in progress. You can unblock them later.",
     notServed: (many: number) =>
-      `${plural(many, "One line names", "# lines name")} what no edge serves, and ${plural(many, "is", "are")} left out.`,
+      `${plural(many, "1 line is skipped because it refers", "# lines are skipped because they refer")} to content that edges do not serve.`,
     allowed: (many: number) =>
-      `${plural(many, "One line takes", "# lines take")} IDs out of the list.`,
-    damaged: "Lines that make no sense",
+      `${plural(many, "1 line is an allow rule, which excludes", "# lines are allow rules, which exclude")} IDs from this list.`,
+    damaged: "Invalid lines",
     line: (number: number) => `Line ${number}`,
-    lenient: (many: number) => plural(many, "Leave it out", "Leave all # out"),
+    lenient: (many: number) => plural(many, "Skip the invalid line", "Skip all # invalid lines"),
     say: {
-      unknown: "Blocks",
-      none: "Nothing is withheld.",
+      unknown: "",
+      none: "0 IDs blocked",
       some: (many: number, isAtLeast: boolean) =>
-        `${isAtLeast ? "More than " : ""}${ids(many)} ${many === 1 ? "is" : "are"} withheld from viewers.`,
+        `${isAtLeast ? "More than " : ""}${ids(many)} blocked`,
       latest: (by: string, when: string) =>
-        `Every edge answers 451. The latest is by ${by}, ${when}.`,
+        `Edges return HTTP 451 for blocked IDs. The latest block was added by ${by} ${when}.`,
     },
   },
 });

@@ -85,7 +85,7 @@ function Holder({ of: node }: { of: NodeHolding }) {
 function State({ of: node }: { of: NodeHolding }) {
   const { held } = words;
   const { holding, unanswered, pin } = node;
-  const small = "text-xs";
+  const small = "text-xs whitespace-normal";
   if (unanswered) {
     return (
       <span title={unanswered}>
@@ -110,7 +110,7 @@ function State({ of: node }: { of: NodeHolding }) {
       return (
         <Badge className={small}>
           {held.memory}
-          {holding.verified && `, ${holding.verified}`}
+          {holding.verified && `, ${words.verified[holding.verified] ?? holding.verified}`}
         </Badge>
       );
     case "filling":

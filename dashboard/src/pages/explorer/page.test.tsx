@@ -3,17 +3,17 @@ import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { DAY, stored } from "@/demo/holdings";
 import { HOSTILE } from "@/demo/hostile";
-import { visit } from "@/demo/visit";
+import { statusLine, visit } from "@/demo/visit";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
 describe("the explorer", () => {
   it("says who has a blob, and tests a way to it when told to", async () => {
     await visit(`/explorer?id=${BLOB}`);
-    expect(await screen.findByText(/held in 3 of 4 regions/)).toBeTruthy();
+    expect(await screen.findByText(/cached in 3 of 4 regions/)).toBeTruthy();
     const user = userEvent.setup();
     await user.click(await screen.findByRole("button", { name: "Test 4 regions" }));
-    const paths = await screen.findByRole("table", { name: "How a viewer gets it" });
+    const paths = await screen.findByRole("table", { name: "Request path" });
     expect(await within(paths).findByText("212")).toBeTruthy();
     expect(await screen.findByText(/^HTTP 206/)).toBeTruthy();
   });
@@ -30,9 +30,15 @@ describe("the explorer", () => {
       listVersions: () => ({ items: [file, { ...file, version: 1, blobId: BLOB }] }),
     });
     expect(await screen.findByText("talks/talk.webm")).toBeTruthy();
-    expect(screen.getByText("another version of it")).toBeTruthy();
+    expect(screen.getByText("not the current version")).toBeTruthy();
     expect(await screen.findByText("in 83 days", { exact: false, selector: "time" })).toBeTruthy();
-    expect(await screen.findByText(/Ends on Walrus on .*, in 83 days\./)).toBeTruthy();
+    expect(await screen.findByText(/Walrus storage expires on .* \(in 83 days\)\./)).toBeTruthy();
+  });
+
+  it("labels a fully verified copy as verified, not as full memory", async () => {
+    await visit(`/explorer?id=${BLOB}`);
+    expect(await screen.findAllByText("in memory, verified")).not.toHaveLength(0);
+    expect(screen.queryByText(/memory, full/)).toBeNull();
   });
 
   it("says what a purge removes before it does", async () => {
@@ -41,7 +47,7 @@ describe("the explorer", () => {
     const user = userEvent.setup();
     await user.click(await screen.findByRole("button", { name: "Purge…" }));
     const sure = await screen.findByRole("dialog");
-    expect(within(sure).getByText("Nodes that hold it").nextSibling?.textContent).toBe("5");
+    expect(within(sure).getByText("Nodes with a copy").nextSibling?.textContent).toBe("5");
     expect(purged).not.toHaveBeenCalled();
     await user.click(within(sure).getByRole("button", { name: "Purge 1 blob" }));
     await vi.waitFor(() => expect(purged).toHaveBeenCalledOnce());
@@ -53,7 +59,7 @@ describe("the explorer", () => {
       listFiles: () => ({ items }) as never,
     });
     expect(await screen.findByText(HOSTILE.markup)).toBeTruthy();
-    expect(screen.getByRole("heading", { level: 1 }).textContent).toContain("4 files have");
+    expect(statusLine()).toContain("4 files match");
     expect(container.querySelector("img")).toBeNull();
   });
 });

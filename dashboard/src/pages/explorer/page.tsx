@@ -18,11 +18,12 @@ const route = getRouteApi("/explorer");
 export function Explorer() {
   const { id: text = "" } = route.useSearch();
   return (
-    <>
+    // The result renders the page header, which is displayed above the search form.
+    <div className="contents [&>header]:-order-1">
       <Find key={`find ${text}`} text={text} />
       {/* Anew for each: nothing of another blob stays while this one is read. */}
       <Found key={text} target={targetOf(text)} />
-    </>
+    </div>
   );
 }
 

@@ -18,37 +18,37 @@ describe("the sentence of the explorer", () => {
   it("says where it is held, and what the bytes are worth", () => {
     expect(say([holding("a", "memory", "attested"), holding("b", "redis")])).toEqual({
       tone: "ok",
-      sentence: "This blob is held in all 2 regions, from bytes that were checked in full.",
+      sentence: "This blob is cached in 2 of 2 regions, fully verified",
       detail: "",
     });
     const half = say([holding("a", "memory", "origin"), holding("b", null)]);
     expect(half).toMatchObject({
       tone: "warn",
-      sentence: "This blob is held in 1 of 2 regions, on the word of an origin alone.",
+      sentence: "This blob is cached in 1 of 2 regions, not verified",
     });
   });
 
   it("says first that it is withheld", () => {
     expect(say([holding("a", "memory")], { blocked: true })).toMatchObject({
       tone: "warn",
-      sentence: "This blob is withheld from every viewer.",
+      sentence: "This blob is blocked",
     });
   });
 
   it("does not claim that it is nowhere: no edge has it now", () => {
     const said = say([holding("a", null), { node: "b-1", region: "b", unanswered: "late" }]);
-    expect(said.sentence).toBe("This blob is on no edge now.");
-    expect(said.detail).toContain("1 node did not answer.");
+    expect(said.sentence).toBe("This blob is not cached on any edge");
+    expect(said.detail).toContain("1 node did not respond.");
   });
 
   it("says when a file ends, or that it has", () => {
     const end = (endsAt: string) => say([holding("a", null)], {}, { name: "a.jpg", endsAt });
     expect(end("2027-03-14T00:00:00Z").detail).toContain(
-      "Ends on Walrus on 14 Mar 2027, in 82 days.",
+      "Walrus storage expires on 14 Mar 2027 (in 82 days).",
     );
     expect(end("2026-12-01T00:00:00Z")).toMatchObject({
       tone: "warn",
-      detail: "Ended on Walrus on 1 Dec: origins no longer have it.",
+      detail: "Walrus storage expired on 1 Dec, so origins no longer have this blob.",
     });
   });
 });

@@ -48,7 +48,7 @@ export function explored(
     without.length === 0 ? say.everywhere(name, all) : say.some(name, regions.length, all);
   return {
     tone: level === "origin" ? "warn" : tone,
-    sentence: where + (say.levels[level ?? ""] ?? "."),
+    sentence: where + (say.levels[level ?? ""] ?? ""),
     detail: detail(),
   };
 }

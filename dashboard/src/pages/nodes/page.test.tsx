@@ -40,6 +40,6 @@ describe("the page of nodes", () => {
 
   it("says what hides the nodes", async () => {
     await visit("/nodes?region=nowhere");
-    expect(await screen.findByText("No node is in nowhere")).toBeTruthy();
+    expect(await screen.findByText("No nodes in nowhere")).toBeTruthy();
   });
 });

@@ -50,7 +50,7 @@ export function Nodes() {
     <Panel title={words.nodes} note={second ? undefined : words.notNow}>
       <StateView
         query={nodes}
-        what={words.nodes}
+        what={words.theNodes}
         empty={() =>
           rows.length === 0 && <Empty region={region} showAll={() => show({ region: undefined })} />
         }
@@ -64,7 +64,7 @@ export function Nodes() {
       <PageHeader
         name={frame.pages.nodes}
         tone={said?.tone ?? "ok"}
-        sentence={said && rows.length > 0 ? said.sentence : frame.pages.nodes}
+        sentence={said && rows.length > 0 ? said.sentence : ""}
         detail={rows.length > 0 && said?.detail}
       />
       {chosen && nodes.data ? (

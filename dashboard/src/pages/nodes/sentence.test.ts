@@ -11,14 +11,14 @@ describe("the sentence of the nodes", () => {
   it("counts them when all is well", () => {
     expect(sentence(well)).toEqual({
       tone: "ok",
-      sentence: "All 14 nodes take viewers, in 4 regions.",
+      sentence: "14 nodes serving traffic in 4 regions",
     });
-    expect(sentence([first]).sentence).toBe("The one node takes viewers.");
+    expect(sentence([first]).sentence).toBe("1 node serving traffic");
   });
 
   it("says which versions run if they differ", () => {
     expect(sentence([{ ...first, version: "0.0.9" }, second, ...others]).detail).toBe(
-      "Several versions run: 0.1.0 on 13 nodes, 0.0.9 on 1 node.",
+      "Nodes run different versions: 0.1.0 on 13 nodes, 0.0.9 on 1 node.",
     );
   });
 
@@ -26,16 +26,16 @@ describe("the sentence of the nodes", () => {
     const silent = { ...first, state: "lost", confirmedAgoMs: 480_000 };
     const said = sentence([silent, second, ...others], Date.parse("2026-12-22T03:12:00Z"));
     expect(said.sentence).toBe(
-      "13 of 14 nodes take viewers. eu-west-1 has been silent for 8 minutes.",
+      "13 of 14 nodes serving traffic, eu-west-1 unreachable for 8 minutes",
     );
-    expect(said.detail).toContain("since 03:04");
+    expect(said.detail).toContain("after 03:04");
   });
 
   it("tells those that were cordoned from those that are sick", () => {
     const said = sentence([{ ...first, cordoned: true }, second, ...others]);
     expect(said).toEqual({
       tone: "warn",
-      sentence: "13 of 14 nodes take viewers. One is cordoned.",
+      sentence: "13 of 14 nodes serving traffic, 1 cordoned",
     });
   });
 
@@ -43,12 +43,12 @@ describe("the sentence of the nodes", () => {
     const nodes = well.map((node) => ({ ...node, cordoned: node.region === "sa-east" }));
     expect(sentence(nodes)).toMatchObject({
       tone: "bad",
-      sentence: "Nobody takes viewers in sa-east.",
+      sentence: "No nodes are serving traffic in sa-east",
     });
   });
 
   it("says so if there is none", () => {
-    expect(sentence([]).sentence).toBe("No node has come yet.");
+    expect(sentence([]).sentence).toBe("No nodes connected");
   });
 });
 

@@ -62,7 +62,7 @@ export function OneOrigin({ health, origin, isOnly, eject, close }: Props) {
           <EditButton origin={health} ask={eject} isOnly={isOnly} />
           <ProbeButton names={[name]} />
         </div>
-        <CopyLine>{`wcdn origins ${isEjected ? "return" : "eject"} ${name}${flag}`}</CopyLine>
+        <CopyLine>{`wcdn origins ${isEjected ? "restore" : "eject"} ${name}${flag}`}</CopyLine>
       </PanelBody>
       {health.probes.length > 0 && (
         <div className="border-t">

@@ -1,17 +1,15 @@
 import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it } from "vitest";
-import { visit } from "@/demo/visit";
+import { statusLine, visit } from "@/demo/visit";
 
 describe("the page of origins", () => {
   it("opens the one that is ejected, and returns it", async () => {
     await visit("/origins");
     const panel = await screen.findByRole("region", { name: "baltic" });
-    await userEvent.click(within(panel).getByRole("button", { name: "Return" }));
-    expect(await screen.findByText("baltic is returned")).toBeTruthy();
-    await waitFor(() =>
-      expect(screen.getByRole("heading", { level: 1 }).textContent).toBe("All 9 origins serve."),
-    );
+    await userEvent.click(within(panel).getByRole("button", { name: "Restore" }));
+    expect(await screen.findByText("baltic restored")).toBeTruthy();
+    await waitFor(() => expect(statusLine()).toBe("9 origins available"));
   });
 
   it("ejects a publisher, and says why", async () => {
@@ -19,7 +17,7 @@ describe("the page of origins", () => {
     const panel = await screen.findByRole("region", { name: "harbour" });
     await userEvent.click(within(panel).getByRole("button", { name: "Eject…" }));
     await userEvent.type(await screen.findByLabelText("Reason"), "it moves{Enter}");
-    expect(await screen.findByText("harbour is ejected")).toBeTruthy();
+    expect(await screen.findByText("harbour ejected")).toBeTruthy();
     await waitFor(() => expect(within(panel).getByText("it moves")).toBeTruthy());
   });
 
@@ -32,6 +30,6 @@ describe("the page of origins", () => {
 
   it("says so if a name leads to none", async () => {
     await visit("/origins?name=%3Cb%3Enone");
-    expect(await screen.findByText("No origin is called <b>none")).toBeTruthy();
+    expect(await screen.findByText("Origin <b>none not found")).toBeTruthy();
   });
 });

@@ -60,7 +60,7 @@ export function Origins() {
     >
       <StateView
         query={health}
-        what={frame.pages.origins}
+        what={words.theOrigins}
         empty={() => items.length === 0 && <Empty kind={shownKind} />}
       >
         {() => (
@@ -91,7 +91,7 @@ export function Origins() {
       <PageHeader
         name={frame.pages.origins}
         tone={said?.tone ?? "ok"}
-        sentence={said?.sentence ?? frame.pages.origins}
+        sentence={said?.sentence}
         detail={said?.detail}
         actions={all.length > 0 && <ProbeButton />}
       />

@@ -11,15 +11,15 @@ if (!first) throw new Error("the demo has origins");
 
 describe("the sentence of the origins", () => {
   it("counts them when all is well", () => {
-    expect(sentence(healthy)).toEqual({ tone: "ok", sentence: "All 9 origins serve." });
+    expect(sentence(healthy)).toEqual({ tone: "ok", sentence: "9 origins available" });
   });
 
   it("names the one that is out, and why", () => {
-    const out = { ...first, state: "ejected", reason: "sent bytes that are not the blob" };
+    const out = { ...first, state: "ejected", reason: "returned corrupt data" };
     expect(sentence([out, ...others])).toEqual({
       tone: "warn",
-      sentence: "8 of 9 origins serve. baltic is ejected: sent bytes that are not the blob.",
-      detail: "Others are asked in its place.",
+      sentence: "8 of 9 origins available, baltic ejected: returned corrupt data",
+      detail: "Edges fetch from the remaining origins.",
     });
   });
 
@@ -30,16 +30,16 @@ describe("the sentence of the origins", () => {
 
   it("says what does not serve at all", () => {
     const out = healthy.map((it) => ({ ...it, state: "ejected" }));
-    expect(sentence(out)).toMatchObject({ tone: "bad", sentence: "No origin serves." });
-    expect(sentence([]).sentence).toBe("No origins are set.");
+    expect(sentence(out)).toMatchObject({ tone: "bad", sentence: "No origins available" });
+    expect(sentence([]).sentence).toBe("No origins configured");
   });
 
   it("tells of publishers after them", () => {
     const known = healthy.map((it) => (it.name === "quay" ? { ...it, state: "unhealthy" } : it));
     expect(sentence(known)).toEqual({
       tone: "warn",
-      sentence: "All 9 origins serve.",
-      detail: "1 of 2 publishers answers.",
+      sentence: "9 origins available",
+      detail: "1 of 2 publishers is available.",
     });
   });
 });
@@ -75,8 +75,8 @@ describe("a strip in words", () => {
       { good: 1, bad: 2 },
       { good: 0, bad: 0 },
     ];
-    expect(summary([good, bad, unknown])).toBe("1 quarter of an hour with failures, of 2");
-    expect(summary([good])).toBe("every probe was answered well");
-    expect(summary([unknown])).toBe("nothing is known");
+    expect(summary([good, bad, unknown])).toBe("probes failed in 1 of 2 15-minute intervals");
+    expect(summary([good])).toBe("all probes passed");
+    expect(summary([unknown])).toBe("no data");
   });
 });

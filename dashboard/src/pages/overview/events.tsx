@@ -25,6 +25,7 @@ import { Panel } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { useBlobName } from "./blob-name";
 import { blobOf, type Known, tell } from "./happened";
+import { useTargetName } from "./target-name";
 import { words } from "./words";
 
 /** By what an action begins with. */
@@ -61,7 +62,7 @@ export const Events = memo(function Events() {
         </Link>
       }
     >
-      <StateView query={entries} what={words.audit}>
+      <StateView query={entries} what={words.theEvents}>
         {({ items }) => (
           <ul className="divide-y">
             {items
@@ -89,7 +90,11 @@ function Entry({ entry }: { entry: AuditEntry }) {
   const { action, at, keyId, keyName, requestId } = entry;
   const Shape = ICONS.find(([begin]) => action.startsWith(begin))?.[1] ?? ScrollText;
   const file = useBlobName(blobOf(entry));
-  const { sentence, note, isTrouble } = tell(entry, { file, nodes: useNodes(entry) });
+  const { sentence, note, isTrouble } = tell(entry, {
+    file,
+    name: useTargetName(entry),
+    nodes: useNodes(entry),
+  });
   // What the program did by itself has no key.
   const more = [keyId && keyName, note].filter(Boolean).join(" · ");
   return (

@@ -23,36 +23,43 @@ describe("the latest events", () => {
     expect(say("pin", one)).toBe("1 blob pinned");
     const regions = ["eu-west", "us-west"];
     expect(say("file.serve", { files: 1, regions, some: [BLOB] }, { file: "a.png" })).toBe(
-      "a.png served in 2 regions",
+      "a.png available in 2 regions",
     );
     expect(
       say("file.upload", { name: "a.png", version: 3 }, {}, "fil_06h9wbsrzy6eg7r43nsfexdg"),
-    ).toBe("a.png uploaded, version 3");
-    expect(say("link.secret", {})).toBe("Link secret");
+    ).toBe("a.png uploaded as version 3");
+    expect(say("link.create", {}, { name: "photos" }, "vlt_06h9")).toBe(
+      "Signed URL created for vault photos",
+    );
+    expect(say("link.create", {}, {}, "vlt_06h9")).toBe("Signed URL created for a vault");
+    expect(say("file.trash", {}, {}, "fil_06h9")).toBe("A file moved to the trash");
+    expect(say("webhook.update", { after: { name: "ci" } })).toBe("Webhook ci updated");
     expect(say("custom.later", { name: "x" })).toBe("Custom later: x");
   });
 
   it("say how many nodes have answered to a purge", () => {
     const nodes = { done: 13, all: 14 };
     expect(say("purge", { ids: 3, some: [BLOB] }, { nodes })).toBe(
-      "Purge of 3 blobs: 13 of 14 nodes",
+      "Purged 3 blobs on 13 of 14 nodes",
     );
-    expect(say("purge", { all: true })).toBe("Purge of everything");
-    expect(say("purge", { files: 'vault "photos"' })).toBe('Purge of vault "photos"');
+    expect(say("purge", { all: true })).toBe("Purged everything");
+    expect(say("purge", { files: 'vault "photos"' })).toBe('Purged vault "photos"');
   });
 
   it("say why something went wrong", () => {
     const problem = "publisher-1 takes no file as large as this";
     expect(tell(entry("file.delay", { blobs: 1, problem }), { file: "film.mp4" })).toEqual({
-      sentence: "film.mp4 is not stored yet",
+      sentence: "Storing film.mp4 on Walrus is delayed",
       note: problem,
       isTrouble: true,
     });
     expect(tell(entry("pin", {}, { outcome: "refused", target: "SCOPE_MISSING" }))).toEqual({
-      sentence: "Pin: refused",
+      sentence: "Pin request rejected: API key lacks the required scope",
       note: "SCOPE_MISSING",
       isTrouble: true,
     });
+    const refused = entry("key.refused", {}, { outcome: "refused", target: "API_KEY_EXPIRED" });
+    expect(tell(refused).sentence).toBe("API request rejected: expired API key");
     const pool = (ejected: boolean) => ({ origins: [{ name: "baltic", ejected, reason: "lies" }] });
     expect(tell(entry("origins", { before: pool(false), after: pool(true) }))).toEqual({
       sentence: "Origin baltic ejected",
@@ -60,9 +67,9 @@ describe("the latest events", () => {
       isTrouble: true,
     });
     expect(say("origins", { before: pool(true), after: pool(false) })).toBe(
-      "Origin baltic is asked again",
+      "Origin baltic restored",
     );
-    expect(say("origins", { before: null, after: pool(true) })).toBe("Origins changed");
+    expect(say("origins", { before: null, after: pool(true) })).toBe("Origin pool updated");
   });
 
   it("are about one blob if that is all", () => {

@@ -15,6 +15,8 @@ export interface Happened {
 export interface Known {
   /** The name of the file that its blob is. */
   file?: string | undefined;
+  /** The name of the entry's target, if the entry has only its ID. */
+  name?: string | undefined;
   /** Nodes that have applied the change, and all that are to. */
   nodes?: { done: number; all: number } | undefined;
 }
@@ -26,18 +28,27 @@ const { happened } = words;
 export function tell(entry: AuditEntry, known: Known = {}): Happened {
   const { action, outcome, target } = entry;
   if (outcome !== "done") {
-    const what = happened.plain(action);
-    const sentence = outcome === "failed" ? happened.failed(what) : happened.refused(what);
-    return { sentence, note: target ?? undefined, isTrouble: true };
+    const what = happened.attempts[action] ?? happened.request(happened.plain(action));
+    const reason = happened.reasons[target || text(detailOf(entry).reason)];
+    const sentence = outcome === "failed" ? happened.failed(what) : happened.refused(what, reason);
+    return { sentence, note: target || undefined, isTrouble: true };
   }
   const detail = detailOf(entry);
-  const sentence = SENTENCES[action]?.(detail, entry, known) ?? other(entry, detail);
+  const sentence = SENTENCES[action]?.(detail, entry, known) ?? other(entry, known);
   const { gone } = turned(detail);
   const reason = [detail.reason, detail.problem, detail.why, gone?.reason].map(text).find(Boolean);
   return { sentence, note: reason, isTrouble: gone !== undefined || TROUBLE.includes(action) };
 }
 
-const TROUBLE = ["node.lost", "alert.begin", "file.fail", "file.delay", "publisher.failing"];
+const TROUBLE = [
+  "node.lost",
+  "alert.begin",
+  "file.fail",
+  "file.delay",
+  "publisher.failing",
+  "alert_channel.fail",
+  "webhook.disable",
+];
 
 /** The one blob that an entry is about: it may be a file. */
 export function blobOf(entry: AuditEntry): string | undefined {
@@ -60,53 +71,42 @@ const SENTENCES: Readonly<Record<string, Tell>> = {
   preload: (detail, _, known) => happened.preload(blobs(detail, known)),
   certify: (detail, _, known) =>
     happened.certify(known.file ? named(known.file) : happened.files(number(detail.files))),
-  "file.upload": (detail, entry) => happened.upload(own(detail, entry), number(detail.version)),
-  "file.import": (detail, entry) => happened.imported(own(detail, entry)),
+  "file.upload": (detail, entry, known) =>
+    happened.upload(fileName(entry, known), number(detail.version)),
+  "file.import": (_, entry, known) => happened.imported(fileName(entry, known)),
   "file.serve": ({ files, regions }, _, { file }) =>
     happened.serve(
       file ? named(file) : happened.files(number(files)),
       Array.isArray(regions) ? regions.length : 0,
     ),
   "file.delay": ({ blobs }, _, { file }) =>
-    happened.delay(file ? named(file) : happened.files(number(blobs)), number(blobs)),
+    happened.delay(file ? named(file) : happened.files(number(blobs))),
   "file.fail": ({ blobs }, _, { file }) =>
     happened.fail(file ? named(file) : happened.files(number(blobs))),
-  "file.update": ({ before, after }, entry) => {
+  "file.update": ({ before, after }, entry, known) => {
     const [former, present] = [part(before, "name"), part(after, "name")];
     return former === present || !former || !present
-      ? happened.update(named(present || entry.target || ""))
+      ? happened.update(fileName(entry, known))
       : happened.rename(named(former), named(present));
   },
-  "file.use": (detail, entry) => happened.use(own(detail, entry), number(detail.after)),
-  "file.trash": (detail, entry) => happened.trash(own(detail, entry)),
-  "file.restore": (detail, entry) => happened.restore(own(detail, entry)),
-  "vault.create": (detail, entry) => happened.vault.create(own(detail, entry)),
-  "vault.update": (detail, entry) => happened.vault.update(own(detail, entry)),
-  "vault.delete": (detail, entry) => happened.vault.delete(own(detail, entry)),
-  "vault.expiring": (detail, entry) =>
-    happened.vault.expiring(number(detail.files), own(detail, entry), number(detail.days)),
-  "key.create": (detail, entry) => happened.key.create(own(detail, entry)),
-  "key.update": (detail, entry) => happened.key.update(own(detail, entry)),
-  "key.rotate": (detail, entry) => happened.key.rotate(own(detail, entry)),
-  "key.sign_in": () => happened.signedIn,
-  "key.revoke": (detail, entry) => happened.key.revoke(own(detail, entry)),
-  "node.registered": (_, { target }) => happened.node.registered(target ?? ""),
-  "node.lost": (_, { target }) => happened.node.lost(target ?? ""),
-  "node.cordon": (_, { target }) => happened.node.cordon(target ?? ""),
-  "node.uncordon": (_, { target }) => happened.node.uncordon(target ?? ""),
+  "file.use": (detail, entry, known) => happened.use(fileName(entry, known), number(detail.after)),
+  "file.trash": (_, entry, known) => happened.trash(fileName(entry, known)),
+  "file.restore": (_, entry, known) => happened.restore(fileName(entry, known)),
+  "file.retry": ({ uploads }) => happened.retry(number(uploads)),
+  "vault.expiring": ({ files, days }, entry, known) =>
+    happened.expiring(number(files), targetName(entry, known), number(days)),
   "region.scale": ({ wanted }, { target }) => happened.scale(target ?? "", number(wanted)),
-  "publisher.failing": (_, { target }) => happened.publisherFailing(named(target ?? "")),
   "control_plane.start": ({ node }) => happened.started(named(text(node))),
-  "control_plane.stop": () => happened.stopped,
   "alert.begin": ({ summary }, { target }) => visibleOr(summary, target),
   "alert.end": ({ rule, subject }) => happened.alertEnded(text(rule), text(subject)),
   origins,
 };
 
-/** What has no sentence of its own, such as what a later control plane writes down. */
-function other({ action, target }: AuditEntry, detail: Detail): string {
-  const about = text(detail.name) || (target && !isId(target) ? target : "");
-  return about ? `${happened.plain(action)}: ${named(about)}` : happened.plain(action);
+/** Describes an action that needs only its target's name, or one that a newer control plane added. */
+function other(entry: AuditEntry, known: Known): string {
+  const name = targetName(entry, known);
+  const plain = happened.plain(entry.action);
+  return happened.simple[entry.action]?.(name) ?? (name ? `${plain}: ${name}` : plain);
 }
 
 /** An id says nothing to people. */
@@ -114,9 +114,20 @@ function isId(target: string): boolean {
   return /^[a-z]{3}_[0-9a-z]+$/.test(target) || /^[\w-]{43,50}$/.test(target);
 }
 
-/** What the log calls it, or what it is the target of. */
-function own({ name }: Detail, { target }: AuditEntry): string {
-  return named(text(name) || target || "");
+/** Returns the name stored in the entry itself, or "". */
+export function recordedName(entry: AuditEntry): string {
+  const { name, after } = detailOf(entry);
+  return text(name) || part(after, "name");
+}
+
+/** Returns the target's name, or "" if only its ID is known. */
+function targetName(entry: AuditEntry, known: Known): string {
+  const { target } = entry;
+  return named(recordedName(entry) || known.name || (target && !isId(target) ? target : ""));
+}
+
+function fileName(entry: AuditEntry, known: Known): string {
+  return targetName(entry, known) || happened.aFile;
 }
 
 function purged(detail: Detail, known: Known): string {

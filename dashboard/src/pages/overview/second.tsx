@@ -33,7 +33,11 @@ export function Second() {
           <Value of={rate(now.requests)} />
         </b>
         <Value of={bitrate(now.bytes * 8)} />
-        {looked > 0 && <Value of={percent(now.hits / looked)} />}
+        {looked > 0 && (
+          <span>
+            <Value of={percent(now.hits / looked)} /> {words.hitShare}
+          </span>
+        )}
         <span className="h-4 min-w-24 flex-1">
           <Spark points={seconds.map((it) => it.requests)} className="h-4" />
         </span>

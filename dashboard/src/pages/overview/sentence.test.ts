@@ -12,17 +12,15 @@ describe("the sentence of the overview", () => {
     const said = health({ nodes: well });
     expect(said).toEqual({
       tone: "ok",
-      sentence: "Viewers are served everywhere, by 14 nodes in 4 regions.",
+      sentence: "All regions serving, 14 nodes in 4 regions",
     });
   });
 
   it("names the node that is silent, and since when", () => {
     const silent = { ...first, state: "lost", confirmedAgoMs: 480_000 };
     const said = health({ nodes: [silent, ...others] }, Date.parse("2026-12-22T03:12:00Z"));
-    expect(said.sentence).toBe(
-      "Viewers are served everywhere. One of 14 nodes has been silent for 8 minutes.",
-    );
-    expect(said.detail).toContain("since 03:04");
+    expect(said.sentence).toBe("All regions serving, 1 of 14 nodes unreachable for 8 minutes");
+    expect(said.detail).toContain("after 03:04");
     expect(said.about).toEqual({ page: "nodes", node: first.node });
   });
 
@@ -33,14 +31,14 @@ describe("the sentence of the overview", () => {
     }));
     expect(health({ nodes: dark })).toMatchObject({
       tone: "bad",
-      sentence: "Nobody serves viewers in sa-east.",
+      sentence: "No nodes are serving traffic in sa-east",
     });
-    expect(health({ nodes: dark, total: failing }).sentence).toBe("5.2 % of requests fail.");
+    expect(health({ nodes: dark, total: failing }).sentence).toBe("5.2 % of requests are failing");
   });
 
   it("says what it can for a key that sees no nodes", () => {
     expect(health({ total: { requests: 1_000, serverErrors: 1 } as never }).sentence).toBe(
-      "99.9 % of requests were answered well.",
+      "99.9 % of requests served without a server error",
     );
     expect(health({}).tone).toBe("ok");
   });

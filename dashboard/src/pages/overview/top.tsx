@@ -5,19 +5,19 @@ import type { Top as Item } from "@wcdn/client";
 import { memo, useMemo } from "react";
 import { useCall } from "@/api/calls";
 import { RANGES, useView } from "@/api/view";
-import { rate } from "@/format/numbers";
+import { count } from "@/format/numbers";
 import { Bytes, Value } from "@/ui/figure";
 import { Foreign } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
+import { TopVersion } from "./top-version";
 import { words } from "./words";
 
 const MINUTE = 60_000;
 
 export const Top = memo(function Top() {
   const { range, region } = useView();
-  const seconds = RANGES[range] / 1_000;
   // The same question for a minute, so that it is one answer.
   const from = new Date(Math.floor(Date.now() / MINUTE) * MINUTE - RANGES[range]).toISOString();
   const top = useCall("listTop", { kind: "content", limit: 8, from, region });
@@ -26,27 +26,35 @@ export const Top = memo(function Top() {
       {
         id: "file",
         head: words.file,
-        cell: ({ name, file }) => (
-          <Link to="/explorer" search={{ id: name }} className="link break-all" title={name}>
-            <Foreign of={file ?? name} />
-          </Link>
+        cell: (item) => (
+          <span className="flex items-baseline">
+            <Link
+              to="/explorer"
+              search={{ id: item.name }}
+              className="link break-all"
+              title={item.name}
+            >
+              <Foreign of={item.file ?? item.name} />
+            </Link>
+            <TopVersion item={item} items={top.data?.items} />
+          </span>
         ),
       },
       {
         id: "requests",
         head: words.requests,
         isFigure: true,
-        cell: (item) => <Value of={rate(item.requests / seconds)} />,
+        cell: (item) => <Value of={count(item.requests)} />,
       },
       {
         id: "bytes",
-        head: words.sent,
+        head: words.transferred,
         isFigure: true,
         rank: 2,
         cell: (item) => <Bytes of={item.bytes} />,
       },
     ],
-    [seconds],
+    [top.data],
   );
   return (
     <Panel
@@ -59,7 +67,7 @@ export const Top = memo(function Top() {
     >
       <StateView
         query={top}
-        what={words.top}
+        what={words.theTop}
         empty={({ items }) =>
           items.length === 0 && (
             <PanelBody className="text-muted-foreground">{words.noTop}</PanelBody>

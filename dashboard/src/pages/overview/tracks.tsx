@@ -31,7 +31,7 @@ interface Props {
 /** In this order; those with a rank leave where there is no room, unless one is what is looked at. */
 const COLUMNS: readonly (readonly [measure: MeasureName, head: string, leaves: string])[] = [
   ["hits", words.hits, "@max-[480px]:hidden"],
-  ["p95", "p95", "@max-[480px]:hidden"],
+  ["p95", words.p95, "@max-[480px]:hidden"],
   ["errors", words.errors, "@max-[680px]:hidden"],
   ["requests", words.requests, "@max-[680px]:hidden"],
 ];

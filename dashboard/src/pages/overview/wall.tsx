@@ -4,6 +4,7 @@ import { Link } from "@tanstack/react-router";
 import { useFollowed } from "@/shell/followed";
 import { LiveState } from "@/shell/live-state";
 import { Offline } from "@/shell/offline";
+import { words as frame } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { useKnown } from "./known";
 import { Recorder } from "./recorder";
@@ -13,9 +14,13 @@ export function Wall() {
   const { nodes, origins, said, seesNodes, seesTraffic } = useKnown();
   useFollowed();
   return (
-    <main className="grid grid-cols-[minmax(0,1fr)] gap-4 p-6 lg:[zoom:1.3] 2xl:[zoom:1.8] min-[3800px]:[zoom:3.6] [&_h1]:text-2xl">
+    <main className="[&_#page-status]:text-xl [&_#page-status_svg]:size-6 grid grid-cols-[minmax(0,1fr)] gap-4 p-6 lg:[zoom:1.3] 2xl:[zoom:1.8] min-[3800px]:[zoom:3.6] [&_h1]:text-2xl">
       <Offline />
-      <PageHeader name={words.wall} {...said} detail={said.about?.node ? "" : said.detail} />
+      <PageHeader
+        name={frame.pages.overview}
+        {...said}
+        detail={said.about?.node ? "" : said.detail}
+      />
       {seesTraffic && seesNodes && <Recorder nodes={nodes} origins={origins ?? []} />}
       <footer className="flex items-center justify-between text-xs">
         <Link to="/" className="link">

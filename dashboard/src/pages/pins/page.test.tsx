@@ -1,4 +1,4 @@
-import { screen } from "@testing-library/react";
+import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { HOSTILE } from "@/demo/hostile";
@@ -29,8 +29,8 @@ describe("the page of pins", () => {
     });
     const user = userEvent.setup();
     await user.click(screen.getByRole("button", { name: "Pin blobs" }));
-    await user.type(screen.getByLabelText("IDs, one a line"), "a b c");
-    await user.click(screen.getByRole("button", { name: "Pin" }));
+    await user.type(screen.getByLabelText("IDs (one per line)"), "a b c");
+    await user.click(within(screen.getByRole("dialog")).getByRole("button", { name: "Pin blobs" }));
     await vi.waitFor(() => expect(asked.mock.calls.flat()).toEqual(["a", "b", "c"]));
   });
 });

@@ -43,7 +43,7 @@ export function Pins() {
     void navigate({ to: "/pins", search: (all) => ({ ...all, id: pin?.id }) });
   const list = (
     <Panel
-      title={frame.pages.pins}
+      title={words.title}
       aside={
         <Select
           aria-label={words.which}

@@ -13,21 +13,21 @@ describe("the sentence of pins", () => {
   it("is quiet when all are held", () => {
     expect(kept(pins("held", "held"))).toEqual({
       tone: "ok",
-      sentence: "2 blobs are pinned, and held everywhere.",
+      sentence: "2 blobs pinned, cached in every region",
     });
-    expect(kept([]).sentence).toBe("Nothing is pinned.");
+    expect(kept([]).sentence).toBe("0 blobs pinned");
   });
 
   it("does not count as held what no node has told of", () => {
-    expect(kept(pins("held", undefined)).sentence).toBe("2 blobs are pinned. One is on the way.");
+    expect(kept(pins("held", undefined)).sentence).toBe("2 blobs pinned, 1 still being fetched");
   });
 
   it("says first what somebody has to look at", () => {
     const said = kept(pins("held", "filling", "degraded", "over_budget"), true);
     expect(said).toMatchObject({
       tone: "warn",
-      sentence: "More than 4 blobs are pinned. 2 are not held as they should be.",
+      sentence: "More than 4 blobs pinned, 2 missing from some nodes",
     });
-    expect(said.detail).toContain("no memory left");
+    expect(said.detail).toContain("memory limit for pins");
   });
 });

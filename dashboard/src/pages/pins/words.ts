@@ -1,70 +1,72 @@
-/** What the page of pins says. */
+/** Text of the Pins page. */
 
 import { plural, translated } from "@/format/words";
 
-const pins = (many: number, isAtLeast: boolean) =>
-  (isAtLeast ? "More than " : "") + plural(many, "# blob", "# blobs");
+const blobs = (many: number) => plural(many, "# blob", "# blobs");
+const pinned = (many: number, isAtLeast: boolean) =>
+  `${isAtLeast ? "More than " : ""}${blobs(many)} pinned`;
 
 export const words = translated({
   en: {
+    title: "Pinned blobs",
     thePins: "pins",
     thePin: "this pin",
     id: "ID",
     note: "Note",
-    state: "State",
-    held: "Held",
-    by: "By",
-    since: "Since",
+    state: "Status",
+    held: "Nodes",
+    by: "Pinned by",
+    since: "Pinned at",
     reason: "Reason",
-    which: "Which pins",
-    all: "All",
+    which: "Filter by status",
+    all: "All statuses",
     states: {
       requested: "requested",
-      filling: "filling",
-      held: "held",
+      filling: "fetching",
+      held: "cached",
       degraded: "degraded",
-      over_budget: "no room",
+      over_budget: "over limit",
     } as Record<string, string>,
     heldOf: (held: number, expected: number) =>
-      `${held} of ${plural(expected, "# node", "# nodes")}`,
-    none: "Nothing is pinned",
-    noneDetail:
-      "A pinned blob is kept ready in every region: in its Redis, and in the memory of two of its nodes.",
-    noneSo: "No pin is in this state.",
-    one: "Pin",
-    notPinned: "It is not pinned",
-    notPinnedDetail: "Edges keep it until they need the room.",
-    explore: "Where it is",
+      `Cached on ${held} of ${plural(expected, "# node", "# nodes")}`,
+    none: "No pinned blobs",
+    noneDetail: "A pinned blob stays cached in every region: in Redis and in memory on two nodes.",
+    noneSo: "No pins have this status",
+    one: "Pin details",
+    notPinned: "This blob is not pinned",
+    notPinnedDetail: "Edges can evict this blob from their caches to free space.",
+    explore: "Open in Explorer",
     unpin: "Unpin",
-    unpinMany: (many: number) => `Unpin ${plural(many, "# blob", "# blobs")}`,
-    unpinSure: (many: number) => `Unpin ${plural(many, "# blob", "# blobs")}?`,
-    unpinDetail: "Edges keep them until they need the room.",
-    unpinned: (many: number) =>
-      plural(many, "1 blob is no longer pinned", "# blobs are no longer pinned"),
-    notUnpinned: "It is still pinned",
-    pinned: (many: number) => plural(many, "1 blob is pinned", "# blobs are pinned"),
+    unpinMany: (many: number) => `Unpin ${blobs(many)}`,
+    unpinSure: (many: number) => `Unpin ${blobs(many)}?`,
+    unpinDetail: "Unpinned blobs stay cached until edges evict them to free space.",
+    unpinned: (many: number) => `${blobs(many)} unpinned`,
+    notUnpinned: "Could not unpin the blob",
+    pinned: (many: number) => `${blobs(many)} pinned`,
     undo: "Undo",
     new: "Pin blobs",
-    ids: "IDs, one a line",
-    idsHint: "Of blobs, or of files of quilts, which stand for their whole quilt.",
-    noteHint: "For people who look at the list",
-    action: "Pin",
+    ids: "IDs (one per line)",
+    idsHint: "Blob IDs or quilt patch IDs. A quilt patch ID pins the whole quilt.",
+    noteHint: "Optional. Shown in the list of pins.",
+    action: "Pin blobs",
     cancel: "Cancel",
     close: "Close",
-    failed: (many: number) => plural(many, "1 blob was not pinned", "# blobs were not pinned"),
-    failedOff: (many: number) => plural(many, "1 blob is still pinned", "# blobs are still pinned"),
-    most: (many: number) => `At most ${many} at once; wcdn pin --from-file takes more.`,
+    failed: (many: number) => `Could not pin ${blobs(many)}`,
+    failedOff: (many: number) => `Could not unpin ${blobs(many)}`,
+    most: (many: number) =>
+      `You can pin up to ${many} IDs at a time. For more, use wcdn pin --from-file.`,
     say: {
-      unknown: "Pins",
-      none: "Nothing is pinned.",
+      unknown: "",
+      none: "0 blobs pinned",
       held: (many: number, isAtLeast: boolean) =>
-        `${pins(many, isAtLeast)} ${many === 1 ? "is" : "are"} pinned, and held everywhere.`,
+        `${pinned(many, isAtLeast)}, cached in every region`,
       filling: (many: number, filling: number, isAtLeast: boolean) =>
-        `${pins(many, isAtLeast)} ${many === 1 ? "is" : "are"} pinned. ${plural(filling, "One is", "# are")} on the way.`,
+        `${pinned(many, isAtLeast)}, ${filling} still being fetched`,
       trouble: (many: number, lacking: number, isAtLeast: boolean) =>
-        `${pins(many, isAtLeast)} ${many === 1 ? "is" : "are"} pinned. ${plural(lacking, "One is not held as it should be", "# are not held as they should be")}.`,
-      noRoom: "Some nodes have no memory left for pins: unpin some, or raise cache.pinned_memory.",
-      degraded: "Nodes that hold them go on serving them.",
+        `${pinned(many, isAtLeast)}, ${lacking} missing from some nodes`,
+      noRoom:
+        "Some nodes have reached their memory limit for pins. Unpin some blobs or increase cache.pinned_memory.",
+      degraded: "Nodes that have a copy continue to serve these blobs.",
     },
   },
 });

@@ -7,7 +7,7 @@ describe("the page of purges", () => {
   it("names the node that has not answered the latest one", async () => {
     await visit("/purges");
     expect(
-      await screen.findByText(/gone from 13 of 14 nodes. asia-pacific-3 has not/),
+      await screen.findByText(/purged on 13 of 14 nodes, no response from asia-pacific-3/),
     ).toBeTruthy();
     expect(screen.getByRole("button", { name: "Download receipt" })).toBeTruthy();
   });
@@ -23,9 +23,9 @@ describe("the page of purges", () => {
       getReceipt: () => ({ change, complete: false, settled: true, nodes: [] }),
     });
     const user = userEvent.setup();
-    await user.click(screen.getByRole("button", { name: "New purge…" }));
-    await user.type(screen.getByLabelText("IDs or URLs, one a line"), "a{Enter}b");
-    await user.click(screen.getByRole("button", { name: "Count first" }));
+    await user.click(screen.getByRole("button", { name: "Purge cache…" }));
+    await user.type(screen.getByLabelText("IDs or URLs (one per line)"), "a{Enter}b");
+    await user.click(screen.getByRole("button", { name: "Review purge" }));
     const sure = await screen.findByRole("dialog", { name: "Purge 2 blobs?" });
     expect(asked.mock.calls).toEqual([[{ ids: ["a", "b"], dryRun: true }]]);
     await user.click(within(sure).getByRole("button", { name: "Purge 2 blobs" }));
@@ -37,9 +37,9 @@ describe("the page of purges", () => {
     const asked = vi.fn(() => ({ matched: 0 }));
     await visit("/purges", { purge: asked });
     const user = userEvent.setup();
-    await user.click(screen.getByRole("button", { name: "New purge…" }));
+    await user.click(screen.getByRole("button", { name: "Purge cache…" }));
     await user.click(screen.getByRole("button", { name: "Everything" }));
-    await user.click(screen.getByRole("button", { name: "Go on…" }));
+    await user.click(screen.getByRole("button", { name: "Review purge" }));
     const purge = await screen.findByRole<HTMLButtonElement>("button", {
       name: "Purge everything",
     });

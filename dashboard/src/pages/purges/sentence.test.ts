@@ -19,11 +19,11 @@ describe("the sentence of a receipt", () => {
   it("says how long the slowest node took", () => {
     expect(reached(receipt(["applied", "applied"]))).toEqual({
       tone: "ok",
-      sentence: "3 blobs are gone from all 2 nodes, 62 ms after the commit.",
-      detail: "Browsers keep what they have.",
+      sentence: "3 blobs purged on 2 of 2 nodes in 62 ms",
+      detail: "A purge does not clear browser caches.",
     });
     expect(reached(receipt(["applied"], "purge", 0)).sentence).toMatch(
-      /^Everything is gone from the only/,
+      /^Everything purged on 1 of 1 node/,
     );
   });
 
@@ -31,7 +31,7 @@ describe("the sentence of a receipt", () => {
     const said = reached(receipt(["applied", "pending"]));
     expect(said).toMatchObject({
       tone: "ok",
-      sentence: "3 blobs are gone from 1 of 2 nodes. Waiting for 1 node.",
+      sentence: "3 blobs purged on 1 of 2 nodes, waiting for 1 node",
     });
   });
 
@@ -39,14 +39,14 @@ describe("the sentence of a receipt", () => {
     const said = reached(receipt(["applied", "unconfirmed"], "purge", 1));
     expect(said).toEqual({
       tone: "warn",
-      sentence: "1 blob is gone from 1 of 2 nodes. eu-west-2 has not answered.",
-      detail: "Viewers there may still get the old bytes.",
+      sentence: "1 blob purged on 1 of 2 nodes, no response from eu-west-2",
+      detail: "Nodes that have not responded may still serve the purged content.",
     });
     expect(reached(receipt(["lost", "lost", "lost", "applied"])).sentence).toContain(
-      "eu-west-1, eu-west-2 and 1 other have not answered.",
+      "no response from eu-west-1, eu-west-2 and 1 other",
     );
     expect(reached(receipt(["applied", "fenced"])).detail).toContain(
-      "no viewer gets the old bytes",
+      "viewers do not receive old copies",
     );
   });
 
@@ -56,10 +56,10 @@ describe("the sentence of a receipt", () => {
 
   it("is about any change", () => {
     expect(reached(receipt(["applied", "applied"], "block", 1)).sentence).toMatch(
-      /^1 blob is withheld by/,
+      /^1 blob blocked on/,
     );
     expect(reached(receipt(["applied", "applied"], "origins", 0)).sentence).toMatch(
-      /^The change is known to/,
+      /^Change applied on/,
     );
   });
 });

@@ -22,13 +22,13 @@ export function reached(receipt: Receipt): Said {
     const slowest = slowestUs(receipt);
     const within = slowest === null ? "" : say.within(text(micros(slowest)));
     const detail = kind === "purge" ? { detail: say.detail.browsers } : {};
-    return { tone: "ok", sentence: `${begin} ${say.allOf(done)}${within}.`, ...detail };
+    return { tone: "ok", sentence: `${begin} ${say.allOf(done)}${within}`, ...detail };
   }
-  const sentence = `${begin} ${say.of(done, nodes.length)}.`;
+  const sentence = `${begin} ${say.of(done, nodes.length)}`;
   if (!settled) return { tone: "ok", sentence: sentence + say.waiting(left.length) };
   return {
     tone: "warn",
-    sentence: sentence + say.silent(names(left), left.length === 1),
+    sentence: sentence + say.silent(names(left)),
     detail: consequence(kind, left),
   };
 }

@@ -32,9 +32,9 @@ describe("what the audit log has of a purge", () => {
       what: "everything",
       change: "chg_1",
     });
-    expect(askedOf({ detail: { files: 'vault "site"' } }).what).toBe('files of vault "site"');
+    expect(askedOf({ detail: { files: 'vault "site"' } }).what).toBe('files matching vault "site"');
     expect(askedOf({ detail: { ids: "3", some: [1] }, target: "x" })).toMatchObject({
-      what: "some blobs",
+      what: "selected blobs",
       change: undefined,
       some: [],
     });

@@ -51,7 +51,11 @@ export function Developers() {
           >
             {text}
           </pre>
-          <CopyButton text={text} label={developers.copy} className="absolute top-2 right-1" />
+          <CopyButton
+            text={text}
+            label={developers.copy}
+            className="absolute top-2 right-1 bg-muted"
+          />
         </div>
       </PanelBody>
       <PanelFoot>{key ? developers.filled : developers.variable}</PanelFoot>

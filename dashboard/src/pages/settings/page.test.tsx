@@ -6,8 +6,8 @@ import { visit } from "@/demo/visit";
 it("settings put the caller's key into an example only when they are asked to", async () => {
   const { container } = await visit("/settings");
   expect(container.textContent).not.toContain("wcdn_demo");
-  await userEvent.click(screen.getByRole("button", { name: "Fill in my key" }));
+  await userEvent.click(screen.getByRole("button", { name: "Insert my API key" }));
   expect(container.textContent).toContain("wcdn_demo");
-  await userEvent.click(screen.getByRole("button", { name: "Hide my key" }));
+  await userEvent.click(screen.getByRole("button", { name: "Hide my API key" }));
   expect(container.textContent).not.toContain("wcdn_demo");
 });

@@ -1,7 +1,7 @@
 /** As whom you are here, how pages are shown, and how programs ask for the same. */
 
 import { Link } from "@tanstack/react-router";
-import { signOut, useMay, useSession } from "@/api/session";
+import { signOutAllTabs, useMay, useSession } from "@/api/session";
 import { AboutKey } from "@/pages/keys/about";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
@@ -25,7 +25,7 @@ export function Settings() {
         tone={tone}
         sentence={sentence}
         detail={detail}
-        actions={<Button onClick={signOut}>{words.key.forget}</Button>}
+        actions={<Button onClick={signOutAllTabs}>{words.key.forget}</Button>}
       />
       <Columns
         aside={

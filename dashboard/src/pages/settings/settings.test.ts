@@ -19,16 +19,16 @@ describe("the sentence of settings", () => {
   it("says as whom you are here, and what ends soon", () => {
     expect(settingsSaid(key, NOW)).toMatchObject({
       tone: "ok",
-      sentence: "ops may do everything.",
+      sentence: "Signed in as ops with full access",
     });
     const scopes = ["pins:read", "pins:write"];
-    expect(settingsSaid({ ...key, scopes }, NOW).sentence).toBe(
-      "ops may do one thing, listed below.",
-    );
+    expect(settingsSaid({ ...key, scopes }, NOW).sentence).toBe("Signed in as ops with 1 scope");
     const expiresAt = "2026-12-24T03:12:00Z";
-    expect(settingsSaid({ ...key, expiresAt }, NOW).detail).toBe("It ends in 2 days.");
+    expect(settingsSaid({ ...key, expiresAt }, NOW).detail).toBe("Your API key expires in 2 days.");
     const rotateAt = "2026-12-19T03:12:00Z";
-    expect(settingsSaid({ ...key, rotateAt }, NOW).detail).toBe("It was to be rotated 3 days ago.");
+    expect(settingsSaid({ ...key, rotateAt }, NOW).detail).toBe(
+      "Your API key was due for rotation 3 days ago.",
+    );
   });
 });
 

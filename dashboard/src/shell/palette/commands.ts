@@ -14,7 +14,7 @@ import {
 import { useMemo } from "react";
 import { useCall } from "@/api/calls";
 import { pause, resume, useLive } from "@/api/live";
-import { signOut, useMay, useSession } from "@/api/session";
+import { signOutAllTabs, useMay, useSession } from "@/api/session";
 import { recognise } from "../recognise";
 import { SECTIONS } from "../sections";
 import { offered } from "../sidebar";
@@ -124,7 +124,7 @@ function useActions(): Command[] {
         icon: CirclePlay,
         run: isPaused ? resume : pause,
       },
-      { id: "sign-out", name: words.signOut, icon: LogOut, run: signOut },
+      { id: "sign-out", name: words.signOut, icon: LogOut, run: signOutAllTabs },
     ],
     [isPaused],
   );

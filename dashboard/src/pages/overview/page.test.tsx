@@ -1,0 +1,66 @@
+import { screen, within } from "@testing-library/react";
+import { describe, expect, it } from "vitest";
+import { Refusal } from "@/demo/control-plane";
+import { statusLine, visit } from "@/demo/visit";
+
+const [OLD, NEW] = ["A".repeat(43), "B".repeat(43)] as const;
+const listTop = () => ({
+  items: [
+    { name: NEW, file: "site/index.html", requests: 72, bytes: 1 },
+    { name: OLD, file: "site/index.html", requests: 9, bytes: 1 },
+    { name: "C".repeat(43), file: "site/logo.svg", requests: 5, bytes: 1 },
+  ],
+});
+const listVersions = () =>
+  ({
+    items: [
+      { version: 2, blobId: NEW },
+      { version: 1, blobId: OLD },
+    ],
+  }) as never;
+
+describe("the Overview page", () => {
+  it("has its name as the heading, and the status below", async () => {
+    await visit("/");
+    expect(screen.getByRole("heading", { level: 1 }).textContent).toBe("Overview");
+    await expect.poll(statusLine, { timeout: 15_000 }).toContain("1 of 14 nodes unreachable");
+  });
+
+  it("shows request counts, and versions only for a repeated file name", async () => {
+    await visit("/", { listTop, listVersions });
+    await screen.findByText("version 2");
+    await screen.findByText("version 1");
+    const rows = within(screen.getByRole("table", { name: "Top files" })).getAllByRole("row");
+    const cells = rows
+      .slice(1)
+      .map((row) => [...row.children].slice(0, 2).map((it) => it.textContent?.trim()));
+    expect(cells).toEqual([
+      ["site/index.htmlversion 2", "72"],
+      ["site/index.htmlversion 1", "9"],
+      ["site/logo.svg", "5"],
+    ]);
+  });
+
+  it("shows short IDs for a repeated file name if the versions are unavailable", async () => {
+    const missing = () => {
+      throw new Refusal(404, "FILE_UNKNOWN", "file not found");
+    };
+    await visit("/analytics", { listTop, listVersions: missing });
+    expect(await screen.findByText("AAAAAA…AAAAA")).toBeTruthy();
+  });
+
+  it("resolves the vault ID of an event to its name", async () => {
+    const entry = {
+      seq: 1,
+      action: "link.create",
+      outcome: "done",
+      target: "vlt_06h9",
+      detail: {},
+    };
+    await visit("/", {
+      listAudit: () => ({ items: [entry] }) as never,
+      getVault: () => ({ name: "photos" }) as never,
+    });
+    expect(await screen.findByText("Signed URL created for vault photos")).toBeTruthy();
+  });
+});

@@ -1,0 +1,28 @@
+/** Resolves the ID in an audit entry to a name. */
+
+import { useQuery } from "@tanstack/react-query";
+import type { AuditEntry } from "@wcdn/client";
+import { request } from "@/api/calls";
+import { may } from "@/api/session";
+import { recordedName } from "./happened";
+
+function lookupFor({ action, outcome, target }: AuditEntry) {
+  if (outcome !== "done" || !target) return undefined;
+  if (target.startsWith("vlt_")) return "getVault";
+  if (target.startsWith("fil_")) return "getFile";
+  if (action.startsWith("key.") && action !== "key.sign_in") return "getKey";
+  return action.startsWith("webhook.") ? "getWebhook" : undefined;
+}
+
+/** Returns the target's name, or undefined if the entry records one, the target is gone or the key may not read it. */
+export function useTargetName(entry: AuditEntry): string | undefined {
+  const call = recordedName(entry) ? undefined : lookupFor(entry);
+  const id = entry.target ?? "";
+  const { data } = useQuery({
+    queryKey: ["target name", call, id],
+    queryFn: async ({ signal }) => (call ? (await request(call, { id }, signal)).name : ""),
+    enabled: call !== undefined && may(call),
+    staleTime: Number.POSITIVE_INFINITY,
+  });
+  return data;
+}
