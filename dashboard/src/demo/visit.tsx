@@ -34,7 +34,8 @@ export async function visit(path: string, answers: Answers = {}) {
       <RouterProvider router={router} />
     </QueryClientProvider>,
   );
-  await screen.findByRole("heading", { level: 1 });
+  // A dialog that opens on load hides the rest of the page from the accessibility tree.
+  await screen.findByRole("heading", { level: 1, hidden: true });
   return { ...page, router };
 }
 

@@ -1,3 +1,4 @@
+import { screen } from "@testing-library/react";
 import axe from "axe-core";
 import { describe, expect, it } from "vitest";
 import { visit } from "@/demo/visit";
@@ -15,4 +16,9 @@ describe.each([...SECTIONS.map(({ to }) => to), "/wall"])("%s", (path) => {
     );
     expect(told).toEqual([]);
   }, 20_000);
+});
+
+it("opens a link that shows a dialog on load", async () => {
+  await visit("/files#new-vault");
+  expect(await screen.findByRole("dialog", { name: "Create a vault" })).toBeTruthy();
 });
