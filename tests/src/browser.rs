@@ -36,7 +36,7 @@ impl Browser {
         let page = fleet.client.get(&url).await;
         assert!(
             String::from_utf8_lossy(&page.body).contains("id=\"root\""),
-            "the control plane was built without the dashboard: `make dashboard` makes its pages, and the next build takes them in"
+            "the control plane was built without the dashboard: run `make dashboard`, then rebuild"
         );
         let mut node = Command::new("node");
         node.arg(script("browser").join(name)).arg(tool("browser/node_modules"));

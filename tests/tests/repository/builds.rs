@@ -28,13 +28,16 @@ fn program(name: &str) -> PathBuf {
 fn without_node_the_dashboard_is_left_out_unless_it_is_needed() {
     let programs = tempfile::tempdir().unwrap();
     symlink(program("dirname"), programs.path().join("dirname")).unwrap();
-    let ways = [("", 0, "is left out"), ("--needed", 1, "is needed here, and cannot be made")];
+    let ways = [
+        ("", 0, "skipping the dashboard"),
+        ("--needed", 1, "cannot build the dashboard, which this target requires"),
+    ];
     for (needed, end, what) in ways {
         let mut make = Command::new(program("bash"));
         make.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../dashboard/scripts/make"));
         let output = make.args(["build", needed]).env("PATH", programs.path()).output().unwrap();
         let said = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(end), "{needed}: {said}");
-        assert!(said.contains(&format!("the dashboard {what}: it takes Node 20.19")), "{said}");
+        assert!(said.contains(&format!("{what}: Node 20.19 or newer is required")), "{said}");
     }
 }

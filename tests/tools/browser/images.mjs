@@ -54,7 +54,8 @@ await withBrowser(modules, async (browser) => {
   await page.getByText("Served in 3 regions").nth(3).waitFor();
   // However long that took, these are on their way now.
   await choose.setInputFiles(files.slice(-2));
-  await page.getByRole("heading", { name: "Keep this tab open for" }).waitFor();
+  await tab.status(/files? uploading, about .+ left/).waitFor();
+  await page.getByText("Keep this tab open until the uploads finish.").waitFor();
   await picture("uploads");
   tell({ pictures, faults: tab.faults() });
 });

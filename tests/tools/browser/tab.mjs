@@ -104,14 +104,19 @@ export class Tab {
 
   /** Waits until every call is answered, and nothing is left that stands for something else. */
   async settled() {
-    // It comes last, since a page can do without it.
-    await this.page.getByRole("button", { name: /^Time:/ }).waitFor();
+    // Until the page has data, its status line is empty or says that it is loading.
+    await this.status(/^(?!Loading…$)./).waitFor();
     do {
       await Promise.all([...this.#open.values()].map(({ answered }) => answered));
       await this.page.waitForFunction(
         () => document.querySelector("h1") && !document.querySelector(".animate-breathe"),
       );
     } while (this.#open.size > 0);
+  }
+
+  /** Locates the status line below the page's heading, once it contains `text` (a string or a pattern). */
+  status(text) {
+    return this.page.locator("#page-status", { hasText: text });
   }
 
   /** What went wrong since this was last asked. */
