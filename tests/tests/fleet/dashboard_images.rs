@@ -1,4 +1,4 @@
-//! Pictures of the dashboard, with viewers at work behind it. `WCDN_WRITE_IMAGES=1` puts them into the manual.
+//! Pictures of the dashboard, with viewers at work behind it. `WCDN_WRITE_IMAGES=1` copies the overview into the manual.
 
 use std::{env, fs, path::Path, time::Duration};
 
@@ -114,7 +114,7 @@ async fn pages_show_what_viewers_take_while_somebody_uploads() {
     let (fleet, mut uploader) = fleet(|_| {}).await;
     operator(&mut uploader).await;
     let files = stored(&uploader).await;
-    let nowhere = tempfile::tempdir().unwrap();
+    let folder = tempfile::tempdir().unwrap();
     let manual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/images");
     let is_for_manual = env::var_os("WCDN_WRITE_IMAGES").is_some();
     let taking = async {
@@ -127,8 +127,10 @@ async fn pages_show_what_viewers_take_while_somebody_uploads() {
             top["items"].as_array().is_some_and(|items| items.len() > 4)
         })
         .await;
-        let folder = if is_for_manual { manual.as_path() } else { nowhere.path() };
-        pictures(&fleet, &uploader, &files[4], folder).await;
+        pictures(&fleet, &uploader, &files[4], folder.path()).await;
+        if is_for_manual {
+            fs::copy(folder.path().join("overview.png"), manual.join("overview.png")).unwrap();
+        }
     };
     tokio::select! {
         () = taking => (),
