@@ -166,6 +166,11 @@ impl Committees {
         Some(begins_at_ms(epoch, present, ends_at_ms, self.shared.epoch_ms()))
     }
 
+    /// Returns the length of an epoch in seconds. It is known only for mainnet and testnet.
+    pub(crate) fn epoch_seconds(&self) -> Option<u64> {
+        epoch_seconds(self.shared.network)
+    }
+
     async fn follow(self, mut source: Source) {
         let mut schedule = Schedule::default();
         loop {
@@ -272,11 +277,15 @@ impl Shared {
     }
 
     fn epoch_ms(&self) -> u64 {
-        match self.network {
-            Some(Network::Mainnet) => MAINNET_EPOCH_MS,
-            Some(Network::Testnet) | None => TESTNET_EPOCH_MS,
-        }
+        epoch_seconds(self.network).map_or(TESTNET_EPOCH_MS, |seconds| seconds * 1_000)
     }
+}
+
+fn epoch_seconds(network: Option<Network>) -> Option<u64> {
+    Some(match network? {
+        Network::Mainnet => MAINNET_EPOCH_MS / 1_000,
+        Network::Testnet => TESTNET_EPOCH_MS / 1_000,
+    })
 }
 
 /// When an epoch begins, if the present one ends then, and all last as long.
@@ -317,6 +326,12 @@ impl CommitteeMetrics {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_epoch_length_is_known_only_for_public_networks() {
+        let lengths = [Some(Network::Mainnet), Some(Network::Testnet), None].map(epoch_seconds);
+        assert_eq!(lengths, [Some(1_209_600), Some(86_400), None]);
+    }
 
     #[test]
     fn a_file_that_names_storage_nodes_does_not_undo_what_the_chain_says_of_the_epoch() {

@@ -41,6 +41,8 @@ function writeSchemas() {
   const page =
     "/** One page of a list. */\nexport interface Page<Item> {\n" +
     "  items: Item[];\n" +
+    "  /** Subfolders on this page. Only `listFiles` with `delimiter` returns them. */\n" +
+    "  folders?: string[];\n" +
     "  /** Pass this value as `cursor` to get the next page. Null on the last page. */\n" +
     "  next?: string | null;\n}\n";
   const types = Object.entries(schemas)

@@ -30,6 +30,8 @@ class Page(TypedDict, Generic[Item]):
     """One page of a list."""
 
     items: list[Item]
+    folders: NotRequired[list[str]]
+    """Subfolders on this page. Only `list_files` with `delimiter` returns them."""
     next: NotRequired[str | None]
     """Pass this value as `cursor` to get the next page. None on the last page."""
 '''

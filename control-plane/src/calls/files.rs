@@ -1,5 +1,6 @@
 //! Files: looked at, changed, trashed and ended.
 
+mod list;
 mod view;
 
 use std::sync::Arc;
@@ -7,7 +8,10 @@ use std::sync::Arc;
 use tokio::time::{Instant, timeout};
 use wcdn_proto::pb::admin::v1 as admin;
 
-pub(crate) use self::view::{View, encoded};
+pub(crate) use self::{
+    list::{list, list_level},
+    view::{View, encoded},
+};
 use super::{
     changes::bulk,
     page::{Page, invalid_token},
@@ -28,8 +32,7 @@ use crate::{
     refusal::Refusal,
     store::{
         StoreError,
-        files::{FileChange, FileQuery, FileRefused, Last},
-        vaults::{composed, folded},
+        files::{FileChange, FileRefused},
     },
 };
 
@@ -84,45 +87,6 @@ pub(crate) async fn get(
 ) -> Result<admin::GetFileResponse, Refusal> {
     let file = find(records, caller, &request.file).await?;
     Ok(admin::GetFileResponse { file: Some(view.file(&file)) })
-}
-
-pub(crate) async fn list(
-    records: &Records,
-    view: &View,
-    caller: &Caller,
-    request: admin::ListFilesRequest,
-) -> Result<admin::ListFilesResponse, Refusal> {
-    let mut page = Page::new(request.page_size, &request.page_token)?;
-    let words = [("query", &request.query), ("prefix", &request.prefix), ("tag", &request.tag)];
-    parse::searched(words)?;
-    let vault = match request.vault.is_empty() {
-        true => None,
-        false => Some(vaults::find(records, caller, &request.vault).await?.id),
-    };
-    let query = FileQuery {
-        vault,
-        reach: caller.reach(&records.store).await?,
-        prefix: composed(&request.prefix),
-        text: folded(&request.query),
-        tag: request.tag,
-        content: parse::sought(&request.content_id)?,
-        trashed: request.trashed,
-        ids: ids(&request.ids)?,
-    };
-    while let Some(rows) = page.next_batch() {
-        let after = Last::decode(page.cursor()).ok_or_else(invalid_token)?;
-        let batch = records.store.in_time(records.store.list_files(&query, &after, rows)).await?;
-        let mut files = batch.files.iter().map(Last::encode).zip(view.files(&batch.files));
-        if let Some(resume) = batch.resume {
-            if files.all(|(key, file)| page.push(key, file)) {
-                page.skip(resume.token());
-            }
-            break;
-        }
-        page.extend(files);
-    }
-    let (files, next_page_token) = page.finish();
-    Ok(admin::ListFilesResponse { files, next_page_token })
 }
 
 pub(crate) async fn update(

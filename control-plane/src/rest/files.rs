@@ -26,7 +26,7 @@ use super::{
         Page,
         change::Purged,
         file::{
-            ChangedFile, DeletedFiles, File, FileList, FilePatch, FileResults, Version,
+            ChangedFile, DeletedFiles, File, FileList, FilePage, FilePatch, FileResults, Version,
             VersionChoice,
         },
     },
@@ -66,6 +66,11 @@ pub(super) struct FilesQuery {
     #[serde(default)]
     #[param(required = false)]
     prefix: String,
+    /// Set to "/" to list one folder level. Names that contain "/" after `prefix` are grouped into `folders`, and each
+    /// folder counts as one item towards `limit`. Requires `vault`. Cannot be combined with `q`, `tag` or `blobId`.
+    #[serde(default)]
+    #[param(required = false)]
+    delimiter: String,
     /// Only return files whose names contain this text (case-insensitive).
     #[serde(default)]
     #[param(required = false)]
@@ -86,10 +91,10 @@ pub(super) struct FilesQuery {
 
 /// List files
 ///
-/// Returns files sorted by vault and name.
+/// Returns files sorted by vault and name. To browse a vault folder by folder, set `delimiter`.
 #[utoipa::path(get, path = "/files", tag = "files", operation_id = "listFiles", params(FilesQuery),
-    responses((status = 200, body = Page<File>)))]
-pub(super) async fn list(call: ApiCall) -> Result<Json<Page<File>>, Problem> {
+    responses((status = 200, body = FilePage)))]
+pub(super) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
     let (caller, query) = call.admit_asking::<FilesQuery>(Operation::ListFiles).await?;
     let request = admin::ListFilesRequest {
         page_size: query.limit.0,
@@ -102,8 +107,15 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<File>>, Problem> {
         content_id: query.blob_id,
         ids: Vec::new(),
     };
-    let list = files::list(&call.services.records, &call.services.view, &caller, request).await?;
-    Ok(Json(Page::new(list.files, list.next_page_token)))
+    let Services { records, view, .. } = &*call.services;
+    Ok(Json(match query.delimiter.as_str() {
+        "" => FilePage::new(files::list(records, view, &caller, request).await?, None),
+        "/" => {
+            let (list, folders) = files::list_level(records, view, &caller, request).await?;
+            FilePage::new(list, Some(folders))
+        }
+        _ => return Err(Refusal::invalid("delimiter", "must be \"/\"").into()),
+    }))
 }
 
 /// Get a file

@@ -218,7 +218,7 @@ pub(super) async fn rotate(call: ApiCall, key: Id, body: Body) -> Result<Respons
 
 /// Get the current API key
 ///
-/// Returns the API key that authenticated this request.
+/// Returns the API key that authenticated this request, the default retention and the length of a Walrus epoch.
 #[utoipa::path(get, path = "/me", tag = "keys", operation_id = "getCaller",
     responses((status = 200, body = Me)))]
 pub(super) async fn me(call: ApiCall) -> Result<Json<Me>, Problem> {
@@ -241,7 +241,9 @@ async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
     let (records, access) = (&call.services.records, &call.services.access);
     let response = keys::caller(records, access, caller, admin::GetCallerRequest {}).await?;
     let address = Some(response.address).filter(|address| !address.is_empty());
-    Ok(Json(Me { key: response.key.map(Key::from), address }))
+    let view = &call.services.view;
+    let (default_epochs, epoch_seconds) = (view.default_epochs(), view.epoch_seconds());
+    Ok(Json(Me { key: response.key.map(Key::from), address, default_epochs, epoch_seconds }))
 }
 
 fn tagged(key: admin::ApiKey) -> Response {

@@ -21,7 +21,7 @@ use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 pub(crate) use self::{
     add::Added,
     change::FileChange,
-    list::{FileQuery, Last},
+    list::{Entry, FileQuery, Last},
 };
 use super::{Store, StoreError, Tx, number, row::from_row, sql, tagged};
 use crate::model::{

@@ -284,3 +284,53 @@ async fn whatever_moves_a_name_has_a_receipt_and_nothing_else_has() {
     let one = stage.ask("POST", &format!("{path}/trash")).send().await.json();
     assert_eq!((&one["id"], &one["change"]["kind"]), (&json!(ids[0]), &json!("names")));
 }
+
+#[tokio::test]
+async fn a_delimiter_lists_one_folder_level() {
+    let (stage, _) = with_files(&["a/1", "a/b/2", "c.txt", "d/3"]).await;
+    let list = |query: &str| stage.ask("GET", &format!("/files?vault=photos{query}")).send();
+    assert_eq!(list("").await.json().get("folders"), None);
+    let first = list("&delimiter=/&limit=1").await.json();
+    assert_eq!((&first["folders"], &first["items"]), (&json!(["a/"]), &json!([])));
+    let cursor = first["next"].as_str().unwrap();
+    let rest = list(&format!("&delimiter=/&limit=2&cursor={cursor}")).await;
+    assert_eq!(names(&rest), ["c.txt"]);
+    assert_eq!((&rest.json()["folders"], &rest.json()["next"]), (&json!(["d/"]), &Value::Null));
+    let nested = list("&delimiter=%2F&prefix=a/").await;
+    assert_eq!(names(&nested), ["a/1"]);
+    assert_eq!(nested.json()["folders"], json!(["a/b/"]));
+    assert_eq!(list("&delimiter=/&trashed=true").await.json()["folders"], json!([]));
+
+    stage.ask("POST", "/vaults").json(&json!({"name": "other"})).send().await;
+    let key = json!({"name": "other", "scopes": ["files:read"], "vaults": ["other"]});
+    let key = stage.ask("POST", "/keys").json(&key).send().await.json();
+    let foreign = stage.ask("GET", "/files?vault=photos&delimiter=/");
+    let foreign = foreign.header("x-api-key", key["key"].as_str().unwrap()).send().await;
+    assert_eq!(foreign.code(), "VAULT_UNKNOWN");
+}
+
+#[tokio::test]
+async fn unsupported_uses_of_a_delimiter_are_rejected() {
+    let (stage, _) = with_files(&[]).await;
+    for (query, reason) in [
+        ("delimiter=/", "requires the vault"),
+        ("vault=photos&delimiter=-", "must be"),
+        ("vault=photos&delimiter=/&q=a", "cannot be combined"),
+        ("vault=photos&delimiter=/&tag=a", "cannot be combined"),
+        ("vault=photos&delimiter=/&blobId=a", "cannot be combined"),
+    ] {
+        let response = stage.ask("GET", &format!("/files?{query}")).send().await;
+        let problem = response.json().to_string();
+        assert_eq!(response.status, 400, "{query}");
+        assert!(problem.contains("delimiter") && problem.contains(reason), "{problem}");
+    }
+}
+
+#[tokio::test]
+async fn any_key_can_read_the_retention_defaults() {
+    let stage = Stage::with(|config| config.storing.epochs = 7).await;
+    let key = stage.make("ci", &["cache:purge"]).await;
+    let me = stage.ask("GET", "/me").header("x-api-key", &key).send().await.json();
+    assert_eq!(me["defaultEpochs"], 7);
+    assert_eq!(me.get("epochSeconds"), None, "the epoch length of a local network is unknown");
+}

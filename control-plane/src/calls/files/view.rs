@@ -43,6 +43,16 @@ impl View {
         }
     }
 
+    /// Returns the retention of an upload for which neither the uploader nor the vault sets one.
+    pub(crate) fn default_epochs(&self) -> u32 {
+        self.default_epochs
+    }
+
+    /// Returns the length of a Walrus epoch in seconds, if it is known.
+    pub(crate) fn epoch_seconds(&self) -> Option<u64> {
+        self.committees.epoch_seconds()
+    }
+
     /// Returns the vault settings, list price and expiry that apply to an upload.
     pub(crate) fn terms(&self, head: &Head) -> admin::UploadTerms {
         let vault = head.vault.to_wire();
@@ -77,7 +87,7 @@ impl View {
         versions.iter().map(|version| self.version_in(version, &regions)).collect()
     }
 
-    fn file_in(&self, file: &File, regions: &Regions) -> admin::File {
+    pub(super) fn file_in(&self, file: &File, regions: &Regions) -> admin::File {
         let path = address(file);
         let url = |(region, base): (&String, &String)| (region.clone(), format!("{base}{path}"));
         admin::File {

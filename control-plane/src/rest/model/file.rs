@@ -94,6 +94,30 @@ pub(in crate::rest) struct Version {
     uploaded_by: String,
 }
 
+/// One page of a file list.
+// The client generators recognize a paginated list by the `Page_` prefix.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Page_File)]
+pub(in crate::rest) struct FilePage {
+    items: Vec<File>,
+    /// Full paths of the subfolders on this page, each ending in "/", sorted by name. Omitted unless `delimiter` is set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, example = json!(["2026/"]))]
+    folders: Option<Vec<String>>,
+    /// Value to send as `cursor` to get the next page. Null on the last page.
+    next: Option<String>,
+}
+
+impl FilePage {
+    pub(in crate::rest) fn new(
+        list: admin::ListFilesResponse,
+        folders: Option<Vec<String>>,
+    ) -> Self {
+        let items = list.files.into_iter().map(File::from).collect();
+        Self { items, folders, next: some(list.next_page_token) }
+    }
+}
+
 /// An updated file.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct ChangedFile {

@@ -72,13 +72,20 @@ pub(in crate::rest) struct MadeKey {
     pub(in crate::rest) about: Option<Key>,
 }
 
-/// The API key that authenticated the request.
+/// The API key that authenticated the request, and the retention defaults of the server.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Me {
     pub(in crate::rest) key: Option<Key>,
     /// IP address of the client.
     pub(in crate::rest) address: Option<String>,
+    /// Default retention in Walrus epochs, used if neither the upload nor its vault sets one. Older servers omit it.
+    #[schema(required = false, example = 26)]
+    pub(in crate::rest) default_epochs: u32,
+    /// Length of a Walrus epoch in seconds. Omitted if unknown, which is the case outside mainnet and testnet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, example = 1_209_600)]
+    pub(in crate::rest) epoch_seconds: Option<u64>,
 }
 
 /// Settings for a new API key.

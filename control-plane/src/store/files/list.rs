@@ -1,9 +1,11 @@
 //! Pages of files.
 
+mod folders;
 mod scan;
 
 use wcdn_proto::ContentId;
 
+pub(crate) use self::folders::Entry;
 use self::scan::{BUDGET, Budget, Scan};
 use super::{Row, select};
 use crate::{
@@ -11,7 +13,7 @@ use crate::{
         file::{File, FileId},
         vault::{Reach, VaultId},
     },
-    store::{Store, StoreError, statement::Statement},
+    store::{Store, StoreError, Tx, statement::Statement},
 };
 
 /// Which files are listed.
@@ -103,20 +105,25 @@ impl Store {
         let mut tx = self.read_by_index().await?;
         let scan = Scan { query, budget, after: after.clone(), wanted: most };
         let (ids, resume) = Box::pin(scan.run(&mut tx)).await?;
-        let mut rows: Vec<Row> = Vec::new();
-        if !ids.is_empty() {
-            let mut select = Statement::new(
-                &tx,
-                select!("AND r.number = f.current JOIN blobs b ON b.id = r.blob WHERE f.id IN "),
-            );
-            select.list(ids.iter().cloned());
-            rows = select.build_as().fetch_all(&mut *tx).await?;
-            rows.sort_by_cached_key(|row| ids.iter().position(|id| *id == row.id));
-        }
+        let files = load(&mut tx, &ids).await?;
         tx.rollback().await?;
-        let files = rows.into_iter().map(Row::file).collect::<Result<_, _>>()?;
         Ok(FileBatch { files, resume })
     }
+}
+
+/// Loads the files with these IDs, in the same order.
+async fn load(tx: &mut Tx, ids: &[String]) -> Result<Vec<File>, StoreError> {
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut select = Statement::new(
+        tx,
+        select!("AND r.number = f.current JOIN blobs b ON b.id = r.blob WHERE f.id IN "),
+    );
+    select.list(ids.iter().cloned());
+    let mut rows: Vec<Row> = select.build_as().fetch_all(&mut **tx).await?;
+    rows.sort_by_cached_key(|row| ids.iter().position(|id| *id == row.id));
+    rows.into_iter().map(Row::file).collect()
 }
 
 /// In one vault, names are in the order of an index; in the trash there may be several of one.

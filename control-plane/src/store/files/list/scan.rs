@@ -221,7 +221,7 @@ impl Scan<'_> {
     }
 
     /// Selects the next `rows` files in list order, without reading any file that is outside the range.
-    fn range(&self, select: &mut Statement, on: &AnyConnection, rows: u32) {
+    pub(super) fn range(&self, select: &mut Statement, on: &AnyConnection, rows: u32) {
         let FileQuery { vault, reach, prefix, trashed, .. } = self.query;
         let (first_vault, first_name) = self.start();
         select.push(COLUMNS);

@@ -14,7 +14,11 @@ use crate::{
     },
 };
 
-on_both!(every_filter_returns_each_match_once_whatever_the_budget, no_list_reads_the_whole_store);
+on_both!(
+    every_filter_returns_each_match_once_whatever_the_budget,
+    no_list_reads_the_whole_store,
+    a_level_has_each_file_and_folder_once_in_byte_order,
+);
 
 fn all() -> FileQuery {
     let (vault, prefix, text, tag, content, trashed, ids) = Default::default();
@@ -135,6 +139,7 @@ async fn no_list_reads_the_whole_store(on: Backend) {
     store.clone().build_indexes().await;
     let large = store.vault("large").await.unwrap().unwrap().id;
     let middle = Last { vault: large.to_string(), name: b"0008/".to_vec(), id: "x".into() };
+    let past_folder = Last { name: b"0008/\xff".to_vec(), id: String::new(), ..middle.clone() };
     let content = Some(ContentId::Blob(BlobId::from_bytes([7; 32])));
     let mut cases = vec![
         (FileQuery { tag: "rare".into(), ..all() }, Source::Tag),
@@ -159,7 +164,7 @@ async fn no_list_reads_the_whole_store(on: Backend) {
         }
     }
     for (query, source) in cases {
-        for after in [Last::default(), middle.clone()] {
+        for after in [Last::default(), middle.clone(), past_folder.clone()] {
             let mut tx = store.read_by_index().await.unwrap();
             if source == Source::Trigrams {
                 sqlx::query("SET LOCAL enable_bitmapscan = on").execute(&mut *tx).await.unwrap();
@@ -178,4 +183,57 @@ async fn no_list_reads_the_whole_store(on: Backend) {
             }
         }
     }
+}
+
+/// Reads a folder level to its end, `most` entries at a time. Returns their names.
+async fn read_level(store: &Store, query: &FileQuery, most: u32) -> Vec<String> {
+    let (mut names, mut after) = (Vec::new(), Last::default());
+    loop {
+        let batch = store.list_level(query, after, most).await.unwrap();
+        assert!(batch.len() <= most as usize);
+        names.extend(batch.iter().map(|(_, entry)| match entry {
+            Entry::File(file) => file.name.to_string(),
+            Entry::Folder(name) => name.clone(),
+        }));
+        let Some((last, _)) = batch.get(most as usize - 1) else { return names };
+        after = Last::decode(&last.token()).unwrap();
+    }
+}
+
+async fn a_level_has_each_file_and_folder_once_in_byte_order(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (vault, other) = (add_vault(&store, "ann").await, add_vault(&store, "ben").await);
+    add_file(&store, &other, "other/x", 0).await;
+    for name in ["gone", "gone", "old/x", "old/x"] {
+        let file = add_file(&store, &vault, name, 0).await;
+        store.set_trashed(&file, true, &Author::program("test")).await.unwrap().unwrap();
+    }
+    // "." and "0" are the neighbours of "/". A linguistic collation would interleave these names.
+    for name in ["B/x", "a", "a.txt", "a/b/c", "a/\u{10348}", "a0", "b/x", "\u{e9}/x", "\u{e9}/y/z"]
+    {
+        add_file(&store, &vault, name, 0).await;
+    }
+    // More files than one seek reads.
+    let large: Vec<_> = (10..50).map(|n| format!("a/large/{n}")).collect();
+    for name in &large {
+        add_file(&store, &vault, name, 0).await;
+    }
+    let large: Vec<_> = large.iter().map(String::as_str).collect();
+    for (prefix, trashed, expected) in [
+        ("", false, &["B/", "a", "a.txt", "a/", "a0", "b/", "\u{e9}/"][..]),
+        ("a", false, &["a", "a.txt", "a/", "a0"]),
+        ("a/", false, &["a/b/", "a/large/", "a/\u{10348}"]),
+        ("a/large/", false, &large[..]),
+        ("\u{e9}/", false, &["\u{e9}/x", "\u{e9}/y/"]),
+        ("old/", false, &[]),
+        ("", true, &["gone", "gone", "old/"]),
+    ] {
+        let query =
+            FileQuery { vault: Some(vault.clone()), prefix: prefix.into(), trashed, ..all() };
+        for most in [1, 2, 100] {
+            assert_eq!(read_level(&store, &query, most).await, expected, "{query:?} {most}");
+        }
+    }
+    let foreign = FileQuery { vault: Some(vault), reach: owners(&["ben"]), ..all() };
+    assert!(read_level(&store, &foreign, 9).await.is_empty());
 }

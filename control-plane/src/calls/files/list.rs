@@ -1,0 +1,98 @@
+//! Lists of files: flat, or one folder level at a time.
+
+use wcdn_proto::pb::admin::v1 as admin;
+
+use super::{View, ids};
+use crate::{
+    auth::Caller,
+    calls::{
+        page::{Page, invalid_token},
+        parse, vaults,
+    },
+    records::Records,
+    refusal::Refusal,
+    store::{
+        files::{Entry, FileQuery, Last},
+        vaults::{composed, folded},
+    },
+};
+
+/// Returns a page of the files that match every filter of the request.
+pub(crate) async fn list(
+    records: &Records,
+    view: &View,
+    caller: &Caller,
+    request: admin::ListFilesRequest,
+) -> Result<admin::ListFilesResponse, Refusal> {
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let query = file_query(records, caller, request).await?;
+    while let Some(rows) = page.next_batch() {
+        let after = Last::decode(page.cursor()).ok_or_else(invalid_token)?;
+        let batch = records.store.in_time(records.store.list_files(&query, &after, rows)).await?;
+        let mut files = batch.files.iter().map(Last::encode).zip(view.files(&batch.files));
+        if let Some(resume) = batch.resume {
+            if files.all(|(key, file)| page.push(key, file)) {
+                page.skip(resume.token());
+            }
+            break;
+        }
+        page.extend(files);
+    }
+    let (files, next_page_token) = page.finish();
+    Ok(admin::ListFilesResponse { files, next_page_token })
+}
+
+/// Returns a page of the files directly under the request's prefix, and the subfolders on that page.
+pub(crate) async fn list_level(
+    records: &Records,
+    view: &View,
+    caller: &Caller,
+    request: admin::ListFilesRequest,
+) -> Result<(admin::ListFilesResponse, Vec<String>), Refusal> {
+    if request.vault.is_empty() {
+        return Err(Refusal::invalid("delimiter", "requires the vault parameter"));
+    }
+    if [&request.query, &request.tag, &request.content_id].iter().any(|it| !it.is_empty()) {
+        return Err(Refusal::invalid("delimiter", "cannot be combined with q, tag or blobId"));
+    }
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let query = file_query(records, caller, request).await?;
+    let regions = view.regions();
+    while let Some(rows) = page.next_batch() {
+        let after = Last::decode(page.cursor()).ok_or_else(invalid_token)?;
+        let batch = records.store.in_time(records.store.list_level(&query, after, rows)).await?;
+        // A folder counts towards the page's limits as a file that has only a name.
+        page.extend(batch.into_iter().map(|(position, entry)| match entry {
+            Entry::File(file) => (position.token(), view.file_in(&file, &regions)),
+            Entry::Folder(name) => (position.token(), admin::File { name, ..Default::default() }),
+        }));
+    }
+    let (entries, next_page_token) = page.finish();
+    let (folders, files): (Vec<_>, Vec<_>) = entries.into_iter().partition(|it| it.id.is_empty());
+    let folders = folders.into_iter().map(|folder| folder.name).collect();
+    Ok((admin::ListFilesResponse { files, next_page_token }, folders))
+}
+
+/// Validates the filters, and limits them to the vaults that the caller can access.
+async fn file_query(
+    records: &Records,
+    caller: &Caller,
+    request: admin::ListFilesRequest,
+) -> Result<FileQuery, Refusal> {
+    let words = [("query", &request.query), ("prefix", &request.prefix), ("tag", &request.tag)];
+    parse::searched(words)?;
+    let vault = match request.vault.is_empty() {
+        true => None,
+        false => Some(vaults::find(records, caller, &request.vault).await?.id),
+    };
+    Ok(FileQuery {
+        vault,
+        reach: caller.reach(&records.store).await?,
+        prefix: composed(&request.prefix),
+        text: folded(&request.query),
+        tag: request.tag,
+        content: parse::sought(&request.content_id)?,
+        trashed: request.trashed,
+        ids: ids(&request.ids)?,
+    })
+}
