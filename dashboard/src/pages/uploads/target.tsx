@@ -16,6 +16,8 @@ import { ChooseButton } from "./choose";
 import { DropAnywhere } from "./drop";
 import { withoutTopFolder } from "./dropped";
 import { add, type Chosen } from "./queue";
+import { findSensitive } from "./sensitive";
+import { type Selection, SensitiveDialog } from "./sensitive-dialog";
 import { words } from "./words";
 
 interface Props {
@@ -36,16 +38,29 @@ export function Target({ vaults, chosen, choose }: Props) {
   const [choices, setChoices] = useState<ReadonlyMap<string | undefined, boolean>>(new Map());
   const isContentsOnly = choices.get(vault?.id) ?? known?.site ?? false;
   const inFolder = (name: string) => (path ? `${path}/${name}` : name);
+  const [unconfirmed, setUnconfirmed] = useState<readonly Selection[]>([]);
   const take = (picked: Chosen[]) => {
     if (!vault) return;
-    const files = isContentsOnly ? withoutTopFolder(picked) : picked;
-    const named = files.map(({ file, name }) => ({ file, name: inFolder(name) }));
-    add(named, vault);
+    // The local path is checked, because the top folder may itself be sensitive.
+    const findings = picked.map(({ name }) => findSensitive(name));
+    const files = (isContentsOnly ? withoutTopFolder(picked) : picked).map(
+      ({ file, name }, at) => ({ file, name: inFolder(name), finding: findings[at] }),
+    );
+    if (!findings.some(Boolean)) return add(files, vault);
+    const selection = { id: crypto.randomUUID(), vault, files };
+    setUnconfirmed((earlier) => [...earlier, selection]);
   };
   if (vaults?.length === 0) return <NoVaults />;
   return (
     <>
       <DropAnywhere vault={vault && visible(vault.name)} take={take} />
+      {unconfirmed[0] && (
+        <SensitiveDialog
+          key={unconfirmed[0].id}
+          selection={unconfirmed[0]}
+          close={() => setUnconfirmed((all) => all.slice(1))}
+        />
+      )}
       <section className="flex flex-wrap items-center gap-x-2 gap-y-2 rounded-md border border-dashed border-input px-4 py-3 max-sm:px-3">
         <span className="text-muted-foreground">{words.into}</span>
         {vaults ? (

@@ -30,6 +30,21 @@ export const words = translated({
     renewed: "Files are renewed automatically.",
     notRenewed: "Auto-renew is off, so files then expire.",
     isPublic: "Walrus is public: anyone who knows a file's blob ID can download it.",
+    sensitive: {
+      title: "Some files may contain secrets",
+      detail: (vault: string) =>
+        `Vault ${vault} is not encrypted. Anyone can read its files on Walrus, and deleting a file does not remove it from there. The files and folders below are skipped unless you select them. Only their names were checked.`,
+      reasons: {
+        environment: "environment variables",
+        versionControl: "version control data",
+        key: "private key",
+        credentials: "credentials",
+        history: "local history",
+      },
+      cancel: "Cancel",
+      upload: (count: number, skipped: number) =>
+        `Upload ${files(count)}${skipped > 0 ? `, skip ${files(skipped)}` : ""}`,
+    },
     siteUploaded: (vault: string) => `The upload to website ${vault} has finished.`,
     siteIncomplete: (vault: string, count: number) =>
       `Website ${vault} is incomplete: ${files(count)} could not be uploaded.`,

@@ -1,0 +1,63 @@
+/** Lists the sensitive files of a selection before anything is uploaded. */
+
+import { useState } from "react";
+import { visible } from "@/format/visible";
+import { Button } from "@/ui/button";
+import { Dialog } from "@/ui/dialog";
+import { Tick } from "@/ui/tick";
+import { add, type Chosen } from "./queue";
+import type { Finding } from "./sensitive";
+import { words } from "./words";
+
+export interface Selection {
+  id: string;
+  vault: { id: string; name: string };
+  files: (Chosen & { finding: Finding | undefined })[];
+}
+
+interface Props {
+  selection: Selection;
+  close: () => void;
+}
+
+/** Skips each sensitive file or folder unless the user selects it. */
+export function SensitiveDialog({ selection: { vault, files }, close }: Props) {
+  const [included, setIncluded] = useState<readonly string[]>([]);
+  const reasons = new Map(
+    files.flatMap(({ finding }) => (finding ? [[finding.path, finding.reason] as const] : [])),
+  );
+  const accepted = files.filter(({ finding }) => !finding || included.includes(finding.path));
+  const upload = () => {
+    add(accepted, vault);
+    close();
+  };
+  const actions = (
+    <>
+      <Button kind="bare" onClick={close}>
+        {words.sensitive.cancel}
+      </Button>
+      <Button kind="main" disabled={accepted.length === 0} onClick={upload}>
+        {words.sensitive.upload(accepted.length, files.length - accepted.length)}
+      </Button>
+    </>
+  );
+  return (
+    <Dialog isOpen wide close={close} title={words.sensitive.title} actions={actions}>
+      <p>{words.sensitive.detail(visible(vault.name))}</p>
+      <div>
+        {[...reasons].map(([path, reason]) => (
+          <Tick
+            key={path}
+            checked={included.includes(path)}
+            change={(isOn) =>
+              setIncluded(isOn ? [...included, path] : included.filter((it) => it !== path))
+            }
+          >
+            <span className="wrap-anywhere">{visible(path)}</span>{" "}
+            <span className="text-muted-foreground">({words.sensitive.reasons[reason]})</span>
+          </Tick>
+        ))}
+      </div>
+    </Dialog>
+  );
+}
