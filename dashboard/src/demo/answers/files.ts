@@ -103,8 +103,8 @@ export const answers: Answers = {
     return { files: count, changes: count > 0 ? [purge] : [] };
   },
   rotateLinkKey: () => ({ number: 2, change: { ...purge, kind: "names" } }),
-  listFiles: ({ vault, q = "", tag, prefix = "", blobId, trashed }) => ({
-    items: files.now.filter(
+  listFiles: ({ vault, q = "", tag, prefix = "", blobId, trashed, delimiter }) => {
+    const items = files.now.filter(
       (file) =>
         (!vault || file.vault === vault || file.vaultId === vault) &&
         file.name.toLowerCase().includes(q.toLowerCase()) &&
@@ -112,9 +112,12 @@ export const answers: Answers = {
         (!tag || file.tags.includes(tag)) &&
         (!blobId || file.blobId === blobId) &&
         (file.trashedAt != null) === (String(trashed) === "true"),
-    ),
-    next: null,
-  }),
+    );
+    if (!delimiter) return { items, next: null };
+    const folderOf = ({ name }: File) => name.slice(0, name.indexOf("/", prefix.length) + 1);
+    const folders = [...new Set(items.map(folderOf))].filter(Boolean);
+    return { items: items.filter((file) => !folderOf(file)), folders, next: null };
+  },
   getFile: ({ id }) => find(id),
   listVersions: ({ id }) => {
     const file = find(id);

@@ -9,6 +9,8 @@ const HEAD = "1795733607446:8851";
 export const answers: Answers = {
   getCaller: () => ({
     address: "127.0.0.1",
+    defaultEpochs: 26,
+    epochSeconds: 14 * 86_400,
     key: {
       id: "4f8k2m9q1r",
       name: "ops-oncall",

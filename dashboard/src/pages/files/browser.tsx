@@ -3,7 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import type { Vault } from "@wcdn/client";
 import { ChevronRight, Files as FilesIcon, Search, Trash2, X } from "lucide-react";
-import { type ReactNode, useEffect, useState } from "react";
+import { type ReactNode, useEffect, useMemo, useState } from "react";
 import type { useList } from "@/api/calls";
 import { visible } from "@/format/visible";
 import { Button, button } from "@/ui/button";
@@ -13,7 +13,7 @@ import { Panel } from "@/ui/panel";
 import { Segments } from "@/ui/segments";
 import { Blank, StateView } from "@/ui/state-view";
 import { Tick } from "@/ui/tick";
-import { canShowFolders } from "./folders";
+import { canShowFolders, rowsOf, showsFolders } from "./folders";
 import { type Shown, useShow } from "./search";
 import { Files } from "./table";
 import { words } from "./words";
@@ -26,7 +26,10 @@ interface Props {
 
 export function Browser({ shown, vaults, files }: Props) {
   const show = useShow();
-  const query = { data: files.items, error: files.error, refetch: files.refetch };
+  // The previous folder's rows must not appear under the new path while it loads.
+  const pages = files.isPlaceholderData && showsFolders(shown) ? undefined : files.data?.pages;
+  const rows = useMemo(() => pages && rowsOf(pages), [pages]);
+  const query = { data: rows, error: files.error, refetch: files.refetch };
   const vault = vaults.find(({ id, name }) => id === shown.vault || name === shown.vault);
   return (
     <div className="grid min-w-0 grid-cols-[minmax(0,1fr)] gap-2">
@@ -77,12 +80,7 @@ export function Browser({ shown, vaults, files }: Props) {
           empty={(items) => items.length === 0 && <Nothing shown={shown} />}
         >
           {(items) => (
-            <Files
-              key={`${shown.vault}/${shown.prefix}`}
-              files={items}
-              shown={shown}
-              more={files}
-            />
+            <Files key={`${shown.vault}/${shown.prefix}`} rows={items} shown={shown} more={files} />
           )}
         </StateView>
       </Panel>

@@ -3,34 +3,19 @@ import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { stored } from "@/demo/holdings";
 import { visit } from "@/demo/visit";
-import { groupByFolder } from "./folders";
 
-const files = ["a.txt", "css/app.css", "img/a.png", "img/icons/b.png"].map((name, at) =>
-  stored(at, name, 1),
-);
 const link = (name: string) => screen.findByRole("link", { name });
 
-describe("groupByFolder", () => {
-  const names = (prefix: string) => groupByFolder(files, prefix, false).map(({ name }) => name);
-
-  it("lists the folders of one level before its files", () => {
-    expect(names("")).toEqual(["css/", "img/", "a.txt"]);
-    expect(names("img/")).toEqual(["img/icons/", "img/a.png"]);
-    expect(names("im")).toEqual(["img/"]);
-  });
-
-  it("marks only the last folder as partial while there are more pages", () => {
-    const rows = groupByFolder(files, "", true);
-    expect(rows).toMatchObject([{ isPartial: false }, { isPartial: true }, { name: "a.txt" }]);
-  });
-});
+async function select(folder: string) {
+  const row = (await link(folder)).closest("tr") as HTMLElement;
+  await userEvent.click(within(row).getByRole("checkbox"));
+}
 
 describe("the file list", () => {
   it("opens folders and returns through the breadcrumbs", async () => {
     await visit("/files?vault=releases");
     const folder = await link("2026-12/");
-    expect(folder.closest("tr")?.textContent).toContain("9 files");
-    expect(folder.closest("tr")?.textContent).toContain("1 failed");
+    await screen.findByText(/1 file could not be stored/);
     expect(screen.queryByText("CHANGELOG.md")).toBeNull();
     await userEvent.click(folder);
     await userEvent.click(await link("nightly/"));
@@ -51,28 +36,41 @@ describe("the file list", () => {
     await link("server-x64.tar.zst");
   });
 
+  it("shows every page of a level, even if a page has only folders", async () => {
+    await visit("/files?vault=releases", {
+      listFiles: ({ cursor, delimiter }) => {
+        if (delimiter !== "/") return { items: [] };
+        return cursor
+          ? { items: [stored(1, "z.txt", 1)], folders: ["js/"] }
+          : { items: [], folders: ["img/"], next: "2" };
+      },
+    });
+    for (const name of ["img/", "js/", "z.txt"]) await link(name);
+  });
+
   it("applies a bulk action to every file of a selected folder", async () => {
+    const files = ["img/a.png", "img/icons/b.png"].map((name, at) => stored(at, name, 1));
     const trashFiles = vi.fn(() => ({ results: [] }));
-    await visit("/files?vault=releases", { listFiles: () => ({ items: files }), trashFiles });
-    const row = (await link("img/")).closest("tr") as HTMLElement;
-    await userEvent.click(within(row).getByRole("checkbox"));
-    await userEvent.click(screen.getByRole("button", { name: "Move to trash" }));
-    const ids = files.slice(2).map(({ id }) => id);
+    await visit("/files?vault=releases", {
+      listFiles: ({ prefix, cursor }) => {
+        if (prefix !== "img/") return { items: [], folders: ["img/"] };
+        return cursor ? { items: files.slice(1) } : { items: files.slice(0, 1), next: "2" };
+      },
+      trashFiles,
+    });
+    await select("img/");
+    await userEvent.click(await screen.findByRole("button", { name: "Move to trash" }));
+    const ids = files.map(({ id }) => id);
     await waitFor(() => expect(trashFiles).toHaveBeenCalledWith({ body: { files: ids } }));
   });
 
-  it("loads a large folder on request, and offers no action on part of it", async () => {
-    const listFiles = vi.fn(({ cursor }: { cursor?: string }) =>
-      cursor ? { items: [stored(9, "js/app.js", 1)] } : { items: files, next: "2" },
-    );
-    await visit("/files?vault=releases", { listFiles });
-    const row = (await link("img/")).closest("tr") as HTMLElement;
-    expect(row.textContent).toContain("at least 2 files");
-    await userEvent.click(within(row).getByRole("checkbox"));
+  it("offers no action on a folder that is too large to load", async () => {
+    const items = Array.from({ length: 1_000 }, (_, at) => stored(at, `img/${at}`, 1));
+    await visit("/files?vault=releases", {
+      listFiles: ({ prefix }) => (prefix ? { items, next: "2" } : { items: [], folders: ["img/"] }),
+    });
+    await select("img/");
+    await screen.findByText(/contain more than 5,000 files/);
     expect(screen.queryByRole("button", { name: "Move to trash" })).toBeNull();
-    expect(listFiles.mock.calls.some(([{ cursor }]) => cursor)).toBe(false);
-    await userEvent.click(screen.getByRole("button", { name: "Load more files" }));
-    await link("js/");
-    expect(screen.getByRole("button", { name: "Move to trash" })).toBeTruthy();
   });
 });

@@ -152,8 +152,6 @@ describe("the page of files", () => {
     const url = "https://asia-pacific.cdn.example.com/cdn/n/docs/";
     expect(visitSite.getAttribute("href")).toBe(url);
     expect(screen.getByText(url)).toBeTruthy();
-    expect(screen.getByText("Retention").nextSibling?.textContent).toBe(
-      "364 days on mainnet, 26 days on testnet (26 epochs)",
-    );
+    await screen.findByText("364 days (26 epochs)");
   });
 });

@@ -3,7 +3,7 @@
 import { Link, useLocation } from "@tanstack/react-router";
 import { Folder, FolderPlus, Upload } from "lucide-react";
 import { useState } from "react";
-import { useList } from "@/api/calls";
+import { useCall, useList } from "@/api/calls";
 import { useMay } from "@/api/session";
 import { words as frame } from "@/shell/words";
 import { Button, button } from "@/ui/button";
@@ -21,8 +21,8 @@ import { VaultPanel } from "./vault-panel";
 import { VaultList, Vaults } from "./vaults";
 import { words } from "./words";
 
-/** The API lists the files of all subfolders, so a folder view needs larger pages. */
-const FOLDER_PAGE = 500;
+/** Number of files in subfolders that are checked for failures and expiry. */
+const CHECKED_FILES = 500;
 
 export function FilesPage(shown: Shown) {
   const { vault: wanted, prefix, q, tag, trashed, id } = shown;
@@ -36,15 +36,23 @@ export function FilesPage(shown: Shown) {
       q,
       tag,
       ...(trashed && { trashed: true }),
-      ...(showsFolders(shown) && { limit: FOLDER_PAGE }),
+      ...(showsFolders(shown) && { delimiter: "/" }),
     },
     { enabled: isListing, every: 15 },
   );
+  const hasFolders = showsFolders(shown) && files.data?.pages.some((it) => it.folders?.length);
+  const nested = useCall(
+    "listFiles",
+    { vault: wanted, prefix, limit: CHECKED_FILES },
+    { enabled: Boolean(hasFolders), every: 60 },
+  );
+  const checked = hasFolders && !nested.isPlaceholderData ? (nested.data?.items ?? []) : [];
+  const known = new Map([...checked, ...(files.items ?? [])].map((file) => [file.id, file]));
   const vault = vaults.items?.find((it) => it.id === wanted || it.name === wanted);
   const said = holdings({
     vaults: vaults.items,
     vault,
-    files: isListing ? files.items : undefined,
+    files: isListing ? [...known.values()] : undefined,
     isTrash: trashed !== undefined,
   });
   return (

@@ -1,16 +1,17 @@
 /** How long a vault's files are stored on Walrus, in days and in epochs. */
 
+import { useCall } from "@/api/calls";
 import { words } from "./words";
 
-// The API reports neither the network's epoch length nor the configured default.
-const MAINNET_EPOCH_DAYS = 14;
-const TESTNET_EPOCH_DAYS = 1;
-/** The default of the control plane's `storing.epochs`. */
-const DEFAULT_EPOCHS = 26;
+const DAY_SECONDS = 86_400;
 
-/** Shows the server's default if `epochs` is not set. */
+/** Shows the server's default if `epochs` is not set, and no days if the epoch length is unknown. */
 export function Retention({ epochs }: { epochs: number | null | undefined }) {
-  const count = epochs || DEFAULT_EPOCHS;
-  const period = words.retention(count * MAINNET_EPOCH_DAYS, count * TESTNET_EPOCH_DAYS, count);
+  const { defaultEpochs, epochSeconds } = useCall("getCaller").data ?? {};
+  const count = epochs || defaultEpochs;
+  if (!count) return words.unknownRetention;
+  const period = epochSeconds
+    ? words.retention((count * epochSeconds) / DAY_SECONDS, count)
+    : words.epochCount(count);
   return epochs ? period : words.defaultRetention(period);
 }

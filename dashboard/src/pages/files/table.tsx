@@ -8,43 +8,31 @@ import { bytes, text } from "@/format/numbers";
 import { day } from "@/format/times";
 import { isHeldUp, regionsOf } from "@/pages/uploads/upload";
 import { Badge, Tag } from "@/ui/badge";
-import { Button } from "@/ui/button";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Foreign } from "@/ui/foreign";
-import { PanelFoot } from "@/ui/panel";
 import { Bulk } from "./bulk";
-import { type Folder, filesOf, groupByFolder, isFolder, type Row, showsFolders } from "./folders";
+import { FolderBulk } from "./folder-bulk";
+import { type Folder, isFile, type Row, showsFolders } from "./folders";
 import { parted } from "./parted";
 import { type Shown, useShow } from "./search";
 import { words } from "./words";
 
-const idOf = (row: Row) => (isFolder(row) ? row.name : row.id);
-const hasFailed = ({ status }: File) => status === "failed";
+const idOf = (row: Row) => (isFile(row) ? row.id : row.name);
 /** Folders and failed files stay at the top in every sort order. */
-const isUrgent = (row: Row) => isFolder(row) || hasFailed(row);
-const isPartial = (row: Row) => isFolder(row) && row.isPartial;
-const sizeOf = (row: Row) => filesOf(row).reduce((sum, { size }) => sum + size, 0);
-const changedAt = (row: Row) =>
-  filesOf(row).reduce((latest, { changedAt: at }) => (at && at > latest ? at : latest), "");
+const isUrgent = (row: Row) => !isFile(row) || row.status === "failed";
+const changedAt = (row: Row) => (isFile(row) && row.changedAt) || "";
 
 interface Props {
-  files: readonly File[];
+  rows: readonly Row[];
   shown: Shown;
   more: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
 }
 
-export function Files({ files, shown, more }: Props) {
+export function Files({ rows, shown, more }: Props) {
   const show = useShow();
   const isOfAll = !shown.vault;
   const isTrash = shown.trashed !== undefined;
   const isGrouped = showsFolders(shown);
-  const { prefix = "" } = shown;
-  const rows = useMemo(
-    () => (isGrouped ? groupByFolder(files, prefix, more.hasNextPage) : files),
-    [files, isGrouped, prefix, more.hasNextPage],
-  );
-  // A page of files may add no rows, so loading on scroll would fetch a large folder completely.
-  const loadsOnScroll = !rows.some(isPartial);
   const columns = useMemo(
     (): Column<Row>[] => [
       {
@@ -53,25 +41,25 @@ export function Files({ files, shown, more }: Props) {
         width: "60%",
         sort: ({ name }) => name,
         cell: (row) =>
-          isFolder(row) ? (
-            <FolderName folder={row} />
-          ) : (
+          isFile(row) ? (
             <FileName file={row} isOfAll={isOfAll} showsPath={!isGrouped} />
+          ) : (
+            <FolderName folder={row} />
           ),
       },
-      { id: "tags", head: words.tags, rank: 4, cell: (row) => !isFolder(row) && <Tags of={row} /> },
+      { id: "tags", head: words.tags, rank: 4, cell: (row) => isFile(row) && <Tags of={row} /> },
       {
         id: "size",
         head: words.size,
         isFigure: true,
-        sort: sizeOf,
-        cell: (row) => `${isPartial(row) ? "≥ " : ""}${text(bytes(sizeOf(row)))}`,
+        sort: (row) => (isFile(row) ? row.size : 0),
+        cell: (row) => (isFile(row) ? text(bytes(row.size)) : "–"),
       },
       {
         id: "regions",
         head: words.regions,
         rank: 2,
-        cell: (row) => (isFolder(row) ? <Failures of={row} /> : <Served of={row} />),
+        cell: (row) => isFile(row) && <Served of={row} />,
       },
       {
         id: "changed",
@@ -79,59 +67,41 @@ export function Files({ files, shown, more }: Props) {
         isFigure: true,
         rank: 3,
         sort: changedAt,
-        cell: (row) => (changedAt(row) && !isPartial(row) ? day(new Date(changedAt(row))) : "–"),
+        cell: (row) => (changedAt(row) ? day(new Date(changedAt(row))) : "–"),
       },
     ],
     [isOfAll, isGrouped],
   );
   return (
-    <>
-      <DataTable
-        label={words.files}
-        items={rows}
-        columns={columns}
-        idOf={idOf}
-        isUrgent={isUrgent}
-        open={(row) => show(isFolder(row) ? { prefix: row.name } : { id: row.id })}
-        openId={shown.id}
-        bulk={(chosen, clear) =>
-          chosen.some(isPartial) ? (
-            <span className="ml-1">{words.partialSelection}</span>
-          ) : (
-            <Bulk files={chosen.flatMap(filesOf)} clear={clear} isTrash={isTrash} />
-          )
-        }
-        {...(loadsOnScroll && { more })}
-      />
-      {!loadsOnScroll && (
-        <PanelFoot>
-          {words.partialList(files.length)}
-          <Button disabled={more.isFetchingNextPage} onClick={() => more.fetchNextPage()}>
-            {words.loadMore}
-          </Button>
-        </PanelFoot>
-      )}
-    </>
+    <DataTable
+      label={words.files}
+      items={rows}
+      columns={columns}
+      idOf={idOf}
+      isUrgent={isUrgent}
+      open={(row) => show(isFile(row) ? { id: row.id } : { prefix: row.name })}
+      openId={shown.id}
+      bulk={(chosen, clear) =>
+        chosen.every(isFile) ? (
+          <Bulk files={chosen} clear={clear} isTrash={isTrash} />
+        ) : (
+          shown.vault && <FolderBulk vault={shown.vault} rows={chosen} clear={clear} />
+        )
+      }
+      more={more}
+    />
   );
 }
 
-function FolderName({ folder: { name, files, isPartial } }: { folder: Folder }) {
+function FolderName({ folder: { name } }: { folder: Folder }) {
   return (
     <div className="flex w-0 min-w-full items-center gap-2">
       <FolderIcon aria-hidden className="flex-none text-muted-foreground" />
       <Link to="/files" search={(known) => ({ ...known, prefix: name })} className="min-w-6">
         <Foreign fit="line" of={`${parted(name.slice(0, -1))[1]}/`} />
       </Link>
-      <span className="text-xs whitespace-nowrap text-muted-foreground">
-        {(isPartial ? words.partialFileCount : words.fileCount)(files.length)}
-      </span>
     </div>
   );
-}
-
-function Failures({ of: { files } }: { of: Folder }) {
-  const failed = files.filter(hasFailed).length;
-  return failed > 0 && <Badge tone="bad">{words.failedCount(failed)}</Badge>;
 }
 
 interface NameProps {

@@ -1,6 +1,8 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
+import type { Me } from "@wcdn/client";
 import { expect, it } from "vitest";
+import { answers as overview } from "@/demo/answers/overview";
 import { visit } from "@/demo/visit";
 
 it("the dialog of a new vault shows what makes the same one in a shell", async () => {
@@ -26,9 +28,20 @@ it("converts the retention to days as it is typed", async () => {
   await visit("/files");
   await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
   const dialog = within(await screen.findByRole("dialog"));
-  expect(dialog.getByText(/^364 days on mainnet.*default$/)).toBeTruthy();
+  await dialog.findByText("364 days (26 epochs), the server's default");
   await userEvent.type(dialog.getByLabelText(/^Retention/), "2");
-  expect(dialog.getByText("28 days on mainnet, 2 days on testnet (2 epochs)")).toBeTruthy();
+  expect(dialog.getByText("28 days (2 epochs)")).toBeTruthy();
+});
+
+it.each([
+  [{ defaultEpochs: 5, epochSeconds: 86_400 }, "5 days (5 epochs), the server's default"],
+  [{ defaultEpochs: 5 }, "5 epochs, the server's default"],
+])("shows the retention that the server reports: %o", async (defaults, expected) => {
+  const { key = null } = (overview.getCaller?.({}) ?? {}) as Me;
+  const getCaller = () => ({ key, ...defaults });
+  await visit("/files", { getCaller });
+  await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
+  await within(await screen.findByRole("dialog")).findByText(expected);
 });
 
 it("edits the quota in GiB, and keeps the exact value until it is changed", async () => {

@@ -4,6 +4,7 @@ import { plural, translated } from "@/format/words";
 
 const files = (count: number) => plural(count, "1 file", "# files");
 const days = (count: number) => plural(count, "1 day", "# days");
+const epochs = (count: number) => plural(count, "1 epoch", "# epochs");
 
 export const words = translated({
   en: {
@@ -30,9 +31,11 @@ export const words = translated({
     renewed: "On",
     notRenewed: "Off",
     kept: "Retention",
-    retention: (mainnetDays: number, testnetDays: number, epochs: number) =>
-      `${days(mainnetDays)} on mainnet, ${days(testnetDays)} on testnet (${plural(epochs, "1 epoch", "# epochs")})`,
-    defaultRetention: (period: string) => `${period}, unless the server overrides this default`,
+    epochCount: epochs,
+    retention: (dayCount: number, epochCount: number) =>
+      `${days(dayCount)} (${epochs(epochCount)})`,
+    defaultRetention: (period: string) => `${period}, the server's default`,
+    unknownRetention: "the server's default",
     byBackend: (name: string) => `Managed by ${name}`,
     owner: "Tenant",
     encrypted: "Encrypted",
@@ -41,14 +44,12 @@ export const words = translated({
     file: "File",
     theFile: "this file",
     fileCount: files,
-    partialFileCount: (count: number) => `at least ${files(count)}`,
-    failedCount: (count: number) => plural(count, "1 failed", "# failed"),
     breadcrumbs: "Breadcrumbs",
     flat: "Flat list",
-    partialList: (count: number) =>
-      `This list covers the first ${files(count)} in alphabetical order. Load more to see the remaining folders, or search by name.`,
-    loadMore: "Load more files",
-    partialSelection: "A selected folder is only partly loaded. Load all of its files first.",
+    selectionLoading: "Loading the files in the selected folders…",
+    selectionFailed: (cause: string) => `Could not list the selected folders: ${cause}`,
+    selectionTooLarge: (limit: number) =>
+      `The selected folders contain more than ${files(limit)}. Select fewer folders, or use the CLI.`,
     size: "Size",
     sizeOf: (size: string, most: string) => `${size} of ${most}`,
     yes: "Yes",

@@ -146,7 +146,7 @@ describe("the page of uploads", () => {
     await visit("/uploads?vault=docs", {
       getUpload: ({ id }) => ({ id, received: 4, file: stored(1, id, 4, { vault: "docs" }) }),
     });
-    await screen.findByText(/Retention: 364 days on mainnet.*26 epochs/);
+    await screen.findByText(/Retention: 364 days \(26 epochs\)/);
     await userEvent.upload(input("folder"), ["dist/index.html", "dist/js/app.js"].map(inFolder));
     expect([...sending.keys()]).toEqual(["index.html", "js/app.js"]);
     const finish = (name: string, id: string) => {
@@ -169,6 +169,35 @@ describe("the page of uploads", () => {
     await userEvent.click(option);
     await userEvent.upload(input("folder"), inFolder("dist/b"));
     expect([...sending.keys()]).toEqual(["dist/a", "b"]);
+  });
+
+  it("lists sensitive files before sending anything, and skips those not selected", async () => {
+    await visit("/uploads?vault=docs");
+    await waitFor(() => expect(input("folder")).toBeTruthy());
+    const paths = [".env", ".git/HEAD", ".git/refs/main", "ca.pem", "index.html"];
+    await userEvent.upload(
+      input("folder"),
+      paths.map((path) => inFolder(`app/${path}`)),
+    );
+    const dialog = within(await screen.findByRole("dialog"));
+    expect(states()).toEqual([]);
+    expect(dialog.getAllByRole("checkbox", { checked: false })).toHaveLength(3);
+    expect(dialog.getByLabelText("app/.git/ (version control data)")).toBeTruthy();
+    expect(dialog.getByRole("button", { name: "Upload 1 file, skip 4 files" })).toBeTruthy();
+    await userEvent.click(dialog.getByLabelText(/ca\.pem/));
+    await userEvent.click(dialog.getByRole("button", { name: "Upload 2 files, skip 3 files" }));
+    expect([...sending.keys()]).toEqual(["ca.pem", "index.html"]);
+  });
+
+  it("checks a top folder whose name is not stored, and sends nothing on cancel", async () => {
+    await visit("/uploads?vault=docs");
+    await waitFor(() => expect(input("folder")).toBeTruthy());
+    await userEvent.upload(input("folder"), inFolder(".ssh/config"));
+    const dialog = within(await screen.findByRole("dialog"));
+    expect(dialog.getByRole<HTMLButtonElement>("button", { name: /^Upload/ }).disabled).toBe(true);
+    await userEvent.click(dialog.getByRole("button", { name: "Cancel" }));
+    expect(screen.queryByRole("dialog")).toBeNull();
+    expect(states()).toEqual([]);
   });
 
   it.each([[["index.html", "js/app.js"]], [["css/app.css", "js/app.js"]]])(
