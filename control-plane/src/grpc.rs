@@ -16,6 +16,7 @@ mod imports;
 mod keys;
 mod links;
 mod members;
+mod operator_api;
 mod patience;
 mod response;
 mod session;
@@ -27,7 +28,7 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
-use tonic::{codec::CompressionEncoding::Gzip, transport::Server};
+use tonic::{codec::CompressionEncoding::Gzip, service::Routes, transport::Server};
 use tonic_health::server::HealthReporter;
 use tower::layer::layer_fn;
 use wcdn_proto::pb::{
@@ -44,6 +45,7 @@ use wcdn_proto::pb::{
     edge::v1::edge_service_server::EdgeServiceServer,
 };
 
+pub(crate) use self::operator_api::OperatorApi;
 use self::{
     admin::Admin, alerts::Alerts, analytics::Analytics, audit::Audit, connections::Incoming,
     doctor::Doctor, edge::Edge, files::Files, gate::Gate, hooks::Hooks, imports::Imports,
@@ -84,23 +86,6 @@ pub(crate) async fn serve(
 ) -> Result<(), tonic::transport::Error> {
     let limits = &services.limits;
     let most = usize::try_from(limits.max_message.bytes()).unwrap_or(usize::MAX);
-    // What some clients pack unless they are told not to; a message has its bound unpacked. Nothing is packed for those who
-    // do not ask for it.
-    let admin = AdminServiceServer::new(Admin(Arc::clone(&services)));
-    let admin = admin.accept_compressed(Gzip).send_compressed(Gzip);
-    let keys = KeyServiceServer::new(Keys(Arc::clone(&services)));
-    let links = LinkServiceServer::new(Links(Arc::clone(&services)));
-    let alerts = AlertServiceServer::new(Alerts(Arc::clone(&services)));
-    let audit = AuditServiceServer::new(Audit(Arc::clone(&services)));
-    let analytics = AnalyticsServiceServer::new(Analytics(Arc::clone(&services)));
-    let doctor = DoctorServiceServer::new(Doctor(Arc::clone(&services)));
-    let hooks = HookServiceServer::new(Hooks(Arc::clone(&services)));
-    let webhooks = WebhookServiceServer::new(Webhooks(Arc::clone(&services)));
-    let imports = ImportServiceServer::new(Imports(Arc::clone(&services)));
-    let vaults = VaultServiceServer::new(Vaults(Arc::clone(&services)));
-    let members = MemberServiceServer::new(Members(Arc::clone(&services)));
-    let files = FileServiceServer::new(Files(Arc::clone(&services)));
-    let files = files.accept_compressed(Gzip).send_compressed(Gzip);
     let edge = EdgeServiceServer::new(Edge(Arc::clone(&services)));
     let (health, health_service) = tonic_health::server::health_reporter();
     let v1 = reflection().build_v1().expect("the descriptors are those of this build");
@@ -115,19 +100,7 @@ pub(crate) async fn serve(
         .http2_max_header_list_size(MAX_HEAD)
         .max_concurrent_streams(limits.max_streams);
     let router = server
-        .add_service(admin.max_decoding_message_size(most).max_encoding_message_size(most))
-        .add_service(keys.accept_compressed(Gzip))
-        .add_service(links.accept_compressed(Gzip))
-        .add_service(alerts.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(audit.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(analytics.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(doctor.accept_compressed(Gzip))
-        .add_service(hooks.accept_compressed(Gzip))
-        .add_service(webhooks.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(imports.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(vaults.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(members.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(files.max_decoding_message_size(most).max_encoding_message_size(most))
+        .add_routes(operator_routes(&services))
         .add_service(edge.max_decoding_message_size(MAX_EDGE).max_encoding_message_size(most))
         .add_service(health_service.accept_compressed(Gzip))
         .add_service(v1.accept_compressed(Gzip))
@@ -147,6 +120,42 @@ pub(crate) async fn serve(
             router.serve_with_incoming_shutdown(incoming, refused).await
         }
     }
+}
+
+/// Returns the `wcdn.admin.v1` services, without authentication: callers must put a [`Gate`] in front of them.
+fn operator_routes(services: &Arc<Services>) -> Routes {
+    let most = usize::try_from(services.limits.max_message.bytes()).unwrap_or(usize::MAX);
+    // What some clients pack unless they are told not to; a message has its bound unpacked. Nothing is packed for those who
+    // do not ask for it.
+    let admin = AdminServiceServer::new(Admin(Arc::clone(services)));
+    let admin = admin.accept_compressed(Gzip).send_compressed(Gzip);
+    let keys = KeyServiceServer::new(Keys(Arc::clone(services)));
+    let links = LinkServiceServer::new(Links(Arc::clone(services)));
+    let alerts = AlertServiceServer::new(Alerts(Arc::clone(services)));
+    let audit = AuditServiceServer::new(Audit(Arc::clone(services)));
+    let analytics = AnalyticsServiceServer::new(Analytics(Arc::clone(services)));
+    let doctor = DoctorServiceServer::new(Doctor(Arc::clone(services)));
+    let hooks = HookServiceServer::new(Hooks(Arc::clone(services)));
+    let webhooks = WebhookServiceServer::new(Webhooks(Arc::clone(services)));
+    let imports = ImportServiceServer::new(Imports(Arc::clone(services)));
+    let vaults = VaultServiceServer::new(Vaults(Arc::clone(services)));
+    let members = MemberServiceServer::new(Members(Arc::clone(services)));
+    let files = FileServiceServer::new(Files(Arc::clone(services)));
+    let files = files.accept_compressed(Gzip).send_compressed(Gzip);
+    Routes::default()
+        .add_service(admin.max_decoding_message_size(most).max_encoding_message_size(most))
+        .add_service(keys.accept_compressed(Gzip))
+        .add_service(links.accept_compressed(Gzip))
+        .add_service(alerts.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(audit.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(analytics.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(doctor.accept_compressed(Gzip))
+        .add_service(hooks.accept_compressed(Gzip))
+        .add_service(webhooks.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(imports.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(vaults.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(members.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(files.max_decoding_message_size(most).max_encoding_message_size(most))
 }
 
 fn reflection<'a>() -> tonic_reflection::server::Builder<'a> {

@@ -18,6 +18,7 @@ mod error;
 mod events;
 mod examples;
 mod files;
+mod grpc_calls;
 mod guides;
 mod hook_calls;
 mod hooks;

@@ -24,7 +24,7 @@ use tower::{
 use wcdn_daemon::{line_ends::LineEnds, listen};
 
 use super::{
-    Cors, HOME, router,
+    Cors, HOME, grpc_calls, router,
     stalls::StallTimer,
     timeouts::{TimedStream, UnderWay},
 };
@@ -65,7 +65,7 @@ const MAX_HEAD_H2: u32 = 32 << 10;
 const MAX_FIELDS: usize = 100;
 
 /// Why a connection ends that holds what it does not take.
-const STALLED: &str = "a response was not taken (limits.stall_timeout)";
+const STALLED: &str = "the client stopped reading the response (limits.stall_timeout)";
 
 /// What may be spoken over TLS.
 const ALPN: [&[u8]; 2] = [b"h2", b"http/1.1"];
@@ -86,7 +86,7 @@ pub(crate) async fn serve(
     let room = Arc::new(Semaphore::new(services.limits.max_connections));
     let most = services.limits.max_connections_per_client;
     let clients = Arc::new(ConnectionLimits::new(services.access.proxies.clone(), most));
-    let app = router(&services, cors);
+    let app = grpc_calls::add_to(router(&services, cors), &services);
     let admit = |stream, permit| {
         let connection = Connection {
             services: Arc::clone(&services),
@@ -99,7 +99,7 @@ pub(crate) async fn serve(
         tasks.spawn(async move {
             let served = cut.run_until_cancelled(connection.run(stream)).await;
             if let Some(Err(error)) = served {
-                tracing::debug!(%error, "connection on the REST port ended");
+                tracing::debug!(%error, "connection on the REST port closed with an error");
             }
             drop(permit);
         });
@@ -110,7 +110,7 @@ pub(crate) async fn serve(
             None => break,
             Some(Ok((stream, _))) => admit(stream, permit),
             Some(Err(error)) => {
-                tracing::warn!(%error, "cannot accept on the REST port");
+                tracing::warn!(%error, "cannot accept a connection on the REST port");
                 sleep(ACCEPT_PAUSE).await;
             }
         }

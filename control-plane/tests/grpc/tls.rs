@@ -84,3 +84,25 @@ async fn edges_come_by_certificate_and_operators_by_key_over_the_same_port() {
     let code = refused.unwrap_err().code();
     assert!(matches!(code, Code::Unavailable | Code::Unknown), "it is not even heard: {code}");
 }
+
+#[tokio::test]
+async fn the_http_port_serves_operator_calls_over_tls_but_no_edge_calls() {
+    let authority = Authority::new();
+    let files = tempfile::tempdir().unwrap();
+    let (certificate, key) = authority.issue("localhost");
+    let stage = Stage::with(|config| {
+        config.tls.certificate = Some(write(files.path(), "tls.crt", &certificate));
+        config.tls.key = Some(write(files.path(), "tls.key", &key));
+    })
+    .await;
+    let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(authority.pem()));
+    let endpoint = Channel::from_shared(format!("https://{}", stage.plane.http_addr())).unwrap();
+    let channel = endpoint.tls_config(tls.domain_name("localhost")).unwrap().connect_lazy();
+    let mut admin = AdminServiceClient::new(channel.clone());
+    admin.get_status(stage.keyed(GetStatusRequest {})).await.unwrap();
+    let without_key = admin.get_status(GetStatusRequest {}).await.unwrap_err();
+    assert_eq!(without_key.code(), Code::Unauthenticated);
+    // The REST router handles this path, and responds with its own error.
+    let edge = EdgeServiceClient::new(channel).get_snapshot(GetSnapshotRequest::default()).await;
+    assert_eq!(edge.unwrap().metadata().get("content-type").unwrap(), "application/problem+json");
+}

@@ -1,0 +1,28 @@
+//! The operator services as a handler that another listener can call.
+
+use std::{net::IpAddr, sync::Arc};
+
+use http::{Request, Response};
+use tonic::{body::Body, service::Routes};
+use tower::ServiceExt as _;
+
+use super::{connections::ConnectionInfo, gate::Gate, operator_routes, patience::Patience};
+use crate::services::Services;
+
+/// The `wcdn.admin.v1` services, with the same authentication, limits and call timeout as on the gRPC port.
+#[derive(Clone)]
+pub(crate) struct OperatorApi(Patience<Gate<Routes>>);
+
+impl OperatorApi {
+    pub(crate) fn new(services: &Arc<Services>) -> Self {
+        let gate = Gate::new(Arc::clone(services), operator_routes(services).prepare());
+        Self(Patience::new(services.limits.call_timeout.duration(), gate))
+    }
+
+    /// Handles one call that arrived on a connection from `peer`.
+    pub(crate) async fn call(self, peer: IpAddr, mut request: Request<Body>) -> Response<Body> {
+        request.extensions_mut().insert(ConnectionInfo { peer, has_certificate: false });
+        let Ok(response) = self.0.oneshot(request).await;
+        response
+    }
+}
