@@ -1,36 +1,44 @@
-//! What can be said on the command line.
+//! The command line: commands, arguments and their help text.
 
-use std::{ffi::OsString, path::PathBuf};
+use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Parser, Subcommand};
 use clap_complete::Shell;
-use wcdn_proto::{ContentId, Position, Span};
+use wcdn_proto::Span;
 
+use self::help::examples;
 pub(crate) use self::{
     alerts::{
-        AlertsArgs, AlertsCommand, ChannelWord, ChannelsArgs, ChannelsCommand, KindWord, NodesArgs,
-        NodesCommand, RuleArgs, SeverityWord,
+        AlertsArgs, AlertsCommand, ChannelArgs, ChannelWord, ChannelsArgs, ChannelsCommand,
+        KindWord, RuleArgs, SeverityWord,
     },
     audit::{AuditArgs, AuditCommand, FilterArgs, Format},
     blocks::{BlocksArgs, BlocksCommand, ImportArgs},
+    changes::{
+        BlockArgs, EventsArgs, ExplainArgs, IdArgs, PurgeArgs, ReceiptArgs, TokenArgs, UnblockArgs,
+        WaitArgs,
+    },
     doctor::DoctorArgs,
     download::DownloadArgs,
     export::ExportArgs,
     files::{Destination, FilesArgs, FilesCommand, FilesListArgs, SelectorArgs, UploadArgs},
     import::{AccountArgs, ListedArgs, MoveInArgs, MoveInCommand},
     keys::{HooksArgs, HooksCommand, KeysArgs, KeysCommand, SettingsArgs},
+    leading_dash::shielded,
     links::{LinkArgs, Linked, LinksArgs, LinksCommand},
+    login::LoginArgs,
     members::{MembersArgs, MembersCommand, ShareArgs},
+    nodes::{NodesArgs, NodesCommand},
     origins::{ListArgs, OneArgs, OriginsArgs, OriginsCommand},
     stats::{StatsArgs, StatsOfArgs, TopWord},
     vaults::{VaultChangeArgs, VaultsArgs, VaultsCommand, VaultsListArgs},
     webhooks::{StateWord, WebhooksArgs, WebhooksCommand},
 };
-use crate::text;
 
 mod alerts;
 mod audit;
 mod blocks;
+mod changes;
 mod doctor;
 mod download;
 mod export;
@@ -38,8 +46,11 @@ mod files;
 mod help;
 mod import;
 mod keys;
+mod leading_dash;
 mod links;
+mod login;
 mod members;
+mod nodes;
 mod origins;
 mod pins;
 mod stats;
@@ -50,9 +61,14 @@ mod webhooks;
 
 pub(crate) use pins::{PinArgs, PinWord, PinsArgs, PreloadArgs, UnpinArgs};
 
-/// Tells every edge of a WCDN network what to do, and shows what became of it.
+/// Manage a WCDN network: upload files, purge caches and inspect nodes
 #[derive(Debug, Parser)]
-#[command(name = "wcdn", version, max_term_width = 100, after_long_help = help::PROGRAM)]
+#[command(name = "wcdn", version, max_term_width = 100)]
+#[command(after_long_help = examples(&[
+    "wcdn login http://127.0.0.1:4500",
+    "wcdn vaults create photos",
+    "wcdn upload cat.jpg --vault photos --wait",
+]) + help::PROGRAM)]
 pub(crate) struct Args {
     #[command(flatten)]
     pub(crate) connection: ConnectionArgs,
@@ -63,285 +79,307 @@ pub(crate) struct Args {
 }
 
 /// How to reach the control plane.
-#[derive(Debug, ClapArgs)]
+#[derive(Debug, Clone, ClapArgs)]
 #[command(next_help_heading = "Connection")]
 pub(crate) struct ConnectionArgs {
-    /// The gRPC address of the control plane: a URL, or host:port for one without TLS, with it where
-    /// --ca-file is given; of several, with commas between, the next is asked where one is gone [env:
+    /// Address of the control plane, as a URL or host:port. Separate several with commas for failover [env:
     /// WCDN_ENDPOINT] [default: http://127.0.0.1:4501]
+    ///
+    /// Both the gRPC port and the dashboard's port work. host:port uses TLS only if a CA file is set.
     #[arg(long, global = true, value_name = "URL")]
     pub(crate) endpoint: Option<String>,
-    /// A file with the API key and nothing else [env: WCDN_API_KEY, the key itself]
-    #[arg(long, global = true, value_name = "FILE", long_help = help::API_KEY)]
+    /// File that contains the API key. Alternatively, set WCDN_API_KEY to the key
+    ///
+    /// No flag accepts the key itself, because command lines are visible to other users and are saved in the shell
+    /// history.
+    #[arg(long, global = true, value_name = "FILE")]
     pub(crate) api_key_file: Option<PathBuf>,
-    /// A PEM file of the authorities to trust instead of the public ones [env: WCDN_CA_FILE]
+    /// PEM file of CA certificates to trust instead of the public CAs [env: WCDN_CA_FILE]
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) ca_file: Option<PathBuf>,
-    /// A [profile.NAME] of the configuration file; it counts more than the environment
+    /// Profile to use from the configuration file. Its settings override environment variables
     #[arg(long, global = true, value_name = "NAME")]
     pub(crate) profile: Option<String>,
-    /// How long the control plane may take to answer a call
-    #[arg(long, global = true, value_name = "SPAN", default_value_t = Span::secs(10))]
+    /// Timeout for each request to the control plane
+    #[arg(long, global = true, value_name = "DURATION", default_value_t = Span::secs(10))]
     pub(crate) call_timeout: Span,
 }
 
-/// What to print.
+/// Output options.
 #[derive(Debug, Clone, Copy, ClapArgs)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct OutputArgs {
     /// Print JSON: one document, or one line per event
     #[arg(long, global = true)]
     pub(crate) json: bool,
-    /// Print no progress and no headings; of a change, only its id
+    /// Hide progress and table headers. Commands that create a change print only the change ID
     #[arg(long, short, global = true)]
     pub(crate) quiet: bool,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Store files and folders on Walrus, and serve them in every region
-    #[command(after_long_help = help::UPLOAD)]
+    /// Verify an API key and save it, with the control plane's address, for later commands
+    ///
+    /// The key is read from the first of these sources: the #key= part of a dashboard link, --api-key-file,
+    /// WCDN_API_KEY, a hidden prompt or standard input. Nothing is saved unless the control plane accepts the key.
+    ///
+    /// The login is saved as the profile named by --profile, or as the profile "default", which commands use
+    /// automatically. The settings go to ~/.config/wcdn/config.toml and the key to ~/.config/wcdn/credentials/PROFILE,
+    /// both readable only by you. Other profiles and comments are kept.
+    ///
+    /// The CLI uses gRPC. If the dashboard is behind a proxy that does not forward gRPC, such as an HTTP ingress, log
+    /// in with the control plane's gRPC address (port 4501 by default).
+    #[command(after_long_help = examples(&[
+        "wcdn login http://127.0.0.1:4500",
+        "wcdn login 'http://127.0.0.1:4500/#key=wcdn_...'",
+        "wcdn login https://control.example.com:4501 --profile prod --api-key-file prod.key",
+    ]) + help::LOGIN)]
+    Login(LoginArgs),
+    /// Upload files and folders to Walrus, and serve them in every region
+    ///
+    /// With a trailing slash (dist/), the file dist/app.js is uploaded as app.js. Without the slash, its name is
+    /// dist/app.js. Hidden files are included. Symbolic links to files are followed, but links to folders are not.
+    ///
+    /// Uploading to an existing name creates a new version, unless the content is unchanged. To resume an interrupted
+    /// upload, run the same command again, against any control plane of the network.
+    ///
+    /// Everything on Walrus is public, except files for an encrypted vault, which are encrypted locally before upload.
+    /// Before uploading .git/, .env files or private keys to an unencrypted vault, the command asks for confirmation on
+    /// a terminal, and prints a warning in a script.
+    ///
+    /// HTML files, _redirects and _headers are uploaded last, once the other files are being served. Without --wait,
+    /// they are uploaded anyway, with a warning, after --timeout or once another file has reported an error for 20
+    /// seconds. If a file fails, a website keeps its old pages.
+    #[command(after_long_help = examples(&[
+        "wcdn upload dist/ --vault site --wait",
+        "wcdn upload dist/ --vault site --exclude '*.map' --delete --dry-run",
+        "pg_dump app | wcdn upload - --name backup.sql --vault backups --encrypt",
+    ]) + help::UPLOAD)]
     Upload(Box<UploadArgs>),
-    /// Fetch a file, and open it where it is encrypted
-    #[command(after_long_help = help::DOWNLOAD)]
+    /// Download a file, and decrypt it if its vault is encrypted
+    ///
+    /// The file is fetched from the nearest edge, with failover to the next edge. The content is verified against the
+    /// file's digest or blob ID before anything is written, so --range downloads the whole file unless it is encrypted.
+    ///
+    /// Without --output, an existing local file is never overwritten.
+    #[command(after_long_help = examples(&[
+        "wcdn download photos/cat.jpg",
+        "wcdn download films/long.mp4 --range 0-999999 -o - | ffprobe -",
+    ]) + help::DOWNLOAD)]
     Download(DownloadArgs),
-    /// List files and their versions; rename, tag, trash, restore and delete them
-    #[command(after_long_help = help::FILES)]
+    /// List and manage files and their versions
+    ///
+    /// Without a subcommand, lists files.
+    #[command(after_long_help = examples(&[
+        "wcdn files --vault photos --search cat",
+        "wcdn files show photos/cat.jpg",
+    ]) + help::FILES)]
     Files(Box<FilesArgs>),
-    /// List vaults, which files are in; make, change, empty and delete them
-    #[command(after_long_help = help::VAULTS)]
+    /// List and manage vaults, which hold files like storage buckets
+    ///
+    /// Without a subcommand, lists vaults.
+    #[command(after_long_help = examples(&["wcdn vaults", "wcdn vaults create photos --renew"]) + help::VAULTS)]
     Vaults(Box<VaultsArgs>),
-    /// List those whom a vault is shared with; add, invite and remove them
-    #[command(after_long_help = help::MEMBERS)]
+    /// List and manage the API keys that a vault is shared with
+    ///
+    /// Without a subcommand, lists the vault's members. A member's permissions are limited both by its role and by the
+    /// scopes of its API key.
+    #[command(after_long_help = examples(&[
+        "wcdn members photos",
+        "wcdn members photos add ann --role contributor --until 90d",
+    ]) + help::MEMBERS)]
     Members(Box<MembersArgs>),
-    /// Accept an invitation to a vault
+    /// Accept an invitation to become a member of a vault
+    #[command(after_long_help = examples(&["wcdn join \"$INVITATION_CODE\""]) + help::JOIN)]
     Join {
-        /// All of what `wcdn members V invite` printed
+        /// Invitation code printed by `wcdn members VAULT invite`
         code: String,
     },
-    /// Show the public key by which encrypted vaults are shared with you
-    #[command(after_long_help = help::IDENTITY)]
+    /// Show your public key, which owners need to share an encrypted vault with you
+    ///
+    /// The private key is generated on first use and stored next to the configuration file. If you lose it, you cannot
+    /// decrypt a vault until an owner adds your new public key, or you run `wcdn vaults recover` with the recovery
+    /// code.
+    #[command(after_long_help = examples(&["wcdn identity"]) + help::IDENTITY)]
     Identity,
-    /// Print a link to a file, or to all that is in a folder: whoever has it needs no key until it ends
-    #[command(after_long_help = help::LINK)]
+    /// Create a signed URL, which gives temporary access to a file or folder without an API key
+    ///
+    /// Prints one URL per region. A signed folder URL also covers the relative links in the folder's pages and
+    /// playlists. In a public vault, edges ignore a URL's expiry and restrictions, because the files are public anyway.
+    ///
+    /// Signed URLs are not stored, so you cannot list or revoke them individually. `wcdn links rotate VAULT` revokes
+    /// all signed URLs of a vault.
+    #[command(after_long_help = examples(&[
+        "wcdn link photos/cat.jpg --expires 7d",
+        "wcdn link films/2026/ --region eu-west",
+    ]) + help::LINK)]
     Link(LinkArgs),
-    /// Withdraw the links of a vault, or print the secret by which programs sign them
-    #[command(after_long_help = help::LINKS)]
+    /// Revoke a vault's signed URLs, or show the secret that signs them
+    #[command(after_long_help = examples(&["wcdn links rotate photos --wait"]) + help::LINKS)]
     Links(LinksArgs),
-    /// Bring files from elsewhere: of an account at Tusky, or by a list of what Walrus has
+    /// Import files from a Tusky account, or from a list of blobs that are already on Walrus
+    #[command(after_long_help = examples(&["wcdn import list files.csv --vault photos"]))]
     Import(MoveInArgs),
-    /// Take a vault along: as a list of all versions, and as files
+    /// Export a vault's files, or a list of all their versions
+    ///
+    /// The list has one row per version, oldest first, with the current version last. `wcdn import list` can import it
+    /// into this or another WCDN network. Files in the trash are not exported.
+    ///
+    /// --to downloads the current versions from the nearest region, and verifies each against its ID. Digests are
+    /// recorded in .wcdn-export in the folder, so running the command again skips files that are already complete. A
+    /// file whose name is invalid on the local file system is reported, and saved in .wcdn-aside under its ID.
+    #[command(after_long_help = examples(&[
+        "wcdn export --vault photos --list photos.csv --to photos/",
+    ]) + help::EXPORT)]
     Export(ExportArgs),
-    /// Remove bytes from every edge
-    #[command(after_long_help = help::PURGE)]
+    /// Remove content from the cache of every edge
+    ///
+    /// Select the content by ID or URL (at most 100,000 per purge), with file filters such as --vault, or with --all.
+    /// If you combine filters, a file must match all of them. Filters are evaluated when the purge runs, and cover all
+    /// versions of each file.
+    ///
+    /// Purging one file of a quilt (a blob that holds many small files) purges the whole quilt. If any of the content
+    /// is pinned, nothing is purged unless you pass --force.
+    #[command(after_long_help = examples(&[
+        "wcdn purge https://cdn.example.com/cdn/n/photos/cat.jpg --wait",
+        "wcdn purge M4hsZGQ1oCktdzegB6HnI6Mi28S2nqOPHxK-W7_4BUk",
+        "wcdn purge --vault photos --pattern '*.png' --dry-run",
+    ]) + help::CHANGE)]
     Purge(Box<PurgeArgs>),
-    /// Withhold ids on every edge: 451 at once, running responses are cut
-    #[command(after_long_help = help::CHANGE)]
+    /// Block content, so that every edge returns HTTP 451 for it
+    ///
+    /// Responses in progress are aborted. A block applies to the content, not to its name: if you upload a new version
+    /// of a blocked file, edges serve the new version. The content stays available on Walrus itself.
+    ///
+    /// An uploaded file can have two IDs: a Walrus blob ID and an IPFS CID. Blocking either one blocks both, so the
+    /// result can report more IDs than you specified.
+    #[command(after_long_help = examples(&[
+        "wcdn block https://cdn.example.com/cdn/n/photos/cat.jpg --reason 'court order' --wait",
+        "wcdn block --from-file takedowns.txt",
+    ]) + help::CHANGE)]
     Block(BlockArgs),
-    /// Serve blocked ids again
-    #[command(after_long_help = help::CHANGE)]
+    /// Remove a block, so that edges serve the content again
+    #[command(after_long_help = examples(&[
+        "wcdn unblock M4hsZGQ1oCktdzegB6HnI6Mi28S2nqOPHxK-W7_4BUk --wait",
+    ]) + help::CHANGE)]
     Unblock(UnblockArgs),
-    /// List what is blocked, or block what a list names
-    #[command(after_long_help = help::BLOCKS)]
+    /// List blocked content, or import a denylist
+    #[command(after_long_help = examples(&["wcdn blocks"]) + help::BLOCKS)]
     Blocks(BlocksArgs),
-    /// Keep blobs ready in every region: in its Redis, and in the memory of two of its nodes
-    #[command(after_long_help = help::PIN)]
+    /// Keep blobs cached in every region: in Redis, and in the memory of two edges
+    ///
+    /// Pins use reserved memory (the edge setting cache.pinned_memory), so they never evict other pins or cached
+    /// content. Edges fetch a pinned blob again if they lose it, unless it is gone from Walrus and from every edge. In
+    /// a region with one edge, that edge holds the only copy in memory.
+    ///
+    /// Pinning one file of a quilt pins the whole quilt. One command can pin at most 10,000 IDs. With --wait, the exit
+    /// code is 5 unless every pin reaches the state "held".
+    #[command(after_long_help = examples(&[
+        "wcdn pin https://cdn.example.com/cdn/n/films/trailer.mp4 --note 'launch week' --wait",
+    ]) + help::PIN)]
     Pin(PinArgs),
-    /// Keep pinned blobs no longer than others
-    #[command(after_long_help = help::CHANGE)]
+    /// Remove pins, so that the blobs can be evicted from the cache again
+    #[command(after_long_help = examples(&[
+        "wcdn unpin M4hsZGQ1oCktdzegB6HnI6Mi28S2nqOPHxK-W7_4BUk --wait",
+    ]) + help::CHANGE)]
     Unpin(UnpinArgs),
-    /// List what is pinned, and how far it is
-    #[command(after_long_help = help::PINS)]
+    /// List pinned blobs and the state of each pin
+    #[command(after_long_help = examples(&["wcdn pins --state degraded"]) + help::PINS)]
     Pins(PinsArgs),
-    /// Have blobs fetched in every region before anybody asks
-    #[command(after_long_help = help::PRELOAD)]
+    /// Fetch blobs into each region's cache before viewers request them
+    ///
+    /// One edge per region fetches each blob, at a lower priority than viewer requests. The region's other edges get
+    /// the blob from that copy. Preloading one file of a quilt preloads the whole quilt. One command can preload at
+    /// most 10,000 IDs.
+    ///
+    /// The control plane that started a preload keeps its status for an hour; show it with --job. The exit code is 5 if
+    /// a blob failed or the preload is incomplete.
+    #[command(after_long_help = examples(&[
+        "wcdn preload --from-file launch.txt --region eu-west --wait",
+    ]) + help::PRELOAD)]
     Preload(PreloadArgs),
-    /// Write an event that changes nothing, to prove that all edges hear
-    #[command(after_long_help = help::CHANGE)]
+    /// Send an empty change, to check that every edge receives changes
+    #[command(after_long_help = examples(&["wcdn barrier --wait"]) + help::CHANGE)]
     Barrier(WaitArgs),
-    /// Show which node has applied a change, and when
-    #[command(after_long_help = help::RECEIPT)]
+    /// Show which edges have applied a change, such as a purge, and how long each took
+    ///
+    /// The exit code is 5 if any edge has not applied the change.
+    #[command(after_long_help = examples(&["wcdn receipt \"$CHANGE_ID\" --wait"]) + help::RECEIPT)]
     Receipt(ReceiptArgs),
-    /// List every node that is known, alive or not; have one take no viewers
-    #[command(after_long_help = help::NODES)]
+    /// List edge nodes, including offline ones, or take a node out of service
+    #[command(after_long_help = examples(&[
+        "wcdn nodes",
+        "wcdn nodes cordon us-west-1 --reason 'disk replacement'",
+    ]) + help::NODES)]
     Nodes(NodesArgs),
-    /// Show what is wrong, and say when something is and who is told
-    #[command(after_long_help = help::ALERTS)]
+    /// List firing alerts, and manage alert rules, notification channels and silences
+    #[command(after_long_help = examples(&[
+        "wcdn alerts",
+        "wcdn alerts create errors --metric error_rate --by region --above 2 --for 5m",
+    ]) + help::ALERTS)]
     Alerts(Box<AlertsArgs>),
-    /// Show how the origins of every edge do, or change which there are
-    #[command(after_long_help = help::ORIGINS)]
+    /// List and manage origins: the Walrus aggregators that serve reads, and the publishers that store uploads
+    ///
+    /// Without a subcommand, shows the health of each origin, with a score from 0 to 100. The 24-hour chart has one bar
+    /// per hour, whose height is the success rate.
+    #[command(after_long_help = examples(&["wcdn origins --healthy --best 3"]) + help::ORIGINS)]
     Origins(OriginsArgs),
-    /// Show the events of the log
-    #[command(after_long_help = help::EVENTS)]
+    /// Show the event log, which records every change that is sent to the edges
+    #[command(after_long_help = examples(&["wcdn events", "wcdn events --after 1:42 --follow"]) + help::EVENTS)]
     Events(EventsArgs),
-    /// Show what every live node holds of an id, and why
-    #[command(after_long_help = help::EXPLAIN)]
+    /// Show whether an ID or URL is cached, blocked or pinned on each live edge
+    #[command(after_long_help = examples(&[
+        "wcdn explain https://cdn.example.com/cdn/n/photos/cat.jpg",
+    ]) + help::EXPLAIN)]
     Explain(ExplainArgs),
-    /// List API keys, make, change, rotate and revoke them
-    #[command(after_long_help = help::KEYS)]
+    /// List and manage API keys
+    #[command(after_long_help = examples(&[
+        "wcdn keys",
+        "wcdn keys create ci --scope files:write --vault site",
+    ]) + help::KEYS)]
     Keys(KeysArgs),
-    /// List hooks, by which other systems purge; make and end them
-    #[command(after_long_help = help::HOOKS)]
+    /// List and manage purge hooks: URLs that other systems call to trigger a purge
+    #[command(after_long_help = examples(&["wcdn hooks"]) + help::HOOKS)]
     Hooks(HooksArgs),
-    /// List webhooks, by which other systems hear of what happens; make, try and end them
-    #[command(after_long_help = help::WEBHOOKS)]
+    /// List and manage webhooks, which send WCDN events to your own servers
+    ///
+    /// docs/reference/events.md lists the events, and docs/guides/webhooks.md explains how to verify signatures.
+    #[command(after_long_help = examples(&["wcdn webhooks"]) + help::WEBHOOKS)]
     Webhooks(Box<WebhooksArgs>),
-    /// Show what viewers take: how much, how fast, what most, and what each vault took in a month
-    #[command(after_long_help = help::STATS)]
+    /// Show traffic statistics: requests, bandwidth, latency, top content and monthly usage
+    ///
+    /// Use at most one of the filters --region, --node, --vault, --content and --key. Edges report every ten seconds.
+    /// Referrers, countries and status codes come from a sample of 1 in 64 requests.
+    #[command(after_long_help = examples(&[
+        "wcdn stats --from 7d --region eu-west",
+        "wcdn stats --day yesterday --top name",
+        "wcdn stats --usage 2026-12 --csv > december.csv",
+    ]) + help::STATS)]
     Stats(Box<StatsArgs>),
-    /// Show who did what; take it away as a file, and check that
-    #[command(after_long_help = help::AUDIT)]
+    /// List, export and verify the audit log
+    ///
+    /// Without a subcommand, lists the most recent entries that match all of the filters.
+    #[command(after_long_help = examples(&["wcdn audit --from 24h --action key."]) + help::AUDIT)]
     Audit(Box<AuditArgs>),
-    /// Show how the control plane itself is
-    #[command(after_long_help = help::STATUS)]
+    /// Show the control plane's version, event log position, live edges and Walrus committee
+    #[command(after_long_help = examples(&["wcdn status"]) + help::STATUS)]
     Status,
-    /// Check the deployment: nodes, aggregators, storage nodes, publishers, URLs, clocks and certificates
-    #[command(after_long_help = doctor::HELP)]
+    /// Diagnose problems in a deployment
+    ///
+    /// Checks nodes and their versions, a verified read in each region, range support of each aggregator, the Walrus
+    /// committee, storage nodes, publishers, public URLs, clock skew, certificate expiry, and whether edges serve all
+    /// of Walrus. The checks run on the control plane and the edges, and take up to 25 seconds. They need the
+    /// nodes:admin scope, and spend no money without --upload.
+    ///
+    /// The exit code is 1 if a check fails, and 0 if there are only warnings. With --quiet, only warnings and failures
+    /// are printed.
+    #[command(after_long_help = examples(&["wcdn doctor", "wcdn doctor --upload photos"]) + help::DOCTOR)]
     Doctor(DoctorArgs),
-    /// Print a script that completes this program's command line in a shell
+    /// Print a shell completion script
+    #[command(after_long_help = examples(&["wcdn completions bash > ~/.local/share/bash-completion/completions/wcdn"]))]
     Completions {
-        /// Which shell
+        /// Shell to generate the script for
         shell: Shell,
     },
-}
-
-/// Which ids.
-#[derive(Debug, ClapArgs)]
-pub(crate) struct IdArgs {
-    /// Blob IDs (43 characters), quilt patch IDs (50 characters), or URLs (including named and signed URLs); IPFS CIDs
-    /// are accepted except by pin, unpin and preload
-    #[arg(value_name = "ID")]
-    pub(crate) ids: Vec<String>,
-    /// Read ids from a file, or from standard input if it is "-": a list as `wcdn blocks import` takes
-    /// it, or a table with a column "id"
-    #[arg(long, alias = "file", value_name = "FILE")]
-    pub(crate) from_file: Option<PathBuf>,
-}
-
-/// Whether to wait for the nodes.
-#[derive(Debug, ClapArgs)]
-pub(crate) struct WaitArgs {
-    /// Wait until every node has applied it or is given up, and print the receipt
-    #[arg(long)]
-    pub(crate) wait: bool,
-    /// How long to wait
-    #[arg(long, value_name = "SPAN", default_value_t = Span::secs(30))]
-    pub(crate) timeout: Span,
-}
-
-/// What makes it safe to send a change again.
-#[derive(Debug, ClapArgs)]
-pub(crate) struct TokenArgs {
-    /// The same request under the same token is one change, however often it is sent; without one
-    /// this program makes one up, and shows it if it does not know what became of the change
-    #[arg(long, value_name = "TOKEN")]
-    pub(crate) idempotency_token: Option<String>,
-}
-
-impl TokenArgs {
-    /// As it is sent.
-    pub(crate) fn text(&self) -> String {
-        let made_up = || format!("cli-{:032x}", rand::random::<u128>());
-        self.idempotency_token.clone().unwrap_or_else(made_up)
-    }
-}
-
-#[derive(Debug, ClapArgs)]
-pub(crate) struct PurgeArgs {
-    #[command(flatten)]
-    pub(crate) ids: IdArgs,
-    /// Remove everything
-    #[arg(long, conflicts_with_all = ["ids", "from_file"])]
-    pub(crate) all: bool,
-    #[command(flatten)]
-    pub(crate) files: SelectorArgs,
-    /// Remove what is pinned, too: it stays pinned, and is fetched anew
-    #[arg(long)]
-    pub(crate) force: bool,
-    /// Only tell what would be removed
-    #[arg(long)]
-    pub(crate) dry_run: bool,
-    /// Do not ask on a terminal whether everything is meant; scripts are never asked
-    #[arg(long, short)]
-    pub(crate) yes: bool,
-    #[command(flatten)]
-    pub(crate) token: TokenArgs,
-    #[command(flatten)]
-    pub(crate) wait: WaitArgs,
-}
-
-#[derive(Debug, ClapArgs)]
-pub(crate) struct BlockArgs {
-    #[command(flatten)]
-    pub(crate) ids: IdArgs,
-    /// Why, for people who look at the list
-    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = text::parse_words)]
-    pub(crate) reason: String,
-    #[command(flatten)]
-    pub(crate) token: TokenArgs,
-    #[command(flatten)]
-    pub(crate) wait: WaitArgs,
-}
-
-#[derive(Debug, ClapArgs)]
-pub(crate) struct UnblockArgs {
-    #[command(flatten)]
-    pub(crate) ids: IdArgs,
-    #[command(flatten)]
-    pub(crate) token: TokenArgs,
-    #[command(flatten)]
-    pub(crate) wait: WaitArgs,
-}
-
-#[derive(Debug, ClapArgs)]
-pub(crate) struct ReceiptArgs {
-    /// The id of the change, such as chg_…
-    pub(crate) change: String,
-    #[command(flatten)]
-    pub(crate) wait: WaitArgs,
-}
-
-#[derive(Debug, ClapArgs)]
-pub(crate) struct EventsArgs {
-    /// Begin after this position, such as 1:42; without it with the last 20, or with what
-    /// comes where --follow is given
-    #[arg(long, value_name = "EPOCH:SEQ", value_parser = text::parse_position)]
-    pub(crate) after: Option<Position>,
-    /// Go on with what comes, until it is stopped
-    #[arg(long, short)]
-    pub(crate) follow: bool,
-}
-
-#[derive(Debug, ClapArgs)]
-pub(crate) struct ExplainArgs {
-    /// A blob ID, a quilt patch ID, an IPFS CID, or a URL (including a named or signed URL)
-    #[arg(value_parser = text::parse_id)]
-    pub(crate) id: String,
-}
-
-/// The same arguments, with ids that look like options put behind "--".
-///
-/// One id in 64 begins with "-", and nobody who pastes it should have to know. No option can be
-/// taken for an id: none has 43 or 50 characters of base64url.
-pub(crate) fn shielded(args: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
-    let mut args: Vec<OsString> = args.into_iter().collect();
-    let end = args.iter().position(|arg| arg == "--").unwrap_or(args.len());
-    // The value of --blob stays with its option.
-    let mut is_value = false;
-    let (ids, mut others): (Vec<_>, Vec<_>) = args.drain(..end).partition(|arg| {
-        !std::mem::replace(&mut is_value, arg == "--blob") && looks_like_an_option(arg)
-    });
-    if ids.is_empty() {
-        others.append(&mut args);
-        return others;
-    }
-    others.push("--".into());
-    others.extend(ids);
-    others.extend(args.into_iter().skip(1));
-    others
-}
-
-fn looks_like_an_option(arg: &OsString) -> bool {
-    let id = arg.to_str().filter(|text| text.starts_with('-'));
-    id.is_some_and(|text| text.parse::<ContentId>().is_ok())
 }

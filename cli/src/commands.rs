@@ -28,6 +28,7 @@ mod identity;
 mod import;
 mod keys;
 mod links;
+mod login;
 mod members;
 mod moved;
 mod nodes;
@@ -52,10 +53,11 @@ pub(crate) async fn run(
     output: Output,
 ) -> Result<Outcome, Failure> {
     let connect = async || {
-        Client::connect(Connection::read(connection, |name| std::env::var_os(name))?).await
+        Client::connect(Connection::read(connection.clone(), |name| std::env::var_os(name))?).await
     };
     let output = &output;
     match command {
+        Command::Login(args) => Box::pin(login::run(&connection, output, args)).await,
         // What can be wrong with the arguments is told before there is a connection.
         Command::Upload(args) => {
             let asked = upload::Upload::read(*args)?;

@@ -19,6 +19,7 @@ use wcdn_proto::written;
 
 use crate::{args::ConnectionArgs, files, output::complain};
 
+pub(crate) mod profile;
 #[cfg(test)]
 mod tests;
 
@@ -55,22 +56,34 @@ pub(crate) enum ConfigError {
     /// Without the line's text, since somebody may have written a secret there.
     #[error("{}, line {line}: {}", path.display(), cause.message())]
     Nonsense { path: PathBuf, line: usize, cause: Box<toml::de::Error> },
-    #[error("there is no profile {name:?} in {}", path.display())]
+    #[error("no profile {name:?} in {}; create it with `wcdn login URL --profile NAME`", path.display())]
     NoProfile { name: String, path: PathBuf },
-    #[error("there is no configuration file, so no profile: HOME and XDG_CONFIG_HOME are not set")]
+    #[error("cannot locate the configuration file; set HOME or XDG_CONFIG_HOME")]
     NoHome,
-    #[error("{address:?} is no address: write host:port, http://host:port or https://host:port")]
+    #[error("invalid address {address:?}; use host:port, http://host:port or https://host:port")]
     Address { address: String },
-    #[error("{} holds no certificates in PEM that can be used", path.display())]
+    #[error("no valid PEM certificates in {}", path.display())]
     Authorities {
         path: PathBuf,
         #[source]
         cause: Option<tonic::transport::Error>,
     },
-    #[error("no API key: set WCDN_API_KEY, or name a file by --api-key-file")]
+    #[error("no API key: run `wcdn login URL`, set WCDN_API_KEY, or pass --api-key-file")]
     NoKey,
-    #[error("what {place} holds is no API key: it is empty, or has blanks or other than ASCII")]
+    #[error(
+        "invalid API key in {place}: it is empty, or contains whitespace or non-ASCII characters"
+    )]
     Key { place: String },
+    #[error("invalid profile name {name:?}; use only letters, digits, \"-\" and \"_\"")]
+    ProfileName { name: String },
+    #[error("cannot update profile {name:?} in {}; rewrite it as a [profile.{name}] section", path.display())]
+    ProfileLayout { name: String, path: PathBuf },
+    #[error("cannot write {}", path.display())]
+    Unwritable {
+        path: PathBuf,
+        #[source]
+        cause: io::Error,
+    },
 }
 
 /// The configuration file.
@@ -95,6 +108,9 @@ struct Settings {
     #[serde(skip)]
     api_key: Option<String>,
 }
+
+/// The profile that applies when `--profile` is not given.
+pub(crate) const DEFAULT_PROFILE: &str = "default";
 
 const DEFAULT_ENDPOINT: &str = "http://127.0.0.1:4501";
 
@@ -123,6 +139,16 @@ impl Connection {
         let addresses = addresses.unwrap_or_else(|| DEFAULT_ENDPOINT.to_owned());
         let ca_file = first(&places, |place| place.ca_file.clone());
         let key = first(&places, ApiKey::of).unwrap_or(Err(ConfigError::NoKey))?;
+        Self::new(&addresses, ca_file, key, call_timeout)
+    }
+
+    /// Builds a connection to a comma-separated list of addresses.
+    pub(crate) fn new(
+        addresses: &str,
+        ca_file: Option<PathBuf>,
+        key: ApiKey,
+        call_timeout: Duration,
+    ) -> Result<Self, ConfigError> {
         let way = |address: &str| {
             let endpoint = endpoint(address, ca_file.clone())?;
             Ok(Way { endpoint, address: address.to_owned() })
@@ -151,15 +177,24 @@ fn places(
         ca_file: set("WCDN_CA_FILE").map(PathBuf::from),
         api_key: text("WCDN_API_KEY"),
     };
-    let folder = set("XDG_CONFIG_HOME")
-        .map(PathBuf::from)
-        .or_else(|| Some(PathBuf::from(set("HOME")?).join(".config")));
-    let (profile, head) = match folder.map(|folder| folder.join("wcdn/config.toml")) {
+    let is_named = args.profile.is_some();
+    let (profile, head) = match file_path(&variable) {
         Some(path) => settings(&path, args.profile)?,
-        None if args.profile.is_some() => return Err(ConfigError::NoHome),
+        None if is_named => return Err(ConfigError::NoHome),
         None => Default::default(),
     };
-    Ok(vec![flags, profile, environment, head])
+    // A profile overrides the environment only if the command line selects it.
+    Ok(match is_named {
+        true => vec![flags, profile, environment, head],
+        false => vec![flags, environment, profile, head],
+    })
+}
+
+/// Returns the path of the configuration file, or `None` if there is no home directory.
+fn file_path(variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {
+    let set = |name| variable(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let folder = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")))?;
+    Some(folder.join("wcdn/config.toml"))
 }
 
 /// What the file says in the profile and in its head; nothing if there is none.
@@ -174,7 +209,7 @@ fn settings(path: &Path, profile: Option<String>) -> Result<(Settings, Settings)
             .profile
             .remove(&name)
             .ok_or_else(|| ConfigError::NoProfile { name, path: path.to_owned() })?,
-        None => Settings::default(),
+        None => file.profile.remove(DEFAULT_PROFILE).unwrap_or_default(),
     };
     let head = Settings {
         endpoint: file.endpoint,
@@ -211,7 +246,7 @@ fn endpoint(address: &str, ca_file: Option<PathBuf>) -> Result<Endpoint, ConfigE
     let wrong = || ConfigError::Address { address: address.to_owned() };
     if is_bare(address) && ca_file.is_none() && !is_here(address) {
         complain(&format!(
-            "the API key travels to {address} unencrypted; write https://{address}, or http:// if that is meant"
+            "the API key is sent to {address} unencrypted; use https://{address}, or add http:// to silence this warning"
         ));
     }
     let url = if is_bare(address) { with_scheme(address, &ca_file) } else { address.to_owned() };
@@ -271,21 +306,30 @@ fn authorities(path: PathBuf) -> Result<Certificate, ConfigError> {
 impl ApiKey {
     /// The key of this place, if it has one.
     fn of(place: &Settings) -> Option<Result<Self, ConfigError>> {
-        if let Some(path) = &place.api_key_file {
-            if files::is_open_to_others(path) {
-                complain(&format!(
-                    "{0} is open to every user; close it with chmod o= {0}",
-                    path.display()
-                ));
+        match &place.api_key_file {
+            Some(path) => Some(Self::read(path)),
+            None => {
+                place.api_key.as_deref().map(|text| Self::parse(text, "WCDN_API_KEY".to_owned()))
             }
-            let text = files::text(path, MAX_FILE);
-            let text = text.map_err(|cause| ConfigError::Unreadable { path: path.clone(), cause });
-            return Some(text.and_then(|text| Self::parse(&text, path.display().to_string())));
         }
-        place.api_key.as_deref().map(|text| Self::parse(text, "WCDN_API_KEY".to_owned()))
     }
 
-    fn parse(text: &str, place: String) -> Result<Self, ConfigError> {
+    /// Reads a key from a file, and warns if every user can read the file.
+    pub(crate) fn read(path: &Path) -> Result<Self, ConfigError> {
+        if files::is_open_to_others(path) {
+            complain(&format!(
+                "{0} is readable by every user; restrict it with chmod o= {0}",
+                path.display()
+            ));
+        }
+        let text = files::text(path, MAX_FILE);
+        let text =
+            text.map_err(|cause| ConfigError::Unreadable { path: path.to_owned(), cause })?;
+        Self::parse(&text, path.display().to_string())
+    }
+
+    /// Validates a key. `place` names its source in the error, which never contains the key.
+    pub(crate) fn parse(text: &str, place: String) -> Result<Self, ConfigError> {
         // None of ours has quotes; one that somebody made up may.
         let own = Some(written::bare(text)).filter(|text| text.starts_with("wcdn_"));
         let text = own.unwrap_or(text.trim());

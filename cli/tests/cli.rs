@@ -10,6 +10,7 @@ mod cli {
     mod imports;
     mod keys;
     mod lists;
+    mod login;
     mod origin_health;
     mod origins;
     mod pins;

@@ -67,12 +67,16 @@ mod linked_renewals;
 mod links;
 #[path = "fleet/linters.rs"]
 mod linters;
+#[path = "fleet/login.rs"]
+mod login;
 #[path = "fleet/manual.rs"]
 mod manual;
 #[path = "fleet/moving.rs"]
 mod moving;
 #[path = "fleet/names.rs"]
 mod names;
+#[path = "fleet/names_only.rs"]
+mod names_only;
 #[path = "fleet/openapi.rs"]
 mod openapi;
 #[path = "fleet/operations.rs"]

@@ -1,8 +1,9 @@
-//! What can be said of alerts, and of nodes that are to take no viewers.
+//! Arguments of `wcdn alerts`.
 
 use clap::{Args as ClapArgs, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
 use wcdn_proto::Span;
 
+use super::help::examples;
 use crate::text;
 
 #[derive(Debug, ClapArgs)]
@@ -10,97 +11,129 @@ use crate::text;
 pub(crate) struct AlertsArgs {
     #[command(subcommand)]
     pub(crate) command: Option<AlertsCommand>,
-    /// Also those that have ended
-    #[arg(long)]
+    /// Include resolved alerts
+    #[arg(long = "all", alias = "ended")]
     pub(crate) ended: bool,
-    /// The latest so many
+    /// Maximum number of alerts to list, starting with the most recent
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub(crate) limit: u32,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AlertsCommand {
-    /// List the rules: when something is wrong
+    /// List alert rules, including the built-in ones
+    #[command(after_long_help = examples(&["wcdn alerts rules"]))]
     Rules,
-    /// List what rules may be on
+    /// List the metrics that alert rules can watch
+    #[command(name = "metrics", alias = "figures")]
+    #[command(after_long_help = examples(&["wcdn alerts metrics"]))]
     Figures,
-    /// Make a rule, or change one: what is not given stays
+    /// Create an alert rule. Fails if the name is already in use
+    #[command(mut_arg("figure", |metric| metric.required(true)))]
+    #[command(after_long_help = examples(&[
+        "wcdn alerts create errors --metric error_rate --by region --above 5 --for 2m",
+        "wcdn alerts create disk-filling --kind trend --metric disk --by node --above 95 --for 6h",
+        "wcdn alerts create bad-keys --kind pattern --metric key.refused --above 500 --for 10m",
+    ]))]
+    Create(Box<RuleArgs>),
+    /// Update an existing or built-in alert rule. Settings that you omit are unchanged
+    #[command(after_long_help = examples(&[
+        "wcdn alerts update region-busy --above 70",
+        "wcdn alerts update errors --severity critical --channel on-call",
+    ]))]
+    Update(Box<RuleArgs>),
+    /// Create an alert rule, or update it if it exists
+    #[command(after_long_help = examples(&["wcdn alerts set few-nodes --metric nodes_live --below 3"]))]
     Set(Box<RuleArgs>),
-    /// Forget a rule; one that came with the program is then as it came
+    /// Delete an alert rule, or reset a built-in rule to its defaults
+    #[command(after_long_help = examples(&["wcdn alerts delete few-nodes"]))]
     Delete {
-        /// What it is called
+        /// Rule name
         rule: String,
     },
-    /// Tell nobody for a while
+    /// Mute alert notifications for a period of time
+    #[command(after_long_help = examples(&[
+        "wcdn alerts silence node-lost --subject eu-west --for 2h --reason 'disk replacement'",
+    ]))]
     Silence {
-        /// Of which rule; of all if it is left out
+        /// Rule to silence [default: all rules]
         #[arg(value_parser = NonEmptyStringValueParser::new())]
         rule: Option<String>,
-        /// Of which node, region or the like; of all if it is left out
+        /// Silence only alerts about this subject, such as a node or region [default: all subjects]
         #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
         subject: Option<String>,
-        /// For how long, such as 2h; 30d at most
-        #[arg(long = "for", value_name = "SPAN")]
+        /// Duration of the silence, such as 2h; at most 30d
+        #[arg(long = "for", value_name = "DURATION")]
         time: Span,
-        /// Why, for others who wonder
+        /// Reason for the silence, shown by `wcdn alerts silences`
         #[arg(long, value_name = "TEXT", value_parser = text::parse_words)]
         reason: String,
     },
-    /// List of what nobody is told
+    /// List active silences
+    #[command(after_long_help = examples(&["wcdn alerts silences"]))]
     Silences,
-    /// End a silence
+    /// Delete a silence, so that notifications resume
+    #[command(after_long_help = examples(&["wcdn alerts unsilence \"$SILENCE_ID\""]))]
     Unsilence {
-        /// Its id, such as sil_…
+        /// Silence ID (sil_…), from `wcdn alerts silences`
         id: String,
     },
-    /// List where alerts go, or change that
+    /// List and manage notification channels, such as Slack or email
+    #[command(after_long_help = examples(&["wcdn alerts channels"]))]
     Channels(ChannelsArgs),
-    /// Send a word by a channel now, and show what came back
+    /// Send a test notification to a channel, and show the response
+    ///
+    /// The exit code is 5 if the notification was not delivered.
+    #[command(after_long_help = examples(&["wcdn alerts test ops"]))]
     Test {
-        /// What it is called
+        /// Channel name
         channel: String,
     },
 }
 
-/// A rule. What is not given stays as it is.
+/// Settings of an alert rule. Omitted settings are unchanged.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct RuleArgs {
-    /// What it is called: a-z, 0-9 and "-"
+    /// Rule name, made of a-z, 0-9 and "-"
     pub(crate) name: String,
-    /// How it looks at its figure; threshold, if nothing is said of a new rule
+    /// Rule type [default for a new rule: threshold]
     #[arg(long, value_enum)]
     pub(crate) kind: Option<KindWord>,
-    /// One that `wcdn alerts figures` lists; of a pattern, an action of the audit log, such as key.refused
-    #[arg(long, value_name = "NAME")]
+    /// Metric to watch, from `wcdn alerts metrics`. For a pattern rule, an audit log action such as key.refused
+    #[arg(long = "metric", alias = "figure", value_name = "METRIC")]
     pub(crate) figure: Option<String>,
-    /// For each region or node by itself, say; "" for all together
-    #[arg(long, value_name = "WHAT")]
+    /// Evaluate the metric separately for each value of this dimension, such as region or node. Use "" for the whole
+    /// network
+    #[arg(long, value_name = "DIMENSION")]
     pub(crate) by: Option<String>,
-    /// What is above this is wrong; of an anomaly, so many usual spreads; of a pattern, so many entries
+    /// Fire when the metric exceeds this value. For an anomaly rule, the value is a multiple of the normal variation;
+    /// for a pattern rule, a number of audit log entries
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub(crate) above: Option<f64>,
-    /// What is below this is wrong
+    /// Fire when the metric falls below this value. For an anomaly rule, the value is a multiple of the normal
+    /// variation
     #[arg(long, value_name = "N", allow_negative_numbers = true, conflicts_with = "above")]
     pub(crate) below: Option<f64>,
-    /// For how long; of a trend, how soon it would be; of a pattern, within which time
-    #[arg(long = "for", value_name = "SPAN")]
+    /// How long the condition must hold before the alert fires. For a trend rule, how far to forecast; for a pattern
+    /// rule, the time window [default for a new rule: 0s]
+    #[arg(long = "for", value_name = "DURATION")]
     pub(crate) time: Option<Span>,
-    /// How bad it is
+    /// Severity of the rule's alerts [default for a new rule: warning]
     #[arg(long, value_enum)]
     pub(crate) severity: Option<SeverityWord>,
-    /// Who is told, as `wcdn alerts channels` names them; can be given several times
+    /// Channel to notify, from `wcdn alerts channels`; can be repeated [default for a new rule: all channels]
     #[arg(long = "channel", value_name = "NAME")]
     pub(crate) channels: Vec<String>,
-    /// Every channel is told again
+    /// Clear the rule's channel list, so that all channels are notified
     #[arg(long, conflicts_with = "channels")]
     pub(crate) any_channel: bool,
-    /// What to do about it
+    /// Instructions for responders, included in each notification
     #[arg(long, value_name = "TEXT", value_parser = text::parse_words)]
     pub(crate) note: Option<String>,
-    /// It counts again
+    /// Enable the rule
     #[arg(long)]
     pub(crate) enable: bool,
-    /// It does not count
+    /// Disable the rule
     #[arg(long, conflicts_with = "enable")]
     pub(crate) disable: bool,
 }
@@ -113,38 +146,62 @@ pub(crate) struct ChannelsArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ChannelsCommand {
-    /// Have alerts go somewhere, or change that: what is not given stays
-    Set {
-        /// What it is called: a-z, 0-9 and "-"
-        name: String,
-        /// What it is, if it is new
-        #[arg(long, value_enum)]
-        kind: Option<ChannelWord>,
-        /// What it needs, such as url=https://…; after "=@" a file with it, or "-" for standard input
-        #[arg(value_name = "NAME=VALUE", value_parser = parse_setting)]
-        settings: Vec<(String, String)>,
-        /// It hears of alerts as severe as this
-        #[arg(long, value_enum)]
-        least: Option<SeverityWord>,
-        /// It is told again
-        #[arg(long)]
-        enable: bool,
-        /// It is told nothing
-        #[arg(long, conflicts_with = "enable")]
-        disable: bool,
-    },
-    /// Have alerts no longer go there
+    /// Create a notification channel. Fails if the name is already in use
+    #[command(mut_arg("kind", |kind| kind.required(true)))]
+    #[command(after_long_help = examples(&[
+        "wcdn alerts channels create ops --kind slack url=@slack.url",
+        "wcdn alerts channels create on-call --kind pagerduty --min-severity critical routing_key=@pd.key",
+    ]))]
+    Create(ChannelArgs),
+    /// Update an existing notification channel. Settings that you omit are unchanged
+    ///
+    /// If you change the URL or the mail server, you must provide the channel's secrets again.
+    #[command(after_long_help = examples(&["wcdn alerts channels update ops --min-severity warning"]))]
+    Update(ChannelArgs),
+    /// Create a notification channel, or update it if it exists
+    #[command(after_long_help = examples(&[
+        "wcdn alerts channels set ops --kind webhook url=https://ops.example.com/alerts",
+    ]))]
+    Set(ChannelArgs),
+    /// Delete a notification channel
+    #[command(after_long_help = examples(&["wcdn alerts channels delete ops"]))]
     Delete {
-        /// What it is called
+        /// Channel name
         channel: String,
     },
 }
 
+#[derive(Debug, ClapArgs)]
+pub(crate) struct ChannelArgs {
+    /// Channel name, made of a-z, 0-9 and "-"
+    pub(crate) name: String,
+    /// Channel type, which determines the settings; required for a new channel
+    #[arg(long, value_enum)]
+    pub(crate) kind: Option<ChannelWord>,
+    /// Channel settings, such as url=https://…. To keep a secret out of the shell history, use NAME=@FILE to read it
+    /// from a file, or NAME=@- for standard input
+    #[arg(value_name = "NAME=VALUE", value_parser = parse_setting)]
+    pub(crate) settings: Vec<(String, String)>,
+    /// Lowest severity that is sent to this channel [default for a new channel: notice]
+    #[arg(long = "min-severity", alias = "least", value_name = "SEVERITY", value_enum)]
+    pub(crate) least: Option<SeverityWord>,
+    /// Enable the channel
+    #[arg(long)]
+    pub(crate) enable: bool,
+    /// Disable the channel, so that it receives no notifications
+    #[arg(long, conflicts_with = "enable")]
+    pub(crate) disable: bool,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum KindWord {
+    /// Fires when the metric is above or below a fixed value
     Threshold,
+    /// Fires when the metric deviates from the same hour in the last four weeks; needs two weeks of data
     Anomaly,
+    /// Fires when the last hour's trend predicts that the metric will cross the threshold
     Trend,
+    /// Fires when an action appears too often in the audit log
     Pattern,
 }
 
@@ -157,44 +214,24 @@ pub(crate) enum SeverityWord {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ChannelWord {
+    /// Needs `url`, a Slack incoming webhook
     Slack,
+    /// Needs `url`, a Discord webhook
     Discord,
+    /// Needs `smtp` (host:port), `from` and `to` (comma-separated). Optional: `user`, `password`, `tls` (starttls, tls
+    /// or none) and `ca` (a PEM certificate)
     Email,
+    /// Posts to an SMS gateway. Settings: `url`, `to` (comma-separated), `headers` (one per line) and `body` (JSON or a
+    /// form, with the placeholders {to} and {text})
     Sms,
+    /// Needs `routing_key`, from an Events API v2 integration. For the EU service region, also set `url`
     Pagerduty,
+    /// Needs `url`. Optional: `authorization`, the value of the Authorization header
     Webhook,
-}
-
-#[derive(Debug, ClapArgs)]
-pub(crate) struct NodesArgs {
-    #[command(subcommand)]
-    pub(crate) command: Option<NodesCommand>,
-}
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum NodesCommand {
-    /// Have a node take no more viewers: it is not ready for balancers, and answers those it has
-    Cordon(CordonArgs),
-    /// Have it take viewers again
-    Uncordon(CordonArgs),
-    /// Remove a lost node from the node list, receipts and alerts, until it connects again
-    Forget {
-        /// The node's name
-        node: String,
-    },
-}
-
-#[derive(Debug, ClapArgs)]
-pub(crate) struct CordonArgs {
-    /// What it is called
-    pub(crate) node: String,
-    /// Why, for others who wonder; who says it again keeps the reason [default: by hand]
-    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = text::parse_words)]
-    pub(crate) reason: String,
 }
 
 fn parse_setting(text: &str) -> Result<(String, String), String> {
     let parts = text.split_once('=').filter(|(name, _)| !name.is_empty());
-    let (name, value) = parts.ok_or("write NAME=VALUE, such as url=https://…")?;
+    let (name, value) = parts.ok_or("expected NAME=VALUE, such as url=https://…")?;
     Ok((name.to_owned(), value.to_owned()))
 }

@@ -1,10 +1,11 @@
-//! What can be said of the audit log.
+//! Arguments of `wcdn audit`.
 
 use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Subcommand, ValueEnum};
 use wcdn_proto::{Span, audit::AuditLink};
 
+use super::help::examples;
 use crate::text::{self, Moment};
 
 #[derive(Debug, ClapArgs)]
@@ -14,65 +15,79 @@ pub(crate) struct AuditArgs {
     pub(crate) command: Option<AuditCommand>,
     #[command(flatten)]
     pub(crate) filter: FilterArgs,
-    /// The latest so many
+    /// Maximum number of entries to list, starting with the most recent
     #[arg(long, value_name = "N", default_value_t = 50)]
     pub(crate) limit: u32,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuditCommand {
-    /// Write entries to a file or standard output, the oldest first
+    /// Export audit log entries, oldest first
+    ///
+    /// Only a JSON Lines export without filters can be checked with `wcdn audit verify`.
+    #[command(after_long_help = examples(&[
+        "wcdn audit export --output audit.jsonl",
+        "wcdn audit export --from 30d --format csv > audit.csv",
+    ]))]
     Export {
         #[command(flatten)]
         filter: FilterArgs,
-        /// JSON Lines, which can be verified if there is no filter, or CSV
+        /// Output format: JSON Lines or CSV
         #[arg(long, value_enum, default_value_t = Format::Jsonl)]
         format: Format,
-        /// Where to; standard output if it is left out
-        #[arg(long, value_name = "FILE")]
+        /// File to write [default: standard output]
+        #[arg(long = "output", short = 'o', alias = "to", value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Check an exported file, away from any control plane
+    /// Verify offline that an exported audit log has not been tampered with
+    ///
+    /// Each entry contains the hash of the previous entry, so a modified, removed or reordered entry is detected. An
+    /// unfiltered export ends with the control plane's signature of the last entry. Save the SEQ:HASH that this command
+    /// prints, and pass it to --after when you verify the next export.
+    #[command(after_long_help = examples(&[
+        "wcdn audit verify audit.jsonl --issuer-key \"$ISSUER_KEY\" --max-age 24h",
+    ]))]
     Verify {
-        /// The file, or "-" for standard input
+        /// Exported file, or "-" for standard input
         file: PathBuf,
-        /// The public key of the control plane, as `wcdn-control-plane issuer-key` prints it
+        /// Public key that must have signed the export, from `wcdn-control-plane issuer-key`
         #[arg(long, value_name = "KEY")]
         issuer_key: Option<String>,
-        /// The last entry of an earlier file, as it was printed: this one must have it, or begin behind it
+        /// Last entry of an earlier export, as printed when you verified it. This export must contain that entry or
+        /// start directly after it
         #[arg(long, value_name = "SEQ:HASH", value_parser = parse_end)]
         after: Option<AuditLink>,
-        /// Refuse a file that was signed longer ago, such as 24h
-        #[arg(long, value_name = "SPAN")]
+        /// Reject an export whose signature is older than this, such as 24h
+        #[arg(long, value_name = "DURATION")]
         max_age: Option<Span>,
     },
 }
 
-/// Which entries: all that is given must hold.
+/// Audit log filters. An entry must match all of them.
 #[derive(Debug, Clone, Default, ClapArgs)]
 pub(crate) struct FilterArgs {
-    /// From then on: a time, or a span back from now, such as 24h
-    #[arg(long, value_name = "WHEN", value_parser = text::parse_past)]
+    /// Start of the time range: a timestamp, or a duration before now, such as 24h
+    #[arg(long, value_name = "TIME", value_parser = text::parse_past)]
     pub(crate) from: Option<Moment>,
-    /// Before then
-    #[arg(long, value_name = "WHEN", value_parser = text::parse_past)]
+    /// End of the time range (exclusive): a timestamp, or a duration before now
+    #[arg(long, value_name = "TIME", value_parser = text::parse_past)]
     pub(crate) until: Option<Moment>,
-    /// authentication, operation or system
+    /// Filter by class: authentication, operation or system
     #[arg(long)]
     pub(crate) class: Option<String>,
-    /// Such as purge; with a dot at the end, all that begin so: "key."
+    /// Filter by action, such as purge. A trailing dot matches a prefix, so "key." matches all API key actions
     #[arg(long)]
     pub(crate) action: Option<String>,
-    /// done, refused or failed
+    /// Filter by outcome: done, refused or failed
     #[arg(long)]
     pub(crate) outcome: Option<String>,
-    /// The id or the name of a key
+    /// Filter by the name or ID of the API key that made the request
     #[arg(long)]
     pub(crate) key: Option<String>,
-    /// Such as a change, a key or a node
+    /// Filter by the object of the action, such as a change, an API key or a node
     #[arg(long)]
     pub(crate) target: Option<String>,
-    /// By which a request is found in other logs
+    /// Filter by request ID, which also appears in other logs
     #[arg(long)]
     pub(crate) request_id: Option<String>,
 }
@@ -88,5 +103,5 @@ fn parse_end(text: &str) -> Result<AuditLink, String> {
     let end = parts.and_then(|(seq, hash)| {
         Some(AuditLink { seq: seq.parse().ok()?, hash: hash.parse().ok()? })
     });
-    end.ok_or_else(|| "write SEQ:HASH, as `wcdn audit verify` printed it".to_owned())
+    end.ok_or_else(|| "expected SEQ:HASH, as printed by `wcdn audit verify`".to_owned())
 }

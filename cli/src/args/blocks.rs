@@ -1,10 +1,10 @@
-//! What can be said of what is blocked.
+//! Arguments of `wcdn blocks`.
 
 use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Subcommand};
 
-use super::help;
+use super::help::{self, examples};
 use crate::text::parse_words;
 
 #[derive(Debug, ClapArgs)]
@@ -15,23 +15,30 @@ pub(crate) struct BlocksArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BlocksCommand {
-    /// Withhold what a list names: a plain one, or a compact denylist (IPIP-383)
-    #[command(after_long_help = help::IMPORT)]
+    /// Block all content in a denylist: a plain list, a table or a compact denylist (IPIP-383)
+    ///
+    /// The whole list is validated first. If a line is invalid, nothing is blocked and the exit code is 2. Content that
+    /// is already blocked keeps its reason, so you can safely rerun an interrupted import. The command creates one
+    /// change per 10,000 IDs, and the receipt of the last change covers all of them.
+    #[command(after_long_help = examples(&[
+        "wcdn blocks import denylist.txt --dry-run",
+        "curl -s https://example.com/denylist.txt | wcdn blocks import - --reason 'partner list'",
+    ]) + help::DENYLIST)]
     Import(ImportArgs),
 }
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ImportArgs {
-    /// The list; "-" is standard input
+    /// File that contains the list, or "-" for standard input
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// Why, for ids of which the list says nothing
+    /// Reason to record for entries that have none in the list
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = parse_words)]
     pub(crate) reason: String,
-    /// Only tell what would be done
+    /// Show what would be blocked, without blocking it
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Leave damaged lines out; without it one of them is enough that nothing is sent
+    /// Skip invalid lines. By default, a single invalid line cancels the whole import
     #[arg(long)]
     pub(crate) lenient: bool,
 }

@@ -1,4 +1,4 @@
-//! What can be said of files that are fetched.
+//! Arguments of `wcdn download`.
 
 use std::path::PathBuf;
 
@@ -6,19 +6,19 @@ use clap::Args as ClapArgs;
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct DownloadArgs {
-    /// Its id, or VAULT/NAME
+    /// File ID or VAULT/NAME
     pub(crate) file: String,
-    /// Where to write it; "-" is standard output [default: the last part of its name, here]
+    /// Path to write to, or "-" for standard output [default: the file's base name, in the current directory]
     #[arg(long, short, value_name = "PATH")]
     pub(crate) output: Option<PathBuf>,
-    /// Only these bytes, counted from 0: 0-99 are the first hundred, 100- all that follow
+    /// Write only this byte range: 0-99 is the first 100 bytes, and 100- is the rest
     #[arg(long, value_name = "FROM-TO", value_parser = span)]
     pub(crate) range: Option<(u64, Option<u64>)>,
 }
 
 /// The first byte, and the one behind the last.
 fn span(text: &str) -> Result<(u64, Option<u64>), String> {
-    let wrong = || "write FROM-TO, such as 0-99, or FROM-".to_owned();
+    let wrong = || "expected a byte range FROM-TO or FROM-, such as 0-99".to_owned();
     let (from, to) = text.split_once('-').ok_or_else(wrong)?;
     let from = from.parse::<u64>().map_err(|_| wrong())?;
     if to.is_empty() {

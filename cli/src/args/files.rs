@@ -1,11 +1,11 @@
-//! What can be said of files.
+//! Arguments of `wcdn files` and `wcdn upload`.
 
 use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
 use wcdn_proto::Span;
 
-use super::WaitArgs;
+use super::{WaitArgs, help::examples};
 
 #[derive(Debug, ClapArgs)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -16,110 +16,126 @@ pub(crate) struct FilesArgs {
     pub(crate) list: FilesListArgs,
 }
 
-/// Which of them to list: all that is given must hold. What is empty would stand for all, and is no filter.
+/// List filters. Empty values are rejected, because they would match everything.
 #[derive(Debug, Default, ClapArgs)]
 pub(crate) struct FilesListArgs {
-    /// Only those in this vault, by its id or its name
+    /// List only files in this vault (name or ID)
     #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) vault: Option<String>,
-    /// Only those whose names begin so
+    /// List only files whose names start with this text
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) prefix: Option<String>,
-    /// Only those that have this in their names, in upper or lower case
+    /// List only files whose names contain this text, ignoring case
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) search: Option<String>,
-    /// Only those with this tag
+    /// List only files with this tag
     #[arg(long, value_name = "TAG", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) tag: Option<String>,
-    /// Only those of which a version is this: the id of a blob, of a quilt's file, or of a quilt
+    /// List only files that have a version with this blob ID, quilt patch ID or quilt ID
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) blob: Option<String>,
-    /// Those in the trash instead
+    /// List the files in the trash instead
     #[arg(long)]
     pub(crate) trashed: bool,
-    /// Only the first so many
+    /// Maximum number of files to list [default: no limit]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) limit: Option<u32>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum FilesCommand {
-    /// List them, as without a word
+    /// List files that match all of the filters
+    #[command(after_long_help = examples(&["wcdn files list --vault photos --prefix 2026/"]))]
     List {
         #[command(flatten)]
         list: FilesListArgs,
     },
-    /// Show one, with where it is served from
+    /// Show a file's details and URLs
+    #[command(after_long_help = examples(&["wcdn files show photos/cat.jpg"]))]
     Show {
-        /// Its id, or VAULT/NAME
+        /// File ID or VAULT/NAME
         file: String,
     },
-    /// List what a file was, the latest first
+    /// List a file's versions, newest first
+    #[command(after_long_help = examples(&["wcdn files versions photos/cat.jpg"]))]
     Versions {
-        /// Its id, or VAULT/NAME
+        /// File ID or VAULT/NAME
         file: String,
     },
-    /// Make a version the one that the file is
+    /// Roll a file back, or forward, by making another version the current one
+    #[command(name = "rollback", alias = "use")]
+    #[command(after_long_help = examples(&["wcdn files rollback photos/cat.jpg 2 --wait"]))]
     Use {
-        /// Its id, or VAULT/NAME
+        /// File ID or VAULT/NAME
         file: String,
-        /// The number of the version
+        /// Version number, from `wcdn files versions`
         version: u32,
         #[command(flatten)]
         wait: WaitArgs,
     },
     /// Rename a file, or move it to another vault
+    #[command(after_long_help = examples(&["wcdn files mv photos/cat.jpg archive/2026/cat.jpg --wait"]))]
     Mv {
-        /// Its id, or VAULT/NAME
+        /// File ID or VAULT/NAME
         file: String,
-        /// VAULT/NAME; VAULT/ alone keeps the name
+        /// Destination vault and file name. Use VAULT/ to keep the current name
         #[arg(value_name = "VAULT/NAME", value_parser = destination)]
         to: Destination,
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Give tags to a file, or take them away
+    /// Add or remove a file's tags
+    #[command(after_long_help = examples(&["wcdn files tag photos/cat.jpg pets summer --remove draft"]))]
     Tag {
-        /// Its id, or VAULT/NAME
+        /// File ID or VAULT/NAME
         file: String,
-        /// What it is to have
+        /// Tags to add
         #[arg(value_name = "TAG", required_unless_present = "remove")]
         add: Vec<String>,
-        /// What it is not to have; can be given several times
+        /// Tag to remove; can be repeated
         #[arg(long, value_name = "TAG")]
         remove: Vec<String>,
     },
-    /// Put files into the trash, where they stay for 30 days
+    /// Move files to the trash, where they can be restored for 30 days
+    #[command(after_long_help = examples(&["wcdn files trash photos/cat.jpg photos/dog.jpg"]))]
     Trash {
-        /// Ids, or VAULT/NAME
+        /// File IDs or VAULT/NAME paths
         #[arg(value_name = "FILE", required = true)]
         files: Vec<String>,
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Take files out of the trash
+    /// Restore files from the trash
+    #[command(after_long_help = examples(&["wcdn files restore \"$FILE_ID\""]))]
     Restore {
-        /// Ids, as `wcdn files --trashed` lists them
+        /// File IDs, from `wcdn files --trashed`
         #[arg(value_name = "ID", required = true)]
         files: Vec<String>,
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Retry failed uploads from the bytes that the control plane has retained
+    /// Retry failed uploads, using the copy that the control plane has kept
+    #[command(override_usage = "wcdn files retry [OPTIONS] <FILE>...\n       \
+        wcdn files retry [OPTIONS] --vault <VAULT>")]
+    #[command(after_long_help = examples(&["wcdn files retry photos/cat.jpg", "wcdn files retry --vault photos"]))]
     Retry {
-        /// File IDs, or VAULT/NAME
+        /// File IDs or VAULT/NAME paths
         #[arg(value_name = "FILE", required_unless_present = "vault", conflicts_with = "vault")]
         files: Vec<String>,
         /// Retry every failed upload in this vault
         #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
         vault: Option<String>,
     },
-    /// Delete files with all their versions, for good, and remove them from every edge
+    /// Permanently delete files and all their versions, and purge them from every edge
+    ///
+    /// The content stays on Walrus until its storage expires. To stop edges from serving it by its blob ID, use `wcdn
+    /// block`.
+    #[command(after_long_help = examples(&["wcdn files rm photos/cat.jpg --wait"]))]
     Rm {
-        /// Ids, or VAULT/NAME
+        /// File IDs or VAULT/NAME paths
         #[arg(value_name = "FILE", required = true)]
         files: Vec<String>,
-        /// Do not ask on a terminal whether it is meant; scripts are never asked
+        /// Skip the confirmation prompt, which appears only on a terminal
         #[arg(long, short)]
         yes: bool,
         #[command(flatten)]
@@ -130,6 +146,7 @@ pub(crate) enum FilesCommand {
 /// Where a file goes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Destination {
+    /// Purge the files in this vault
     pub(crate) vault: String,
     /// None if it keeps the one that it has.
     pub(crate) name: Option<String>,
@@ -141,7 +158,7 @@ fn destination(text: &str) -> Result<Destination, String> {
             let name = Some(name.to_owned()).filter(|name| !name.is_empty());
             Ok(Destination { vault: vault.to_owned(), name })
         }
-        _ => Err("write VAULT/NAME, or VAULT/ to keep the name".to_owned()),
+        _ => Err("expected VAULT/NAME, or VAULT/ to keep the name".to_owned()),
     }
 }
 
@@ -152,65 +169,70 @@ pub(crate) struct SelectorArgs {
     /// options all must hold
     #[arg(long, value_name = "VAULT", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) vault: Option<String>,
-    /// Of files in vaults of this owner
+    /// Purge the files in this tenant's vaults
     #[arg(long, value_name = "OWNER", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) owner: Option<String>,
-    /// Of files that have this tag, or whose vault has it
+    /// Purge the files that have this tag, or whose vault has it
     #[arg(long, value_name = "TAG", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) tag: Option<String>,
-    /// Of files whose names begin so
+    /// Purge the files whose names start with this text
     #[arg(long, value_name = "TEXT", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) prefix: Option<String>,
-    /// Of files whose names look so, in upper or lower case: "*" stands for any characters, "?" for one
+    /// Purge the files whose names match this pattern, ignoring case. "*" matches any characters, and "?" matches one
     #[arg(long, value_name = "PATTERN", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) pattern: Option<String>,
 }
 
-/// What else a purge can be of.
+/// Purge arguments that conflict with the file filters.
 const IDS: [&str; 3] = ["ids", "from_file", "all"];
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct UploadArgs {
-    /// Files, and folders with all that is in them; "-" is standard input
+    /// Files and folders to upload, or "-" for standard input. Folders are uploaded recursively
     #[arg(value_name = "PATH", required = true)]
     pub(crate) paths: Vec<PathBuf>,
-    /// Where they go: the id or the name of a vault
+    /// Name or ID of the destination vault
     #[arg(long, value_name = "VAULT")]
     pub(crate) vault: String,
-    /// Send nothing unless the vault is encrypted, whatever control plane answers
+    /// Refuse to upload unless the vault is encrypted
     #[arg(long)]
     pub(crate) encrypt: bool,
-    /// A folder to put them into, such as 2026/summer
+    /// Destination folder in the vault, such as 2026/summer [default: the vault's root]
     #[arg(long, value_name = "FOLDER", default_value = "", hide_default_value = true)]
     pub(crate) prefix: String,
-    /// What to call it: of one file, or of standard input
+    /// File name in the vault, when you upload a single file or standard input
     #[arg(long, value_name = "NAME")]
     pub(crate) name: Option<String>,
     /// Skip files and folders that match this gitignore pattern; can be repeated
+    ///
+    /// Patterns are relative to each source folder. You can list more patterns in a .wcdnignore file.
     #[arg(long, value_name = "PATTERN")]
     pub(crate) exclude: Vec<String>,
-    /// After all uploads succeed, move files that are absent locally and not excluded to the trash; implies --wait
+    /// After all uploads succeed, trash the vault's files that no longer exist locally; implies --wait
+    ///
+    /// Excluded files are kept. Only the destination folder is affected: for the source dist/, that is --prefix or the
+    /// whole vault; for the source dist, it is dist/.
     #[arg(long)]
     pub(crate) delete: bool,
-    /// List the uploads, exclusions and deletions, and change nothing
+    /// List the uploads, exclusions and deletions, without changing anything
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Upload sensitive files, such as .env, without asking on a terminal
+    /// Upload sensitive files, such as .env, without a confirmation prompt
     #[arg(long, short)]
     pub(crate) yes: bool,
-    /// A tag for each; can be given several times
+    /// Tag to add to every uploaded file; can be repeated
     #[arg(long = "tag", value_name = "TAG")]
     pub(crate) tags: Vec<String>,
-    /// For how many epochs they are stored; as the vault has it if it is left out
+    /// Storage period in Walrus epochs (two weeks each on mainnet) [default: the vault's setting]
     #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
     pub(crate) epochs: u32,
-    /// How many are sent at once
+    /// Number of files to upload in parallel
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) jobs: u16,
-    /// Wait until Walrus has each, and every region has fetched it
+    /// Wait until every file is stored on Walrus and cached in every region
     #[arg(long)]
     pub(crate) wait: bool,
-    /// How long to wait
-    #[arg(long, value_name = "SPAN", default_value_t = Span::secs(300))]
+    /// Maximum time to wait for the files to be stored and served
+    #[arg(long, value_name = "DURATION", default_value_t = Span::secs(300))]
     pub(crate) timeout: Span,
 }

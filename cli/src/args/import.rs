@@ -1,8 +1,10 @@
-//! What can be said of files that come over from elsewhere.
+//! Arguments of `wcdn import`.
 
 use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Subcommand};
+
+use super::help::{self, examples};
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct MoveInArgs {
@@ -12,15 +14,25 @@ pub(crate) struct MoveInArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MoveInCommand {
-    /// Bring all that an account at Tusky has: vaults, folders, files and their versions
-    #[command(after_long_help = TUSKY)]
+    /// Import the vaults, folders, files and versions of a Tusky account
+    ///
+    /// Files that are already on Walrus are linked without transferring data. Files that exist only in Tusky are
+    /// copied. No file is imported twice, so you can rerun the command to watch a running import or to resume an
+    /// interrupted one.
+    #[command(after_long_help = examples(&[
+        "wcdn import tusky old-account --dry-run",
+        "wcdn import tusky old-account --vault-prefix tusky-",
+    ]) + help::IMPORT_TUSKY)]
     Tusky(AccountArgs),
-    /// Add files that Walrus has already, by a list of names and ids
-    #[command(after_long_help = LIST)]
+    /// Add files that are already on Walrus to a vault, from a list of names and IDs
+    ///
+    /// If a name already exists in the vault, the file gets a new version. To add local files, use `wcdn upload`.
+    #[command(after_long_help = examples(&["wcdn import list files.csv --vault photos --dry-run"]) + help::IMPORT_LIST)]
     List(ListedArgs),
-    /// End an import before its end; what came stays
+    /// Cancel a running import. Files that were already imported are kept
+    #[command(after_long_help = examples(&["wcdn import stop \"$IMPORT_ID\""]))]
     Stop {
-        /// The id of the import, such as imp_…
+        /// Import ID (imp_…)
         import: String,
     },
 }
@@ -28,53 +40,32 @@ pub(crate) enum MoveInCommand {
 /// An account, and how its vaults are called here.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct AccountArgs {
-    /// The publisher that the configuration of the control plane has for it
+    /// Name of the publisher that represents the Tusky account in the control plane's configuration
     #[arg(value_name = "PUBLISHER")]
     pub(crate) publisher: String,
-    /// Only tell what would come
+    /// Show what would be imported, without importing it
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// What names of vaults are to begin with here, such as "tusky "
+    /// Prefix to add to the names of the imported vaults
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     pub(crate) vault_prefix: String,
 }
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ListedArgs {
-    /// The list; "-" is standard input
+    /// File that contains the list, or "-" for standard input
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// Where they go: the id or the name of a vault
+    /// Name or ID of the destination vault
     #[arg(long, value_name = "VAULT")]
     pub(crate) vault: String,
-    /// A tag for each; can be given several times
+    /// Tag to add to every imported file; can be repeated
     #[arg(long = "tag", value_name = "TAG")]
     pub(crate) tags: Vec<String>,
-    /// Only tell what would be done
+    /// Show what would be imported, without importing it
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Leave damaged lines out; without it one of them is enough that nothing is sent
+    /// Skip invalid lines. By default, a single invalid line cancels the whole import
     #[arg(long)]
     pub(crate) lenient: bool,
 }
-
-const TUSKY: &str = "\
-JSON: {import: {id, publisher, vaultPrefix, dryRun, state, problem, linked, copied, known, failed, left: {files,
-bytes}, begunAt, endedAt}, failures: [{id, vault, name, problem}]}.
-
-What Walrus has is linked: none of its bytes is moved. What only the account has is copied. What came before comes no
-second time, so the same command follows an import that goes on, and goes on with one that broke off.
-
-  wcdn import tusky old --dry-run
-  wcdn import tusky old --vault-prefix 'tusky '";
-
-const LIST: &str = "\
-JSON: {files: [{name, id, size}], failures: [{name, problem}], dryRun, renewalCostFrost}. renewalCostFrost is the estimated
-cost of the storage that a vault with --renew buys after the import; it is omitted if no purchase is due.
-
-The list is a table with commas, semicolons, tabs or | between cells. Columns are found by their titles (name, path or file;
-quiltPatchId, blobId, id or url; type), or else by their content. Title rows above the header are skipped. A line that starts
-with # is a comment, unless a cell holds an ID or a column title. An ID may be a URL that contains one. A file without a name
-is named by its ID. `wcdn export --list` writes such a list.
-
-A name that is there gets another version. A folder of this machine is brought by `wcdn upload`.";

@@ -1,9 +1,12 @@
-//! What can be said of API keys and hooks.
+//! Arguments of `wcdn keys` and `wcdn hooks`.
 
 use clap::{Args as ClapArgs, Subcommand};
 use wcdn_proto::{ByteSize, Scope, Span};
 
-use super::WaitArgs;
+use super::{
+    WaitArgs,
+    help::{self, examples},
+};
 use crate::text::{self, Moment};
 
 #[derive(Debug, ClapArgs)]
@@ -11,101 +14,121 @@ use crate::text::{self, Moment};
 pub(crate) struct KeysArgs {
     #[command(subcommand)]
     pub(crate) command: Option<KeysCommand>,
-    /// Also those that are revoked or have expired
-    #[arg(long)]
+    /// Include revoked and expired keys
+    #[arg(long = "all", alias = "ended")]
     pub(crate) ended: bool,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeysCommand {
-    /// Make a key, and print it: it is shown this once
+    /// Create an API key, and print its secret, which is shown only once
+    ///
+    /// At least one --scope is required. A key that is restricted with --vault or --owner can access only those vaults
+    /// and the vaults of those tenants.
+    #[command(after_long_help = examples(&[
+        "wcdn keys create ci --scope files:write --vault site --expires 90d",
+        "wcdn keys create ann --scope files:write --member-only",
+    ]) + help::SCOPES)]
     Create {
-        /// Unique among all keys there ever were: changes and the audit log name it
+        /// Key name, shown in changes and the audit log. A name can never be reused, even after its key is revoked
         name: String,
         #[command(flatten)]
         settings: SettingsArgs,
     },
-    /// Show one
+    /// Show an API key's settings and usage
+    #[command(after_long_help = examples(&["wcdn keys show ci"]))]
     Show {
-        /// Its id or its name
+        /// API key name or ID
         key: String,
     },
-    /// Change what a key may do: what is not given stays
+    /// Update an API key's permissions and limits. Settings that you omit are unchanged
+    ///
+    /// --scope, --vault, --owner and --network each replace the key's current list.
+    #[command(name = "update", alias = "set")]
+    #[command(after_long_help = examples(&[
+        "wcdn keys update ci --scope files:write --scope cache:purge --rate-limit 5000",
+    ]) + help::SCOPES)]
     Set {
-        /// Its id or its name
+        /// API key name or ID
         key: String,
         #[command(flatten)]
         settings: SettingsArgs,
     },
-    /// Give a key another text, and print it: it is shown this once
+    /// Replace an API key's secret, and print the new one, which is shown only once
+    #[command(after_long_help = examples(&["wcdn keys rotate ci --grace 1h"]))]
     Rotate {
-        /// Its id or its name
+        /// API key name or ID
         key: String,
-        /// How long the text before is good yet, such as 24h; 0s ends it at once, as in an emergency
-        #[arg(long, value_name = "SPAN")]
+        /// How long the old secret stays valid. Use 0s to invalidate a leaked secret immediately [default: the control
+        /// plane's keys.grace, normally 1d]
+        #[arg(long, value_name = "DURATION")]
         grace: Option<Span>,
-        /// When that time begins, such as 2026-12-31T00:00:00Z; now if it is left out
+        /// Start of the grace period, such as 2026-12-31T00:00:00Z [default: now]
         #[arg(long, value_name = "TIME", value_parser = text::parse_moment)]
         at: Option<Moment>,
     },
-    /// End a key, everywhere and for good
+    /// Permanently revoke an API key on all control planes and edges
+    #[command(after_long_help = examples(&["wcdn keys revoke ci --reason 'leaked in a build log' --wait"]))]
     Revoke {
-        /// Its id or its name
+        /// API key name or ID
         key: String,
-        /// Why, for people who read the audit log
+        /// Reason to record in the audit log
         #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
         reason: String,
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Show the key that this program uses
+    /// Show the API key that you are currently using
+    #[command(after_long_help = examples(&["wcdn keys me"]))]
     Me,
 }
 
-/// What a key may do.
+/// Permissions and limits of an API key.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct SettingsArgs {
-    /// What it may do, such as cache:purge; can be given several times; "*" is everything
+    /// Permission to grant, such as cache:purge, or "*" for all; can be repeated
     #[arg(long = "scope", value_name = "SCOPE", value_parser = scope)]
     pub(crate) scopes: Vec<String>,
-    /// A vault that it is restricted to, by its id or its name; can be given several times
+    /// Restrict the key to this vault (name or ID); can be repeated
     #[arg(long = "vault", value_name = "VAULT")]
     pub(crate) vaults: Vec<String>,
-    /// An owner whose vaults it is restricted to; can be given several times
+    /// Restrict the key to this tenant's vaults; can be repeated
     #[arg(long = "owner", value_name = "OWNER")]
     pub(crate) owners: Vec<String>,
-    /// Whether it touches the vaults that are shared with it, those named here, and nothing else
+    /// Restrict the key to the vaults that it is a member of, plus any allowed by --vault or --owner
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) member_only: Option<bool>,
-    /// A network that it is good from, such as 10.0.0.0/8; can be given several times
-    #[arg(long = "network", value_name = "NETWORK")]
+    /// Accept the key only from this network, such as 10.0.0.0/8; can be repeated
+    #[arg(long = "network", value_name = "CIDR")]
     pub(crate) networks: Vec<String>,
-    /// Restricted to no vault any more
+    /// Remove the --vault restriction
     #[arg(long, conflicts_with = "vaults")]
     pub(crate) any_vault: bool,
-    /// Restricted to the vaults of no owner any more
+    /// Remove the --owner restriction
     #[arg(long, conflicts_with = "owners")]
     pub(crate) any_owner: bool,
-    /// Good from every network again
+    /// Remove the --network restriction
     #[arg(long, conflicts_with = "networks")]
     pub(crate) any_network: bool,
-    /// Requests a minute; 0 for what every key may
-    #[arg(long, value_name = "N")]
+    /// Maximum requests per minute. 0, the default, uses the control plane's limits.key_per_minute
+    #[arg(long = "rate-limit", alias = "per-minute", value_name = "N")]
     pub(crate) per_minute: Option<u32>,
-    /// When it ends: after a span such as 90d, at a time such as 2026-12-31T00:00:00Z, or never
-    #[arg(long, value_name = "WHEN", value_parser = text::parse_end)]
+    /// When the key expires: a duration such as 90d, a timestamp such as 2026-12-31T00:00:00Z, or "never" [default for
+    /// a new key: never]
+    #[arg(long, value_name = "TIME", value_parser = text::parse_end)]
     pub(crate) expires: Option<Moment>,
-    /// The largest file that it may upload, such as 1GiB; 0 for what the control plane is configured to
+    /// Largest file that the key can upload, such as 1GiB. 0, the default, uses the control plane's uploads.max_file
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_file: Option<ByteSize>,
-    /// What all versions that it uploads may have together, such as 50GiB; 0 for no limit
+    /// Quota for the total size of all versions that the key uploads, such as 50GiB. 0, the default, means no limit
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<ByteSize>,
-    /// After how many days it is to be rotated, such as 90d; 0d for never. Webhooks are told before
-    #[arg(long, value_name = "SPAN", value_parser = days)]
+    /// Rotation interval in whole days, such as 90d. Webhooks receive reminders, but the key is not rotated
+    /// automatically. 0d, the default, disables reminders
+    #[arg(long, value_name = "DURATION", value_parser = days)]
     pub(crate) rotate_every: Option<u32>,
-    /// Whether it ends then, if it is not, in the place of --expires; each rotation moves that
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", conflicts_with = "expires")]
+    /// Make the key expire if it is not rotated within --rotate-every. Each rotation extends the expiry
+    #[arg(long = "expire-if-not-rotated", alias = "ends-if-not-rotated", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", conflicts_with = "expires")]
     pub(crate) ends_if_not_rotated: Option<bool>,
 }
 
@@ -115,7 +138,7 @@ fn days(text: &str) -> Result<u32, String> {
     let span: Span = text.parse().map_err(|error| format!("{error}"))?;
     let seconds = span.duration().as_secs();
     let days = u32::try_from(seconds / DAY).ok().filter(|_| seconds.is_multiple_of(DAY));
-    days.ok_or_else(|| "write whole days, such as 90d".to_owned())
+    days.ok_or_else(|| "expected a whole number of days, such as 90d".to_owned())
 }
 
 fn scope(text: &str) -> Result<String, wcdn_proto::InvalidScope> {
@@ -133,20 +156,22 @@ pub(crate) struct HooksArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum HooksCommand {
-    /// Make a hook, and print its path and its secret: they are shown this once
+    /// Create a purge hook, and print its path and signing secret, which are shown only once
+    #[command(after_long_help = examples(&["wcdn hooks create cms"]) + help::HOOK_REQUESTS)]
     Create {
-        /// Unique
+        /// Unique name for the hook
         name: String,
-        /// It may purge everything
+        /// Allow the hook to purge the entire cache
         #[arg(long)]
         all: bool,
-        /// It may purge what is pinned
+        /// Allow the hook to purge pinned content
         #[arg(long)]
         force: bool,
     },
-    /// End a hook
+    /// Delete a purge hook
+    #[command(after_long_help = examples(&["wcdn hooks delete cms"]))]
     Delete {
-        /// Its id or its name
+        /// Hook name or ID
         id: String,
     },
 }

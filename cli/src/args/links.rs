@@ -1,34 +1,36 @@
-//! What can be said of links.
+//! Arguments of `wcdn link` and `wcdn links`.
 
 use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
 use wcdn_proto::{Region, Span};
 
-use super::WaitArgs;
+use super::{WaitArgs, help::examples};
 use crate::text::{self, Moment};
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct LinkArgs {
-    /// VAULT/NAME of a file, VAULT/FOLDER/ for all that is in a folder, or VAULT/ for the whole vault
+    /// File to share (VAULT/NAME), or a folder (VAULT/FOLDER/), or a whole vault (VAULT/)
     #[arg(value_name = "VAULT/NAME", value_parser = linked)]
     pub(crate) to: Linked,
-    /// How long it is good, such as 30m or 7d [default: 1h]
-    #[arg(long = "for", value_name = "SPAN")]
+    /// How long the URL stays valid, such as 30m or 7d [default: 1h]
+    ///
+    /// The maximum is ten years, or one day if your API key cannot revoke the vault's signed URLs.
+    #[arg(long = "expires", alias = "for", value_name = "DURATION")]
     pub(crate) span: Option<Span>,
-    /// When it ends, instead, such as 2026-12-31T14:00:00Z
+    /// Exact expiry time, such as 2026-12-31T14:00:00Z, as an alternative to --expires
     #[arg(long, value_name = "TIME", value_parser = text::parse_moment, conflicts_with = "span")]
     pub(crate) until: Option<Moment>,
-    /// Print its URL in this region, and nothing else
+    /// Print only the URL for this region
     #[arg(long, value_name = "REGION")]
     pub(crate) region: Option<Region>,
-    /// The network that it is good from, such as 203.0.113.0/24; everywhere if it is left out
-    #[arg(long, value_name = "NETWORK", value_parser = NonEmptyStringValueParser::new())]
+    /// Accept the URL only from this network, such as 203.0.113.0/24 [default: any network]
+    #[arg(long, value_name = "CIDR", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) network: Option<String>,
-    /// Whoever has it is told of the file, by HEAD, and gets none of its bytes
+    /// Allow only HEAD requests, which return the file's headers but not its content
     #[arg(long)]
     pub(crate) head_only: bool,
 }
 
-/// What a link is to lead to.
+/// Target of a signed URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Linked {
     pub(crate) vault: String,
@@ -48,7 +50,7 @@ fn linked(text: &str) -> Result<Linked, String> {
         Some((vault, path)) if !vault.is_empty() => {
             Ok(Linked { vault: vault.to_owned(), path: path.to_owned() })
         }
-        _ => Err("write VAULT/NAME, VAULT/FOLDER/ or VAULT/".to_owned()),
+        _ => Err("expected VAULT/NAME, VAULT/FOLDER/ or VAULT/".to_owned()),
     }
 }
 
@@ -60,19 +62,23 @@ pub(crate) struct LinksArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LinksCommand {
-    /// Withdraw the links of a vault: those to come are signed under another key
+    /// Revoke all signed URLs of a vault by replacing its signing secret
+    #[command(after_long_help = examples(&["wcdn links rotate photos --grace 24h --wait"]))]
     Rotate {
-        /// The id or the name of the vault
+        /// Vault name or ID
         vault: String,
-        /// How long those are good yet that there are, such as 24h; they end at once if it is left out
-        #[arg(long, value_name = "SPAN", default_value_t = Span::secs(0), hide_default_value = true)]
+        /// How long existing signed URLs stay valid, such as 24h [default: they are revoked immediately]
+        #[arg(long, value_name = "DURATION", default_value_t = Span::secs(0), hide_default_value = true)]
         grace: Span,
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Print the secret by which programs sign links of a vault, and the number of its key
+    /// Print a vault's signing secret and key number, so that your application can sign URLs itself
+    ///
+    /// docs/guides/private-files.md explains how to sign a URL.
+    #[command(after_long_help = examples(&["wcdn links secret photos"]))]
     Secret {
-        /// The id or the name of the vault
+        /// Vault name or ID
         vault: String,
     },
 }

@@ -1,13 +1,14 @@
-//! What can be said of those whom vaults are shared with.
+//! Arguments of `wcdn members`.
 
 use clap::{Args as ClapArgs, Subcommand, ValueEnum};
 use wcdn_proto::pb::admin::v1::MemberRole;
 
+use super::help::examples;
 use crate::text::{self, Moment};
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct MembersArgs {
-    /// The id or the name of the vault
+    /// Vault name or ID
     pub(crate) vault: String,
     #[command(subcommand)]
     pub(crate) command: Option<MembersCommand>,
@@ -15,43 +16,55 @@ pub(crate) struct MembersArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MembersCommand {
-    /// Share the vault with a key, or change as what: of a member, what is not said stays
+    /// Share the vault with an API key, or update an existing member
+    ///
+    /// For an existing member, settings that you omit are unchanged.
+    #[command(after_long_help = examples(&["wcdn members photos add ann --role contributor --until 90d"]))]
     Add {
-        /// The id or the name of an API key; a key that is restricted to vaults names ids only
+        /// Name or ID of the API key to add. If your own key is restricted to certain vaults, you must use the ID
         key: String,
         #[command(flatten)]
         share: ShareArgs,
-        /// Its public key, as `wcdn identity` shows it there: an encrypted vault opens for it then, and for no other that the control
-        /// plane may name
-        #[arg(long, value_name = "AGE1…")]
+        /// The member's public key (age1…), from `wcdn identity` on their machine. An encrypted vault's keys are then
+        /// encrypted to exactly this public key, not to one that the control plane supplies
+        #[arg(long, value_name = "PUBLIC_KEY")]
         recipient: Option<String>,
     },
-    /// Share it no longer with a key: it counts at once
+    /// Remove a member, who loses access immediately
+    ///
+    /// Invitations that the member created or accepted are revoked. An encrypted vault also gets new encryption keys
+    /// for future uploads, and the command lists the members who can use them.
+    #[command(name = "remove", alias = "rm")]
+    #[command(after_long_help = examples(&["wcdn members photos remove ann"]))]
     Rm {
-        /// The id or the name of an API key
+        /// API key name or ID
         key: String,
-        /// Give an encrypted vault no new keys, though the member has those that there are
+        /// Do not rotate an encrypted vault's keys, even though the removed member still has them
         #[arg(long)]
         keep_keys: bool,
     },
-    /// Give up your own membership; requires only files:read
+    /// Give up your own membership; requires only the files:read scope
+    #[command(after_long_help = examples(&["wcdn members photos leave"]))]
     Leave,
-    /// Print a code that makes whoever accepts it a member, by `wcdn join`: it is shown this once
+    /// Create an invitation code for `wcdn join`. The code is shown only once
+    #[command(after_long_help = examples(&["wcdn members photos invite --role contributor --expires 2d"]))]
     Invite {
         #[command(flatten)]
         share: ShareArgs,
-        /// How long the code is good: a time, or a span from now, a month at most [default: 7d]
+        /// When the code expires: a timestamp or a duration, at most a month from now [default: 7d]
         #[arg(long, value_name = "TIME", value_parser = text::parse_end)]
         expires: Option<Moment>,
-        /// How many keys may accept it
+        /// Number of API keys that can accept the invitation
         #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
         uses: u32,
     },
-    /// List invitations that can be accepted
+    /// List the invitations that can still be accepted
+    #[command(after_long_help = examples(&["wcdn members photos invitations"]))]
     Invitations,
-    /// Take an invitation back
+    /// Revoke an invitation
+    #[command(after_long_help = examples(&["wcdn members photos uninvite \"$INVITATION_ID\""]))]
     Uninvite {
-        /// Its id, as `invitations` lists it
+        /// Invitation ID, from `wcdn members VAULT invitations`
         id: String,
     },
 }
@@ -59,22 +72,22 @@ pub(crate) enum MembersCommand {
 /// As what a vault is shared, and until when.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ShareArgs {
-    /// What it may do, as far as the scopes of the key go [default: viewer]
+    /// The member's role. The scopes of the member's API key still apply [default: viewer]
     #[arg(long, value_name = "ROLE")]
     pub(crate) role: Option<RoleWord>,
-    /// When that ends: a time, a span from now such as 90d, or never [default: never]
+    /// When the membership expires: a timestamp, a duration such as 90d, or "never" [default: never]
     #[arg(long, value_name = "TIME", value_parser = text::parse_end)]
     pub(crate) until: Option<Moment>,
 }
 
-/// What a member may do.
+/// Role of a vault member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum RoleWord {
-    /// See files, and get them
+    /// Can list and download files
     Viewer,
-    /// Upload, change and trash them, too
+    /// Can also upload, update and trash files
     Contributor,
-    /// Everything
+    /// Has full control, including sharing and deleting the vault
     Owner,
 }
 

@@ -1,11 +1,11 @@
-//! What can be said of origins.
+//! Arguments of `wcdn origins`.
 
 use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Subcommand};
 use wcdn_proto::OriginName;
 
-use super::WaitArgs;
+use super::{WaitArgs, help::examples};
 
 #[derive(Debug, ClapArgs)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -19,16 +19,16 @@ pub(crate) struct OriginsArgs {
 /// Which of them to list.
 #[derive(Debug, Clone, Default, ClapArgs)]
 pub(crate) struct ListArgs {
-    /// Only the healthy ones
+    /// List only healthy origins
     #[arg(long)]
     pub(crate) healthy: bool,
-    /// Only so many, those that do best first
+    /// List only the N best-performing origins, best first
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) best: Option<u32>,
-    /// Only publishers
+    /// List only publishers
     #[arg(long, conflicts_with = "aggregators")]
     pub(crate) publishers: bool,
-    /// Only aggregators
+    /// List only aggregators
     #[arg(long)]
     pub(crate) aggregators: bool,
 }
@@ -36,9 +36,9 @@ pub(crate) struct ListArgs {
 /// One of them, and what to do about it.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct OneArgs {
-    /// What it is called
+    /// Origin name
     pub(crate) name: OriginName,
-    /// It is a publisher, not an aggregator
+    /// Select the publisher with this name instead of the aggregator
     #[arg(long)]
     pub(crate) publisher: bool,
     #[command(flatten)]
@@ -47,96 +47,123 @@ pub(crate) struct OneArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum OriginsCommand {
-    /// Print them as `set` takes them
+    /// Print the origin configuration. With --json, the output can be edited and passed to `wcdn origins set`
+    #[command(after_long_help = examples(&["wcdn origins get --json > origins.json"]))]
     Get,
-    /// Replace all of them by what `wcdn origins get --json` printed and somebody edited
+    /// Replace all origins with an edited copy of the output of `wcdn origins get --json`
+    ///
+    /// If the origins were modified after the file was exported, the command fails and changes nothing. Commands that
+    /// update a single origin retry automatically in that case, and keep the other modifications.
+    #[command(after_long_help = examples(&["wcdn origins set origins.json --wait"]))]
     Set {
-        /// The file, or "-" for standard input
+        /// JSON file, or "-" for standard input
         file: PathBuf,
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Show how some do, with their last probes, regions and changes
+    /// Show an origin's recent health probes, traffic by region and state changes
+    ///
+    /// Traffic data comes from the edges, and covers about the last 15 minutes.
+    #[command(after_long_help = examples(&["wcdn origins show my-aggregator"]))]
     Show {
-        /// What they are called
+        /// Origin names
         #[arg(required = true)]
         names: Vec<OriginName>,
     },
-    /// Ask them now, and print each answer as it comes
+    /// Run a health probe now, and print each result as it arrives
+    #[command(after_long_help = examples(&["wcdn origins probe my-aggregator"]))]
     Probe {
-        /// What they are called; all if none is named
+        /// Origin names [default: all origins]
         names: Vec<OriginName>,
     },
-    /// Add one
+    /// Add an aggregator or a publisher
+    #[command(after_long_help = examples(&[
+        "wcdn origins add my-aggregator https://aggregator.example.com --weight 200 --wait",
+        "wcdn origins add my-publisher https://publisher.example.com --publisher",
+    ]))]
     Add {
-        /// What to call it
+        /// Name for the origin
         name: OriginName,
-        /// Where it is
+        /// Base URL of the origin
         url: String,
-        /// Believe its word alone for "no such blob", and check none of its bytes
+        /// Skip verification of this origin's content, and accept its "blob not found" responses without asking another
+        /// origin
         #[arg(long)]
         trusted: bool,
-        /// Its share of blobs among others that are as fast
-        #[arg(long, value_name = "1..1000", default_value_t = 100, value_parser = weight())]
+        /// Relative share of requests among origins of similar speed, from 1 to 1000
+        #[arg(long, value_name = "WEIGHT", default_value_t = 100, value_parser = weight())]
         weight: u32,
-        /// It is a publisher, not an aggregator
+        /// Add a publisher instead of an aggregator
         #[arg(long)]
         publisher: bool,
-        /// It is Tusky's; the configuration of the control plane must name it, too, with its key
+        /// Tusky API version, if the publisher is a Tusky service. The control plane's configuration must also list
+        /// this publisher and its API key
         #[arg(long, value_parser = ["tusky-v1", "tusky-v2"], requires = "publisher")]
         dialect: Option<String>,
-        /// Where Tusky's files are read, if that is another URL
+        /// URL for reading files from Tusky, if it differs from the publisher's URL
         #[arg(long, value_name = "URL", requires = "dialect")]
         cdn: Option<String>,
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Remove one
+    /// Remove an origin
+    #[command(after_long_help = examples(&["wcdn origins remove my-aggregator --wait"]))]
     Remove {
         #[command(flatten)]
         one: OneArgs,
     },
-    /// Have one asked only where no other serves, until it is returned by hand
+    /// Stop using an origin, except as a last resort, until you run `wcdn origins restore`
+    #[command(after_long_help = examples(&["wcdn origins eject my-aggregator --reason maintenance"]))]
     Eject {
         #[command(flatten)]
         one: OneArgs,
-        /// Why, for people who look at the list; who says it again keeps the reason [default: by hand]
+        /// Reason, shown by `wcdn origins`. If you eject an origin again without this flag, its reason is kept
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,
     },
-    /// Have one asked as any other again
+    /// Return an ejected origin to service
+    #[command(name = "restore", alias = "return")]
+    #[command(after_long_help = examples(&["wcdn origins restore my-aggregator"]))]
     Return {
         #[command(flatten)]
         one: OneArgs,
     },
-    /// Set the share of blobs that one gets among others that are as fast; 100 is usual
+    /// Set an origin's relative share of requests among origins of similar speed
+    #[command(after_long_help = examples(&["wcdn origins weight my-aggregator 200"]))]
     Weight {
-        /// What it is called
+        /// Origin name
         name: OriginName,
-        /// Its weight
-        #[arg(value_name = "1..1000", value_parser = weight())]
+        /// New weight, from 1 to 1000. Origins start at 100
+        #[arg(value_name = "WEIGHT", value_parser = weight())]
         weight: u32,
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Believe the word of one alone for "no such blob", and check none of its bytes
+    /// Mark an origin as trusted, so that edges skip verification of its content
+    ///
+    /// Edges also accept a trusted origin's "blob not found" responses without asking another origin.
+    #[command(after_long_help = examples(&[
+        "wcdn origins trust my-aggregator",
+        "wcdn origins trust my-aggregator --off",
+    ]))]
     Trust {
         #[command(flatten)]
         one: OneArgs,
-        /// No longer
+        /// Stop trusting the origin
         #[arg(long)]
         off: bool,
     },
-    /// Bring them up to date with a list of public operators
+    /// Update the origins from a list of public Walrus operators
+    #[command(after_long_help = examples(&["wcdn origins refresh operators.json --dry-run"]))]
     Refresh {
-        /// operators.json of the Walrus documentation: a file, "-" for standard input, or a URL that the
-        /// control plane asks
+        /// The operators.json file from the Walrus documentation: a path, "-" for standard input, or a URL for the
+        /// control plane to fetch
         #[arg(value_name = "FILE|URL")]
         from: String,
-        /// Only tell what would change
+        /// Show what would change, without changing it
         #[arg(long)]
         dry_run: bool,
-        /// Also if more than half of the aggregators would leave
+        /// Apply the update even if it removes more than half of the aggregators
         #[arg(long)]
         force: bool,
         #[command(flatten)]

@@ -1,4 +1,4 @@
-//! What can be said of pins, and of preloads.
+//! Arguments of `wcdn pin`, `unpin`, `pins` and `preload`.
 
 use clap::{Args as ClapArgs, ValueEnum};
 use wcdn_proto::{Region, Span};
@@ -10,16 +10,16 @@ use crate::text::parse_words;
 pub(crate) struct PinArgs {
     #[command(flatten)]
     pub(crate) ids: IdArgs,
-    /// What for, for people who look at the list
+    /// Note about the pin's purpose, shown by `wcdn pins`
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = parse_words)]
     pub(crate) note: String,
     #[command(flatten)]
     pub(crate) token: TokenArgs,
-    /// Wait until every node that should hold them does, or says why not
+    /// Wait until every assigned edge has cached the blobs or reported an error
     #[arg(long)]
     pub(crate) wait: bool,
-    /// How long to wait
-    #[arg(long, value_name = "SPAN", default_value_t = Span::secs(300))]
+    /// Maximum time to wait with --wait
+    #[arg(long, value_name = "DURATION", default_value_t = Span::secs(300))]
     pub(crate) timeout: Span,
 }
 
@@ -35,7 +35,7 @@ pub(crate) struct UnpinArgs {
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct PinsArgs {
-    /// Only those in this state
+    /// List only pins in this state
     #[arg(long)]
     pub(crate) state: Option<PinWord>,
 }
@@ -44,31 +44,31 @@ pub(crate) struct PinsArgs {
 pub(crate) struct PreloadArgs {
     #[command(flatten)]
     pub(crate) ids: IdArgs,
-    /// Only in this region; may be given again. All without it
+    /// Preload only in this region; can be repeated [default: all regions]
     #[arg(long = "region", value_name = "REGION")]
     pub(crate) regions: Vec<Region>,
-    /// Look at a preload that was begun before, instead of beginning one
+    /// Show the status of an earlier preload instead of starting a new one
     #[arg(long, value_name = "JOB", conflicts_with_all = ["ids", "from_file", "regions"])]
     pub(crate) job: Option<String>,
-    /// Wait until every blob is there or has failed
+    /// Wait until every blob is cached or has failed
     #[arg(long)]
     pub(crate) wait: bool,
-    /// How long to wait
-    #[arg(long, value_name = "SPAN", default_value_t = Span::secs(300))]
+    /// Maximum time to wait with --wait
+    #[arg(long, value_name = "DURATION", default_value_t = Span::secs(300))]
     pub(crate) timeout: Span,
 }
 
 /// How far a pin is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum PinWord {
-    /// No node has told of it yet
+    /// No edge has reported on the pin yet
     Requested,
-    /// Nodes are fetching it
+    /// Edges are fetching the blob
     Filling,
-    /// Every node that should hold it does
+    /// Every assigned edge has cached the blob
     Held,
-    /// It was held and is less so now, or some node cannot get it
+    /// An edge has lost the blob or cannot fetch it
     Degraded,
-    /// Some node has no memory left for it
+    /// An edge has run out of memory for pins
     OverBudget,
 }

@@ -1,4 +1,4 @@
-//! What can be asked of what viewers took.
+//! Arguments of `wcdn stats`.
 
 use clap::{Args as ClapArgs, ValueEnum, builder::NonEmptyStringValueParser};
 
@@ -8,70 +8,78 @@ const DAY_MS: u64 = 86_400_000;
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct StatsArgs {
-    /// Show what edges do just now, each second, until it is stopped
+    /// Show live traffic, updated every second, until interrupted
     #[arg(long, conflicts_with_all = ["from", "until", "day", "top", "usage", "csv", "vault", "content", "key"])]
     pub(crate) live: bool,
-    /// From then on: a time, or a span back from now, such as 24h [default: a day before the end]
-    #[arg(long, value_name = "WHEN", value_parser = text::parse_past)]
+    /// Start of the time range: a timestamp, or a duration before now, such as 24h [default: one day before --until]
+    #[arg(long, value_name = "TIME", value_parser = text::parse_past)]
     pub(crate) from: Option<Moment>,
-    /// Before then [default: now]
-    #[arg(long, value_name = "WHEN", value_parser = text::parse_past)]
+    /// End of the time range: a timestamp, or a duration before now [default: now]
+    #[arg(long, value_name = "TIME", value_parser = text::parse_past)]
     pub(crate) until: Option<Moment>,
-    /// A whole day instead, and what was asked for most: yesterday, today, or such as 2026-12-21
+    /// Show one UTC day and its most requested content: "today", "yesterday", or a date such as 2026-12-21
     #[arg(long, value_name = "DAY", value_parser = day, conflicts_with_all = ["from", "until", "usage"])]
     pub(crate) day: Option<u64>,
     #[command(flatten)]
     pub(crate) of: StatsOfArgs,
-    /// What was asked for most, instead of all together
+    /// Show a ranking by number of requests instead of totals
     #[arg(long, value_name = "KIND", value_enum, conflicts_with = "usage")]
     pub(crate) top: Option<TopWord>,
-    /// The first by bytes, instead of requests
+    /// Rank --top by bytes served instead of by requests
     #[arg(long, requires = "top")]
     pub(crate) by_bytes: bool,
-    /// How many of them
+    /// Number of rows in the --top ranking
     #[arg(long, value_name = "N", default_value_t = 20)]
     pub(crate) limit: u32,
-    /// What each vault took in a month, such as 2026-12; the present one if none is named
+    /// Show each vault's usage for a month, such as 2026-12. Without a value, shows the current month
     #[arg(long, value_name = "MONTH", num_args = 0..=1, default_missing_value = "",
         conflicts_with_all = ["from", "until", "region", "node", "vault", "content", "key"])]
     pub(crate) usage: Option<String>,
-    /// Print a table with commas between
+    /// Print CSV
     #[arg(long)]
     pub(crate) csv: bool,
 }
 
-/// Of what: one of them at most. What is empty would stand for all, and is no filter.
+/// Traffic filters, of which at most one may be set. Empty values are rejected.
 #[derive(Debug, Clone, ClapArgs)]
 pub(crate) struct StatsOfArgs {
-    /// In this region
+    /// Count only traffic in this region
     #[arg(long, value_name = "REGION", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) region: Option<String>,
-    /// By this node
+    /// Count only traffic served by this edge
     #[arg(long, value_name = "NODE", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) node: Option<String>,
-    /// Of this vault, by its id or its name
+    /// Count only traffic for this vault (name or ID)
     #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) vault: Option<String>,
-    /// Of this blob or file of a quilt
+    /// Count only traffic for this blob ID or quilt patch ID
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) content: Option<String>,
-    /// By viewers with this API key, by its id or its name
+    /// Count only viewer requests that used this API key (name or ID)
     #[arg(long, value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) key: Option<String>,
 }
 
-/// Things of which there are first ones; a name is that of a file which was asked for by it. Referrers, countries and statuses are known
-/// of a sample of requests.
+/// Dimension that `--top` ranks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum TopWord {
+    /// Blob IDs and quilt patch IDs
     Content,
+    /// File names, for requests by named URL
     Name,
+    /// Vaults
     Vault,
+    /// API keys used by viewers
     Key,
+    /// Referring sites (sampled)
     Referrer,
+    /// Viewer countries (sampled)
     Country,
+    /// HTTP status codes (sampled)
     Status,
+    /// Regions
     Region,
+    /// Edges
     Node,
 }
 
@@ -84,7 +92,7 @@ fn day(text: &str) -> Result<u64, String> {
         "yesterday" => Ok(begin(now_ms.saturating_sub(DAY_MS))),
         _ => match text::parse_moment(text) {
             Ok(moment) => Ok(begin(moment.unix_ms())),
-            Err(error) => Err(format!("{error}; or yesterday, or today")),
+            Err(error) => Err(format!("{error}; \"today\" and \"yesterday\" are also accepted")),
         },
     }
 }

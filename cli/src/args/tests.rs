@@ -1,8 +1,12 @@
+use std::ffi::OsString;
+
 use clap::CommandFactory as _;
 use proptest::prelude::*;
 use wcdn_proto::BlobId;
 
 use super::*;
+
+mod help_text;
 
 proptest! {
     #[test]

@@ -1,11 +1,11 @@
-//! What can be said of vaults.
+//! Arguments of `wcdn vaults`.
 
 use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
 use wcdn_proto::{ByteSize, Span, pb::admin::v1::VaultAccess};
 
-use super::WaitArgs;
+use super::{WaitArgs, help::examples};
 
 #[derive(Debug, ClapArgs)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -16,59 +16,72 @@ pub(crate) struct VaultsArgs {
     pub(crate) list: VaultsListArgs,
 }
 
-/// Which of them to list: all that is given must hold. What is empty would stand for all, and is no filter.
+/// List filters. Empty values are rejected, because they would match everything.
 #[derive(Debug, Default, ClapArgs)]
 pub(crate) struct VaultsListArgs {
-    /// Only those that have this in their names, in upper or lower case
+    /// List only vaults whose names contain this text, ignoring case
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) search: Option<String>,
-    /// Only those of this owner
+    /// List only this tenant's vaults
     #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) owner: Option<String>,
-    /// Only those with this tag
+    /// List only vaults with this tag
     #[arg(long, value_name = "TAG", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) tag: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum VaultsCommand {
-    /// List them, as without a word
+    /// List vaults that match all of the filters
+    #[command(after_long_help = examples(&["wcdn vaults list --owner shop"]))]
     List {
         #[command(flatten)]
         list: VaultsListArgs,
     },
-    /// Make a vault
+    /// Create a vault
+    #[command(after_long_help = examples(&[
+        "wcdn vaults create photos --owner shop --epochs 10 --renew",
+        "wcdn vaults create site --site --batch",
+        "wcdn vaults create backups --encrypted --recovery-file recovery-code.txt",
+    ]))]
     Create {
-        /// Unique
+        /// Unique name for the vault
         name: String,
-        /// Whose it is: a name that keys can be restricted to; that of the key if it is left out
+        /// Tenant that owns the vault. API keys can be restricted to one tenant's vaults [default: the tenant of your
+        /// API key]
         #[arg(long, value_name = "OWNER", default_value = "", hide_default_value = true)]
         owner: String,
-        /// Encrypt files before they leave this machine, for members alone to open; it stays so
+        /// Encrypt files locally before upload, so that only members can read them. This setting cannot be changed
+        /// later
         #[arg(long)]
         encrypted: bool,
-        /// A new file for the recovery code, which is shown on the terminal else
+        /// Write the recovery code to this new file instead of showing it on the terminal. Required in scripts
         #[arg(long, value_name = "FILE", requires = "encrypted")]
         recovery_file: Option<PathBuf>,
         #[command(flatten)]
         change: VaultChangeArgs,
     },
-    /// Show one
+    /// Show a vault's settings and size
+    #[command(after_long_help = examples(&["wcdn vaults show photos"]))]
     Show {
-        /// Its id or its name
+        /// Vault name or ID
         vault: String,
     },
-    /// Change one: what is not given stays
+    /// Update a vault. Settings that you omit are unchanged
+    #[command(after_long_help = examples(&[
+        "wcdn vaults update photos --access key --max-age 5m --wait",
+        "wcdn vaults update photos --renew=false",
+    ]))]
     Update {
-        /// Its id or its name
+        /// Vault name or ID
         vault: String,
-        /// Another name
+        /// New name for the vault
         #[arg(long, value_name = "NAME")]
         name: Option<String>,
-        /// Give it to another owner; needs a key that is restricted to nothing
+        /// Transfer the vault to this tenant; requires an unrestricted API key
         #[arg(long, value_name = "OWNER")]
         owner: Option<String>,
-        /// Without any tag
+        /// Remove all of the vault's tags
         #[arg(long, conflicts_with = "tags")]
         no_tags: bool,
         #[command(flatten)]
@@ -76,96 +89,114 @@ pub(crate) enum VaultsCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Give an encrypted one new keys, for files to come, and seal them to its members
+    /// Generate new encryption keys for an encrypted vault, and share them with its members
+    ///
+    /// Future uploads use the new keys. Existing files are not re-encrypted.
+    #[command(after_long_help = examples(&["wcdn vaults rotate backups"]))]
     Rotate {
-        /// Its id or its name
+        /// Vault name or ID
         vault: String,
-        /// A new file for the recovery code, if it has none yet
+        /// If the vault has no recovery code yet, write one to this new file
         #[arg(long, value_name = "FILE")]
         recovery_file: Option<PathBuf>,
     },
-    /// Open an encrypted one again by its recovery code, from the terminal or standard input
+    /// Regain access to an encrypted vault with its recovery code
+    ///
+    /// The code is read from a prompt or from standard input.
+    #[command(after_long_help = examples(&["wcdn vaults recover backups < recovery-code.txt"]))]
     Recover {
-        /// Its id or its name
+        /// Vault name or ID
         vault: String,
     },
-    /// Delete every file in one, for good
+    /// Permanently delete every file in a vault
+    #[command(after_long_help = examples(&["wcdn vaults empty photos --wait"]))]
     Empty {
-        /// Its id or its name
+        /// Vault name or ID
         vault: String,
-        /// Do not ask on a terminal whether it is meant; scripts are never asked
+        /// Skip the confirmation prompt, which appears only on a terminal
         #[arg(long, short)]
         yes: bool,
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Delete one
+    /// Delete a vault
+    #[command(name = "delete", alias = "rm")]
+    #[command(after_long_help = examples(&["wcdn vaults delete photos --files"]))]
     Rm {
-        /// Its id or its name
+        /// Vault name or ID
         vault: String,
-        /// With the files in it, for good; without it a vault with files stays
+        /// Also permanently delete the vault's files. Without this flag, only an empty vault can be deleted
         #[arg(long)]
         files: bool,
-        /// Do not ask on a terminal whether it is meant; scripts are never asked
+        /// Skip the confirmation prompt, which appears only on a terminal
         #[arg(long, short)]
         yes: bool,
         #[command(flatten)]
         wait: WaitArgs,
     },
     /// List the former names of renamed and deleted vaults; requires an operator key
+    ///
+    /// A former name stays reserved for the vault's tenant until an operator releases it.
+    #[command(after_long_help = examples(&["wcdn vaults reserved --owner shop"]))]
     Reserved {
-        /// Only names that are reserved for this owner
+        /// List only names that are reserved for this tenant
         #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
         owner: Option<String>,
     },
-    /// Make reserved names available to every owner; requires an operator key
+    /// Make reserved vault names available to every tenant; requires an operator key
+    #[command(after_long_help = examples(&["wcdn vaults release old-photos"]))]
     Release {
-        /// Names from `wcdn vaults reserved`
+        /// Vault names, from `wcdn vaults reserved`
         #[arg(required = true, value_name = "NAME")]
         names: Vec<String>,
     },
 }
 
-/// What is true of all files in a vault.
+/// Settings shared by `vaults create` and `vaults update`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct VaultChangeArgs {
-    /// A tag; can be given several times
+    /// Tag for the vault; can be repeated. Replaces any existing tags
     #[arg(long = "tag", value_name = "TAG")]
     pub(crate) tags: Vec<String>,
-    /// For how many epochs files are stored; 0 for as many as the control plane is configured to
+    /// Storage period for files, in Walrus epochs (two weeks each on mainnet). 0, the default, uses the control plane's
+    /// setting, normally 26
     #[arg(long, value_name = "N")]
     pub(crate) epochs: Option<u32>,
-    /// Whether files are stored again before their end
+    /// Automatically pay to extend each file's storage before it expires [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) renew: Option<bool>,
-    /// Whether small files share a blob: they cost a fraction then, and have their ids a little later
+    /// Combine small files into quilts (shared blobs). This costs much less, but files get their IDs slightly later
+    /// [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) batch: Option<bool>,
-    /// What all versions in it may have together, such as 50GiB; 0 for no limit
+    /// Quota for the total size of all versions in the vault, such as 50GiB. 0, the default, means no limit
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<ByteSize>,
-    /// The Tusky endpoint that stores its files, without --epochs, --renew and --batch; "" for publishers of Walrus
+    /// Store files through this Tusky publisher, which does not support --epochs, --renew or --batch. "", the default,
+    /// uses Walrus publishers
     #[arg(long, value_name = "NAME")]
     pub(crate) backend: Option<String>,
-    /// Who gets its files by their names
-    #[arg(long, value_name = "WHO")]
+    /// Who can fetch files by their named URLs. Content stays public by blob ID unless the vault is encrypted [default
+    /// for a new vault: public]
+    #[arg(long, value_name = "MODE")]
     pub(crate) access: Option<AccessWord>,
-    /// For how long browsers keep what they got by a name, such as 5m; 0 to have them ask each time
-    #[arg(long, value_name = "SPAN")]
+    /// Browser cache TTL for named URLs, such as 5m. With 0, the default, browsers revalidate on every request
+    #[arg(long, value_name = "DURATION")]
     pub(crate) max_age: Option<Span>,
-    /// Whether it is a website: folders show their index.html, and _redirects and _headers are heeded
+    /// Serve the vault as a static website, with index.html for folders, and _redirects and _headers rules [default for
+    /// a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) site: Option<bool>,
 }
 
-/// Who gets files by their names.
+/// Access mode of a vault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum AccessWord {
-    /// Everybody, as of a new vault
+    /// Anyone
     Public,
-    /// Whoever shows an API key that may read the vault, or has a link
+    /// Clients with a signed URL, or with an API key that can read the vault
     Key,
-    /// Whoever has a link
+    /// Only clients with a signed URL
     Private,
 }
 

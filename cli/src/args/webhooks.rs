@@ -1,7 +1,9 @@
-//! What can be said of webhooks.
+//! Arguments of `wcdn webhooks`.
 
 use clap::{Args as ClapArgs, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
 use wcdn_proto::Span;
+
+use super::help::examples;
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct WebhooksArgs {
@@ -11,99 +13,116 @@ pub(crate) struct WebhooksArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhooksCommand {
-    /// Make a webhook, and print its secret: it is shown this once
+    /// Create a webhook, and print its signing secret, which is shown only once
+    #[command(after_long_help = examples(&[
+        "wcdn webhooks create cms https://cms.example.com/wcdn --event 'file.*' --vault photos",
+    ]))]
     Create {
-        /// Unique
+        /// Unique name for the webhook
         name: String,
-        /// Where events are posted to
+        /// URL that receives events as POST requests
         url: String,
         #[command(flatten)]
         wanted: WantedArgs,
     },
-    /// Show one
+    /// Show a webhook's settings and delivery status
+    #[command(after_long_help = examples(&["wcdn webhooks show cms"]))]
     Show {
-        /// Its id or its name
+        /// Webhook name or ID
         webhook: String,
     },
-    /// Change a webhook: what is not given stays
+    /// Update a webhook. Settings that you omit are unchanged
+    ///
+    /// --event and --vault each replace the webhook's current list.
+    #[command(name = "update", alias = "set")]
+    #[command(after_long_help = examples(&["wcdn webhooks update cms --event file.certified --enable"]))]
     Set {
-        /// Its id or its name
+        /// Webhook name or ID
         webhook: String,
-        /// What it is to be called
+        /// New name for the webhook
         #[arg(long, value_name = "NAME")]
         name: Option<String>,
-        /// Where events are to be posted to
+        /// New URL to send events to
         #[arg(long, value_name = "URL")]
         url: Option<String>,
         #[command(flatten)]
         wanted: WantedArgs,
-        /// It wants all events again
+        /// Remove the --event filter, so that all event types are sent
         #[arg(long, conflicts_with = "events")]
         any_event: bool,
-        /// Those of all vaults again
+        /// Remove the --vault filter, so that events from all vaults are sent
         #[arg(long, conflicts_with = "vaults")]
         any_vault: bool,
-        /// It goes on, with what waited for it
+        /// Enable the webhook, and resume its pending deliveries
         #[arg(long)]
         enable: bool,
-        /// It gets nothing, and what happens meanwhile is not kept for it
+        /// Disable the webhook. Events that occur while it is disabled are not delivered later
         #[arg(long, conflicts_with = "enable")]
         disable: bool,
     },
-    /// End a webhook
+    /// Delete a webhook
+    #[command(after_long_help = examples(&["wcdn webhooks delete cms"]))]
     Delete {
-        /// Its id or its name
+        /// Webhook name or ID
         webhook: String,
     },
-    /// Give a webhook another secret, and print it: it is shown this once
+    /// Replace a webhook's signing secret, and print the new one, which is shown only once
+    #[command(after_long_help = examples(&["wcdn webhooks rotate cms --grace 1h"]))]
     Rotate {
-        /// Its id or its name
+        /// Webhook name or ID
         webhook: String,
-        /// For how long the former one signs, too, such as 1h; a day if it is left out
-        #[arg(long, value_name = "SPAN")]
+        /// How long deliveries are signed with both the old and the new secret [default: 1d]
+        #[arg(long, value_name = "DURATION")]
         grace: Option<Span>,
     },
-    /// Send it an event now, and show what came back
+    /// Send a test event to a webhook, and show the response
+    ///
+    /// The exit code is 5 unless the receiver responds with a 2xx status.
+    #[command(after_long_help = examples(&["wcdn webhooks test cms"]))]
     Test {
-        /// Its id or its name
+        /// Webhook name or ID
         webhook: String,
     },
-    /// List what it was sent, the latest first
+    /// List a webhook's deliveries, newest first
+    #[command(after_long_help = examples(&["wcdn webhooks deliveries cms --state failed"]))]
     Deliveries {
-        /// Its id or its name
+        /// Webhook name or ID
         webhook: String,
-        /// Only those
+        /// List only deliveries in this state
         #[arg(long, value_enum)]
         state: Option<StateWord>,
-        /// The latest so many
+        /// Maximum number of deliveries to list
         #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1_000))]
         limit: u32,
     },
-    /// Send a message again, under the same id
+    /// Send a delivery again, with the same message ID
+    #[command(after_long_help = examples(&["wcdn webhooks resend \"$MESSAGE_ID\""]))]
     Resend {
-        /// Such as msg_…
+        /// Message ID (msg_…), from `wcdn webhooks deliveries`
         id: String,
     },
-    /// Tell webhooks of something of your own
+    /// Send a custom event to the webhooks that subscribe to it
+    #[command(after_long_help = examples(&["wcdn webhooks send deployed '{\"version\": \"1.4.0\"}' --vault site"]))]
     Send {
-        /// It arrives as custom.NAME
+        /// Event name. Receivers see the event type custom.NAME
         name: String,
-        /// JSON
+        /// Event payload, as JSON
         #[arg(default_value = "{}")]
         data: String,
-        /// The vault that it is of, by its id or its name
+        /// Name or ID of the vault that the event relates to
         #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
         vault: Option<String>,
     },
 }
 
-/// What a webhook wants to hear of.
+/// Event filters of a webhook.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct WantedArgs {
-    /// A type of events, such as file.certified, or a class, such as "file.*"; can be given several times
+    /// Send only this event type, such as file.certified, or a group, such as "file.*"; can be repeated [default: all
+    /// events]
     #[arg(long = "event", value_name = "EVENT")]
     pub(crate) events: Vec<String>,
-    /// A vault, by its id or its name: only what happens in it; can be given several times
+    /// Send only events from this vault (name or ID); can be repeated [default: all vaults]
     #[arg(long = "vault", value_name = "VAULT")]
     pub(crate) vaults: Vec<String>,
 }
@@ -111,7 +130,10 @@ pub(crate) struct WantedArgs {
 /// How far a message is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum StateWord {
+    /// Queued for its first attempt or for a retry
     Waiting,
+    /// Accepted by the receiver
     Delivered,
+    /// Not delivered, and no longer retried
     Failed,
 }

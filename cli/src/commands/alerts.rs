@@ -2,6 +2,7 @@
 
 mod channels;
 mod rules;
+mod save_mode;
 
 use serde::Serialize;
 use wcdn_proto::pb::admin::v1::{
@@ -9,6 +10,7 @@ use wcdn_proto::pb::admin::v1::{
     Severity, Silence,
 };
 
+use self::save_mode::SaveMode;
 use crate::{
     args::{AlertsArgs, AlertsCommand, SeverityWord},
     client::{Admin, Client},
@@ -67,7 +69,9 @@ pub(super) async fn run(
         None => list(client, output, args.ended, args.limit).await,
         Some(C::Rules) => rules::list(client, output).await,
         Some(C::Figures) => rules::figures(client, output).await,
-        Some(C::Set(args)) => rules::set(client, output, *args).await,
+        Some(C::Create(args)) => rules::set(client, output, *args, SaveMode::Create).await,
+        Some(C::Update(args)) => rules::set(client, output, *args, SaveMode::Update).await,
+        Some(C::Set(args)) => rules::set(client, output, *args, SaveMode::Either).await,
         Some(C::Delete { rule }) => rules::delete(client, output, rule).await,
         Some(C::Channels(args)) => channels::run(client, output, args).await,
         Some(C::Test { channel }) => channels::test(client, output, channel).await,
@@ -81,13 +85,13 @@ pub(super) async fn run(
         }
         Some(C::Silences) => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.list_silences(request).await;
-            let told = client.call("the list of silences", ListSilencesRequest {}, rpc).await?;
+            let told = client.call("the silence list", ListSilencesRequest {}, rpc).await?;
             print_silences(output, told.silences)
         }
         Some(C::Unsilence { id }) => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.delete_silence(request).await;
             client.call(SILENCE, DeleteSilenceRequest { id }, rpc).await?;
-            output.remark("the silence has ended")?;
+            output.remark("silence deleted")?;
             Ok(Outcome::Done)
         }
     }
@@ -104,7 +108,7 @@ async fn list(
     while let Ok(page_size @ 1..) = u32::try_from((limit as usize).saturating_sub(alerts.len())) {
         let request = ListAlertsRequest { ended, page_size, page_token };
         let rpc = async |admin: &mut Admin, request| admin.alerts.list_alerts(request).await;
-        let page = client.call("the list of alerts", request, rpc).await?;
+        let page = client.call("the alert list", request, rpc).await?;
         alerts.extend(page.alerts.into_iter().map(AlertDocument::from));
         page_token = page.next_page_token;
         if page_token.is_empty() {
@@ -115,7 +119,7 @@ async fn list(
         output.document(&Document { alerts })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["SEVERITY", "BEGAN", "ENDED", "RULE", "TOLD", "SUMMARY"]);
+    let mut table = Table::new(["SEVERITY", "STARTED", "RESOLVED", "RULE", "NOTIFIED", "SUMMARY"]);
     for alert in &alerts {
         let told = match alert.told.join(" ") {
             _ if alert.silenced => "silenced".to_owned(),
@@ -133,7 +137,7 @@ async fn list(
     }
     output.table(&table)?;
     if alerts.is_empty() {
-        output.remark(if ended { "nothing was wrong" } else { "nothing is wrong" })?;
+        output.remark(if ended { "no alerts found" } else { "no alerts are firing" })?;
     }
     Ok(Outcome::Done)
 }
@@ -144,7 +148,7 @@ fn print_silences(output: &Output, silences: Vec<Silence>) -> Result<Outcome, Fa
         output.document(&SilencesDocument { silences })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["ID", "RULE", "SUBJECT", "UNTIL", "BY", "REASON"]);
+    let mut table = Table::new(["ID", "RULE", "SUBJECT", "EXPIRES", "CREATED BY", "REASON"]);
     for silence in &silences {
         table.row([
             (&silence.id).into(),
@@ -157,7 +161,7 @@ fn print_silences(output: &Output, silences: Vec<Silence>) -> Result<Outcome, Fa
     }
     output.table(&table)?;
     if silences.is_empty() {
-        output.remark("nothing is silenced")?;
+        output.remark("no active silences")?;
     }
     Ok(Outcome::Done)
 }

@@ -79,6 +79,20 @@ fn flags_count_more_than_a_profile_than_the_environment_than_the_file() {
 }
 
 #[test]
+fn the_default_profile_ranks_between_the_environment_and_the_top_level() {
+    let default =
+        "[profile.default]\nendpoint = \"http://default:5\"\napi_key_file = \"own-key\"\n";
+    let home = home(&format!("{FILE}{default}"));
+    fs::write(home.path().join(".config/wcdn/own-key"), "wcdn_own").unwrap();
+    assert_eq!(address(flags(None, None), home.path(), &[]), "http://default:5");
+    let variables = [("WCDN_ENDPOINT", "http://variable:3")];
+    assert_eq!(address(flags(None, None), home.path(), &variables), "http://variable:3");
+    let key = |profile| read(flags(None, profile), home.path(), &[]).unwrap().key.header();
+    assert_eq!(key(None), "wcdn_own");
+    assert_eq!(key(Some("staging")), "wcdn_head", "other profiles must not inherit its key");
+}
+
+#[test]
 fn without_any_word_it_is_the_local_control_plane_but_a_key_is_needed() {
     let empty = tempfile::tempdir().unwrap();
     let with_key = [("WCDN_API_KEY", "wcdn_key"), ("WCDN_ENDPOINT", "")];

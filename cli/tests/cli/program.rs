@@ -70,6 +70,11 @@ impl Shell {
         path
     }
 
+    /// Returns the path of a file in the home directory.
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
+        self.home.path().join(name)
+    }
+
     /// The command, not yet run.
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_wcdn"));

@@ -12,9 +12,9 @@ use wcdn_proto::pb::admin::v1::{
     Severity, TestChannelRequest,
 };
 
-use super::{severity_word, some};
+use super::{SaveMode, severity_word, some};
 use crate::{
-    args::{ChannelWord, ChannelsArgs, ChannelsCommand},
+    args::{ChannelArgs, ChannelWord, ChannelsArgs, ChannelsCommand},
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -53,41 +53,52 @@ pub(super) async fn run(
 ) -> Result<Outcome, Failure> {
     match args.command {
         None => print(output, known(client).await?),
-        Some(ChannelsCommand::Set { name, kind, settings, least, enable, disable }) => {
-            let settings: BTreeMap<String, String> =
-                settings.into_iter().map(read).collect::<Result<_, _>>()?;
-            let channels = known(client).await?;
-            let before = channels.into_iter().find(|channel| channel.name == name);
-            let before = before.unwrap_or_else(|| AlertChannel {
-                name,
-                least: Severity::Notice.into(),
-                enabled: true,
-                ..AlertChannel::default()
-            });
-            let kind = kind.map_or(before.kind, |word| ChannelKind::from(word).into());
-            // What another kind needed is nothing here.
-            let mut all = if kind == before.kind { before.settings } else { Default::default() };
-            all.extend(settings);
-            let channel = AlertChannel {
-                kind,
-                settings: all,
-                least: least.map_or(before.least, |word| Severity::from(word).into()),
-                enabled: (before.enabled || enable) && !disable,
-                name: before.name,
-                problem: String::new(),
-            };
-            let rpc = async |admin: &mut Admin, request| admin.alerts.set_channel(request).await;
-            let request = SetChannelRequest { channel: Some(channel) };
-            let told = client.call(CHANNEL, request, rpc).await?;
-            print(output, vec![client.present(CHANNEL, told.channel, "no channel")?])
-        }
+        Some(ChannelsCommand::Create(args)) => set(client, output, args, SaveMode::Create).await,
+        Some(ChannelsCommand::Update(args)) => set(client, output, args, SaveMode::Update).await,
+        Some(ChannelsCommand::Set(args)) => set(client, output, args, SaveMode::Either).await,
         Some(ChannelsCommand::Delete { channel }) => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.delete_channel(request).await;
             client.call(CHANNEL, DeleteChannelRequest { name: channel }, rpc).await?;
-            output.remark("alerts no longer go there")?;
+            output.remark("alert channel deleted")?;
             Ok(Outcome::Done)
         }
     }
+}
+
+async fn set(
+    client: &mut Client,
+    output: &Output,
+    args: ChannelArgs,
+    mode: SaveMode,
+) -> Result<Outcome, Failure> {
+    let ChannelArgs { name, kind, settings, least, enable, disable } = args;
+    let settings: BTreeMap<String, String> =
+        settings.into_iter().map(read).collect::<Result<_, _>>()?;
+    let channels = known(client).await?;
+    let before = channels.into_iter().find(|channel| channel.name == name);
+    mode.check("alerts channels", &name, before.is_some())?;
+    let before = before.unwrap_or_else(|| AlertChannel {
+        name,
+        least: Severity::Notice.into(),
+        enabled: true,
+        ..AlertChannel::default()
+    });
+    let kind = kind.map_or(before.kind, |word| ChannelKind::from(word).into());
+    // What another kind needed is nothing here.
+    let mut all = if kind == before.kind { before.settings } else { Default::default() };
+    all.extend(settings);
+    let channel = AlertChannel {
+        kind,
+        settings: all,
+        least: least.map_or(before.least, |word| Severity::from(word).into()),
+        enabled: (before.enabled || enable) && !disable,
+        name: before.name,
+        problem: String::new(),
+    };
+    let rpc = async |admin: &mut Admin, request| admin.alerts.set_channel(request).await;
+    let request = SetChannelRequest { channel: Some(channel) };
+    let told = client.call(CHANNEL, request, rpc).await?;
+    print(output, vec![client.present(CHANNEL, told.channel, "no channel")?])
 }
 
 pub(super) async fn test(
@@ -101,7 +112,10 @@ pub(super) async fn test(
     if output.is_json() {
         output.document(&TriedDocument { delivered, answer })?;
     } else {
-        let what = if delivered { "it arrived" } else { "it did not arrive" };
+        let what = match delivered {
+            true => output.wording("test notification delivered", "it arrived"),
+            false => output.wording("test notification failed", "it did not arrive"),
+        };
         output.line(&text::plain(&format!("{what}: {answer}")))?;
     }
     Ok(if delivered { Outcome::Done } else { Outcome::Incomplete })
@@ -109,7 +123,7 @@ pub(super) async fn test(
 
 async fn known(client: &mut Client) -> Result<Vec<AlertChannel>, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.list_channels(request).await;
-    let told = client.call("the list of channels", ListChannelsRequest {}, rpc).await?;
+    let told = client.call("the channel list", ListChannelsRequest {}, rpc).await?;
     Ok(told.channels)
 }
 
@@ -133,11 +147,11 @@ fn print(output: &Output, channels: Vec<AlertChannel>) -> Result<Outcome, Failur
         output.document(&Document { channels })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["NAME", "KIND", "STATE", "LEAST", "SETTINGS", "PROBLEM"]);
+    let mut table = Table::new(["NAME", "KIND", "STATE", "MIN SEVERITY", "SETTINGS", "ERROR"]);
     for channel in &channels {
         let state = match (channel.enabled, &channel.problem) {
             (false, _) => Cell::toned("disabled", Tone::Doubtful),
-            (true, None) => Cell::toned("good", Tone::Good),
+            (true, None) => Cell::toned(output.wording("active", "good"), Tone::Good),
             (true, Some(_)) => Cell::toned("failing", Tone::Bad),
         };
         let setting = |(name, value): (&String, &String)| format!("{name}={value}");
@@ -153,7 +167,7 @@ fn print(output: &Output, channels: Vec<AlertChannel>) -> Result<Outcome, Failur
     }
     output.table(&table)?;
     if channels.is_empty() {
-        output.remark("nobody is told: there is no channel")?;
+        output.remark("no alert channels are configured, so alerts notify no one; add one with `wcdn alerts channels create`")?;
     }
     Ok(Outcome::Done)
 }

@@ -9,7 +9,7 @@ use wcdn_proto::{
     },
 };
 
-use super::{severity_word, some};
+use super::{SaveMode, severity_word, some};
 use crate::{
     args::{KindWord, RuleArgs},
     client::{Admin, Client},
@@ -69,7 +69,7 @@ pub(super) async fn figures(client: &mut Client, output: &Output) -> Result<Outc
         output.document(&FiguresDocument { figures: figures.into_iter().map(figure).collect() })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["NAME", "UNIT", "BY", "WHAT IT IS"]);
+    let mut table = Table::new(["NAME", "UNIT", "GROUP BY", "DESCRIPTION"]);
     for figure in &figures {
         table.row([
             (&figure.name).into(),
@@ -87,9 +87,11 @@ pub(super) async fn set(
     client: &mut Client,
     output: &Output,
     args: RuleArgs,
+    mode: SaveMode,
 ) -> Result<Outcome, Failure> {
     let rules = known(client).await?.rules;
     let before = rules.into_iter().find(|rule| rule.name == args.name);
+    mode.check("alerts", &args.name, before.is_some())?;
     let before = before.unwrap_or_else(|| AlertRule {
         name: args.name.clone(),
         kind: RuleKind::Threshold.into(),
@@ -110,13 +112,13 @@ pub(super) async fn delete(
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.delete_rule(request).await;
     client.call(RULE, DeleteRuleRequest { name }, rpc).await?;
-    output.remark("the rule is forgotten, or is as it came with the program")?;
+    output.remark("alert rule deleted; a built-in rule is reset to its defaults instead")?;
     Ok(Outcome::Done)
 }
 
 async fn known(client: &mut Client) -> Result<ListRulesResponse, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.list_rules(request).await;
-    client.call("the list of rules", ListRulesRequest {}, rpc).await
+    client.call("the rule list", ListRulesRequest {}, rpc).await
 }
 
 fn changed(mut rule: AlertRule, args: RuleArgs) -> AlertRule {
@@ -148,12 +150,12 @@ fn print(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
         output.document(&Document { rules })?;
         return Ok(Outcome::Done);
     }
-    let mut table = Table::new(["NAME", "STATE", "SEVERITY", "CHANNELS", "WHEN"]);
+    let mut table = Table::new(["NAME", "STATE", "SEVERITY", "CHANNELS", "CONDITION"]);
     for rule in &rules {
         let state = match (rule.enabled, rule.built_in) {
             (false, _) => Cell::toned("disabled", Tone::Doubtful),
             (true, true) => "built in".into(),
-            (true, false) => "set".into(),
+            (true, false) => output.wording("custom", "set").into(),
         };
         let channels = rule.channels.join(" ");
         table.row([
@@ -161,7 +163,7 @@ fn print(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
             state,
             rule.severity.into(),
             if channels.is_empty() { "all".into() } else { channels.into() },
-            rule.when().into(),
+            rule.when(output).into(),
         ]);
     }
     output.table(&table)?;
@@ -170,15 +172,25 @@ fn print(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
 
 impl RuleDocument {
     /// In words.
-    fn when(&self) -> String {
+    fn when(&self, output: &Output) -> String {
         let Self { figure, bound, time, .. } = self;
         let by = self.by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
         let side = if self.below { "below" } else { "above" };
         let held = if time == "0ms" { String::new() } else { format!(" for {time}") };
         match self.kind {
-            "pattern" => format!("{bound} times {figure} within {time}"),
-            "trend" => format!("{figure}{by} {side} {bound} within {time}, if it goes on so"),
-            "anomaly" => format!("{figure}{by} {bound} spreads {side} usual{held}"),
+            "pattern" => output.wording(
+                format!("{bound} {figure} events within {time}"),
+                format!("{bound} times {figure} within {time}"),
+            ),
+            "trend" => {
+                let trend = output.wording("at the current trend", "if it goes on so");
+                format!("{figure}{by} {side} {bound} within {time}, {trend}")
+            }
+            "anomaly" => {
+                let (unit, usual) =
+                    output.wording(("deviations", "its baseline"), ("spreads", "usual"));
+                format!("{figure}{by} {bound} {unit} {side} {usual}{held}")
+            }
             _ => format!("{figure}{by} {side} {bound}{held}"),
         }
     }
@@ -254,9 +266,10 @@ mod tests {
 
     #[test]
     fn a_rule_is_told_in_words() {
+        let output = Output::new(crate::args::OutputArgs { json: false, quiet: false });
         let when = |line| {
             let rule = AlertRule { kind: RuleKind::Threshold.into(), ..AlertRule::default() };
-            RuleDocument::from(changed(rule, said(line))).when()
+            RuleDocument::from(changed(rule, said(line))).when(&output)
         };
         assert_eq!(
             when("a --figure cpu --by node --above 80 --for 10m"),
@@ -264,6 +277,6 @@ mod tests {
         );
         assert_eq!(when("a --figure nodes_live --below 1"), "nodes_live below 1");
         let line = "a --kind pattern --figure key.refused --above 9 --for 1h";
-        assert_eq!(when(line), "9 times key.refused within 1h");
+        assert_eq!(when(line), "9 key.refused events within 1h");
     }
 }

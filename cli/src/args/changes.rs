@@ -1,0 +1,123 @@
+//! Arguments of purges, blocks and the commands that inspect changes.
+
+use std::path::PathBuf;
+
+use clap::Args as ClapArgs;
+use wcdn_proto::{Position, Span};
+
+use super::SelectorArgs;
+use crate::text;
+
+/// Which ids.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct IdArgs {
+    /// Blob IDs, quilt patch IDs, or URLs (including named and signed URLs). purge, block and unblock also accept IPFS
+    /// CIDs
+    #[arg(value_name = "ID")]
+    pub(crate) ids: Vec<String>,
+    /// Read IDs from this file, or from standard input if it is "-". The file can be a list in the format of `wcdn
+    /// blocks import`, or a table with an "id" column
+    #[arg(long, alias = "file", value_name = "FILE")]
+    pub(crate) from_file: Option<PathBuf>,
+}
+
+/// Whether to wait for the nodes.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct WaitArgs {
+    /// Wait until every edge has applied the change or is considered unreachable, then print each edge's result
+    #[arg(long)]
+    pub(crate) wait: bool,
+    /// Maximum time to wait with --wait
+    #[arg(long, value_name = "DURATION", default_value_t = Span::secs(30))]
+    pub(crate) timeout: Span,
+}
+
+/// What makes it safe to send a change again.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct TokenArgs {
+    /// Token that makes retries safe: repeating a request with the same token creates only one change [default: a
+    /// random token, printed if the outcome is unknown]
+    #[arg(long, value_name = "TOKEN")]
+    pub(crate) idempotency_token: Option<String>,
+}
+
+impl TokenArgs {
+    /// As it is sent.
+    pub(crate) fn text(&self) -> String {
+        let made_up = || format!("cli-{:032x}", rand::random::<u128>());
+        self.idempotency_token.clone().unwrap_or_else(made_up)
+    }
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct PurgeArgs {
+    #[command(flatten)]
+    pub(crate) ids: IdArgs,
+    /// Purge the entire cache
+    #[arg(long, conflicts_with_all = ["ids", "from_file"])]
+    pub(crate) all: bool,
+    #[command(flatten)]
+    pub(crate) files: SelectorArgs,
+    /// Also purge pinned content. It stays pinned, and edges fetch it again
+    #[arg(long)]
+    pub(crate) force: bool,
+    /// Show how many blobs would be purged, without purging them
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Skip the confirmation prompt for --all, which appears only on a terminal
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(crate) token: TokenArgs,
+    #[command(flatten)]
+    pub(crate) wait: WaitArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct BlockArgs {
+    #[command(flatten)]
+    pub(crate) ids: IdArgs,
+    /// Reason for the block, shown by `wcdn blocks`
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = text::parse_words)]
+    pub(crate) reason: String,
+    #[command(flatten)]
+    pub(crate) token: TokenArgs,
+    #[command(flatten)]
+    pub(crate) wait: WaitArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct UnblockArgs {
+    #[command(flatten)]
+    pub(crate) ids: IdArgs,
+    #[command(flatten)]
+    pub(crate) token: TokenArgs,
+    #[command(flatten)]
+    pub(crate) wait: WaitArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct ReceiptArgs {
+    /// Change ID (chg_…), as printed by commands such as `wcdn purge`
+    pub(crate) change: String,
+    #[command(flatten)]
+    pub(crate) wait: WaitArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct EventsArgs {
+    /// Show the events after this log position, such as 1:42 [default: the last 20 events, or only new events with
+    /// --follow]
+    #[arg(long, value_name = "LOG_EPOCH:SEQ", value_parser = text::parse_position)]
+    pub(crate) after: Option<Position>,
+    /// Keep printing new events until interrupted. After a dropped connection, resumes without missing events
+    #[arg(long, short)]
+    pub(crate) follow: bool,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct ExplainArgs {
+    /// Blob ID, quilt patch ID, IPFS CID, or URL (including a named or signed URL)
+    #[arg(value_parser = text::parse_id)]
+    pub(crate) id: String,
+}

@@ -1,0 +1,164 @@
+//! `wcdn login`: verifies an API key, and saves it with the control plane's address as a profile.
+
+use std::{
+    env,
+    io::{self, IsTerminal as _, Write as _},
+    path::{self, Path, PathBuf},
+};
+
+use percent_encoding::percent_decode_str;
+use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+use serde::Serialize;
+use tokio::signal::unix::{SignalKind, signal};
+use wcdn_proto::pb::admin::v1::GetCallerRequest;
+
+use crate::{
+    args::{ConnectionArgs, LoginArgs},
+    client::{Admin, Client},
+    config::{ApiKey, ConfigError, Connection, DEFAULT_PROFILE, profile::Profile},
+    failure::Failure,
+    outcome::Outcome,
+    output::{Output, complain},
+};
+
+const LOGIN: &str = "the login";
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Document<'a> {
+    profile: &'a str,
+    endpoint: &'a str,
+    key_name: &'a str,
+    path: &'a str,
+}
+
+pub(super) async fn run(
+    flags: &ConnectionArgs,
+    output: &Output,
+    args: LoginArgs,
+) -> Result<Outcome, Failure> {
+    let name = flags.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
+    let profile = Profile::locate(name, |name| env::var_os(name))?;
+    let saved_ca_file = profile.ca_file()?;
+    let ca_file = flags.ca_file.clone().or_else(|| variable("WCDN_CA_FILE").map(PathBuf::from));
+    let ca_file = ca_file.map(|path| path::absolute(&path).unwrap_or(path));
+    let (endpoint, link_key) = split_link(&args.url);
+    let Some(key) = read_key(link_key, flags.api_key_file.as_deref()).await? else {
+        return Ok(Outcome::Interrupted);
+    };
+
+    let (trusted, timeout) = (ca_file.clone().or(saved_ca_file), flags.call_timeout.duration());
+    let connection = Connection::new(&endpoint, trusted, key.clone(), timeout)?;
+    let mut client = Client::connect(connection).await?;
+    let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
+    let caller = client.call(LOGIN, GetCallerRequest {}, rpc).await?;
+    let key_name = &client.present(LOGIN, caller.key, "no key")?.name;
+    profile.save(&endpoint, &key, ca_file.as_deref())?;
+
+    let path = &profile.path.to_string_lossy();
+    if output.is_json() {
+        output.document(&Document {
+            profile: &profile.name,
+            endpoint: &endpoint,
+            key_name,
+            path,
+        })?;
+    } else {
+        output.remark(&format!("logged in to {endpoint} with API key {key_name:?}"))?;
+        output.remark(&format!("saved profile {name:?} in {path}"))?;
+    }
+    if name == DEFAULT_PROFILE {
+        warn_of_override("WCDN_ENDPOINT", endpoint.as_bytes());
+        warn_of_override("WCDN_API_KEY", key.header().as_bytes());
+    }
+    Ok(Outcome::Done)
+}
+
+fn variable(name: &str) -> Option<String> {
+    env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+fn warn_of_override(name: &str, saved: &[u8]) {
+    if variable(name).is_some_and(|value| value.trim().as_bytes() != saved) {
+        complain(&format!("{name} is set and overrides this login; run `unset {name}`"));
+    }
+}
+
+/// Splits a URL into its addresses, without path or query, and the API key in its `#key=` fragment.
+fn split_link(url: &str) -> (String, Option<String>) {
+    let (url, fragment) = url.trim().split_once('#').unwrap_or((url.trim(), ""));
+    let key = fragment.split('&').find_map(|field| field.strip_prefix("key="));
+    let url = url.split_once('?').map_or(url, |(before, _)| before);
+    let addresses = url.split(',').map(|address| {
+        let host = address.find("://").map_or(0, |at| at + "://".len());
+        let path = address.match_indices('/').map(|(at, _)| at).find(|at| *at >= host);
+        path.map_or(address, |at| address.split_at(at).0)
+    });
+    let key = key.map(|key| percent_decode_str(key).decode_utf8_lossy().into_owned());
+    (addresses.collect::<Vec<_>>().join(","), key)
+}
+
+/// Reads the key from the first source that has one. Returns `None` if the user interrupts the prompt.
+///
+/// Saved keys are never used: they belong to other control planes.
+async fn read_key(link: Option<String>, file: Option<&Path>) -> Result<Option<ApiKey>, Failure> {
+    let key = match (link, file, variable("WCDN_API_KEY")) {
+        (Some(text), ..) => ApiKey::parse(&text, "the URL".to_owned()),
+        (None, Some(path), _) => ApiKey::read(path),
+        (None, None, Some(text)) => ApiKey::parse(&text, "WCDN_API_KEY".to_owned()),
+        (None, None, None) => {
+            let line =
+                if io::stdin().is_terminal() { prompt().await } else { read_line().map(Some) };
+            let path = PathBuf::from("standard input");
+            let line = line.map_err(|cause| ConfigError::Unreadable { path, cause })?;
+            let Some(text) = line else { return Ok(None) };
+            ApiKey::parse(&text, "standard input".to_owned())
+        }
+    };
+    Ok(Some(key?))
+}
+
+/// Reads a line from the terminal without echo, and restores the terminal, also after Ctrl-C.
+async fn prompt() -> io::Result<Option<String>> {
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let original = tcgetattr(io::stdin())?;
+    let mut silent = original.clone();
+    silent.local_modes.remove(LocalModes::ECHO);
+    tcsetattr(io::stdin(), OptionalActions::Now, &silent)?;
+    let line = async {
+        write!(io::stderr(), "API key: ")?;
+        tokio::select! {
+            line = tokio::task::spawn_blocking(read_line) => line?.map(Some),
+            _ = interrupt.recv() => Ok(None),
+        }
+    };
+    let line = line.await;
+    tcsetattr(io::stdin(), OptionalActions::Now, &original)?;
+    writeln!(io::stderr())?;
+    line
+}
+
+fn read_line() -> io::Result<String> {
+    let mut line = String::new();
+    io::stdin().read_line(&mut line)?;
+    Ok(line)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_is_split_into_addresses_and_a_key() {
+        for (url, addresses, key) in [
+            ("localhost:4500", "localhost:4500", None),
+            ("http://[::1]:4500/", "http://[::1]:4500", None),
+            ("https://a:1/,https://b:2", "https://a:1,https://b:2", None),
+            ("http://a:1/#key=wcdn_k", "http://a:1", Some("wcdn_k")),
+            ("https://a/nodes?region=x,y#tab=1&key=50%25%2B%23", "https://a", Some("50%+#")),
+            ("https://a#other", "https://a", None),
+        ] {
+            assert_eq!(split_link(url), (addresses.to_owned(), key.map(str::to_owned)), "{url}");
+        }
+    }
+}

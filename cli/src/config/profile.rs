@@ -1,0 +1,172 @@
+//! Saves a profile in the configuration file, leaving the rest of the file unchanged.
+
+use std::{
+    ffi::OsString,
+    fs::{self, DirBuilder},
+    io::{self, Write as _},
+    os::unix::fs::DirBuilderExt as _,
+    path::{Path, PathBuf},
+};
+
+use tempfile::NamedTempFile;
+use toml::{Value, de::DeTable};
+
+use super::{ApiKey, ConfigError, ConfigFile, file_path, nonsense};
+use crate::files;
+
+/// One profile of the configuration file. Neither has to exist yet.
+#[derive(Debug)]
+pub(crate) struct Profile {
+    pub(crate) name: String,
+    /// Path of the configuration file.
+    pub(crate) path: PathBuf,
+}
+
+impl Profile {
+    /// Validates the name, and locates the configuration file.
+    pub(crate) fn locate(
+        name: &str,
+        variable: impl Fn(&str) -> Option<OsString>,
+    ) -> Result<Self, ConfigError> {
+        let name = name.to_owned();
+        // The name becomes a file name and a bare TOML key.
+        let is_safe = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+        if name.is_empty() || !name.chars().all(is_safe) {
+            return Err(ConfigError::ProfileName { name });
+        }
+        Ok(Self { name, path: file_path(variable).ok_or(ConfigError::NoHome)? })
+    }
+
+    /// Returns the CA file that the configuration file already sets for this profile.
+    pub(crate) fn ca_file(&self) -> Result<Option<PathBuf>, ConfigError> {
+        let (_, mut file) = self.read()?;
+        let own = file.profile.remove(&self.name).and_then(|profile| profile.ca_file);
+        Ok(own.or(file.ca_file).map(|path| self.path.with_file_name("").join(path)))
+    }
+
+    /// Writes the key to its own file and the settings to the configuration file, both with mode 0600.
+    pub(crate) fn save(
+        &self,
+        endpoint: &str,
+        key: &ApiKey,
+        ca_file: Option<&Path>,
+    ) -> Result<(), ConfigError> {
+        let key_file = format!("credentials/{}", self.name);
+        let ca_file = ca_file.map(Path::to_string_lossy);
+        let mut settings = vec![("endpoint", endpoint), ("api_key_file", &key_file)];
+        settings.extend(ca_file.as_deref().map(|path| ("ca_file", path)));
+        let text = with_settings(self.read()?.0, &self.name, &settings).ok_or_else(|| {
+            ConfigError::ProfileLayout { name: self.name.clone(), path: self.path.clone() }
+        })?;
+        let key_path = self.path.with_file_name("").join(&key_file);
+        // Keep a symbolic link, such as one into a dotfiles repository.
+        let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
+        // Stage both files first, so that a failed write cannot pair the new key with the old endpoint.
+        let staged_key =
+            stage(&key_path, key.header().as_bytes()).map_err(unwritable(&key_path))?;
+        let staged_text = stage(&path, text.as_bytes()).map_err(unwritable(&path))?;
+        for (staged, path) in [(staged_key, key_path), (staged_text, path)] {
+            staged.persist(&path).map_err(|failed| failed.error).map_err(unwritable(&path))?;
+        }
+        Ok(())
+    }
+
+    fn read(&self) -> Result<(String, ConfigFile), ConfigError> {
+        let text = match files::text(&self.path, u64::MAX) {
+            Ok(text) => text,
+            Err(cause) if cause.kind() == io::ErrorKind::NotFound => String::new(),
+            Err(cause) => return Err(ConfigError::Unreadable { path: self.path.clone(), cause }),
+        };
+        let file = toml::from_str(&text).map_err(|cause| nonsense(&self.path, &text, cause))?;
+        Ok((text, file))
+    }
+}
+
+fn unwritable(path: &Path) -> impl FnOnce(io::Error) -> ConfigError {
+    move |cause| ConfigError::Unwritable { path: path.to_owned(), cause }
+}
+
+/// Writes `content` to a private temporary file next to `path`.
+fn stage(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
+    let folder = path.parent().unwrap_or(path);
+    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    let mut file = NamedTempFile::new_in(folder)?;
+    file.write_all(content)?;
+    file.as_file().sync_all()?;
+    Ok(file)
+}
+
+/// Sets values of the profile `name` in TOML text. Returns `None` if a value must be added to an inline or dotted table.
+fn with_settings(mut text: String, name: &str, settings: &[(&str, &str)]) -> Option<String> {
+    if !text.is_empty() && !text.ends_with('\n') {
+        text.push('\n');
+    }
+    if profile_table(&text, name).is_none() {
+        let gap = if text.is_empty() { "" } else { "\n" };
+        text = format!("{text}{gap}[profile.{name}]\n");
+    }
+    // New lines go directly below the header, so the last setting is written first.
+    for &(key, value) in settings.iter().rev() {
+        let (start, table) = profile_table(&text, name)?;
+        let value = Value::from(value);
+        match table.get(key).map(toml::Spanned::span) {
+            Some(span) => text.replace_range(span, &value.to_string()),
+            None => {
+                let header = text.get(start..).filter(|rest| rest.starts_with('['))?;
+                let next_line = start + header.find('\n')? + 1;
+                text.insert_str(next_line, &format!("{key} = {value}\n"));
+            }
+        }
+    }
+    Some(text)
+}
+
+/// Returns the offset at which a profile is declared, and its settings with their spans.
+fn profile_table<'t>(text: &'t str, name: &str) -> Option<(usize, DeTable<'t>)> {
+    let root = DeTable::parse(text).ok()?;
+    let profile = root.get_ref().get("profile")?.get_ref().get(name)?;
+    Some((profile.span().start, profile.get_ref().as_table()?.clone()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn edited(text: &str) -> Option<String> {
+        with_settings(text.to_owned(), "a", &[("endpoint", "new"), ("api_key_file", "key")])
+    }
+
+    #[test]
+    fn a_new_profile_is_appended() {
+        let profile = "[profile.a]\nendpoint = \"new\"\napi_key_file = \"key\"\n";
+        assert_eq!(edited("").unwrap(), profile);
+        let other = "# mine\nendpoint = 'top'\n[profile.b]\nendpoint = 'b' # no line end";
+        assert_eq!(edited(other).unwrap(), format!("{other}\n\n{profile}"));
+    }
+
+    #[test]
+    fn an_existing_profile_keeps_its_comments_and_other_settings() {
+        let rest = "ca_file = 'ca'\n\n# staging\n[profile.b]\nendpoint = 'old'\n";
+        let before = format!("[ profile.\"a\" ] # prod\n# grün\nendpoint  = 'old' # why\n{rest}");
+        let after = format!(
+            "[ profile.\"a\" ] # prod\napi_key_file = \"key\"\n# grün\nendpoint  = \"new\" # why\n{rest}"
+        );
+        assert_eq!(edited(&before).unwrap(), after);
+    }
+
+    #[test]
+    fn inline_and_dotted_tables_are_not_extended() {
+        for text in ["profile = {}", "[profile]\na = {endpoint = 'x'}", "profile.a.endpoint = 'x'"]
+        {
+            assert_eq!(edited(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn names_that_are_unsafe_as_file_names_are_rejected() {
+        for name in ["", "../a", "a.b", "a b"] {
+            let located = Profile::locate(name, |_| Some("/home".into()));
+            assert!(matches!(located, Err(ConfigError::ProfileName { .. })), "{name}");
+        }
+    }
+}
