@@ -15,7 +15,10 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
 pub(crate) use self::{
-    fetch::FetchError, pool::PoolError, secrecy::SecrecyError, upload::UploadError,
+    fetch::{FetchError, Restriction},
+    pool::PoolError,
+    secrecy::SecrecyError,
+    upload::UploadError,
     verify::VerifyError,
 };
 use crate::{config::ConfigError, ids::InvalidIds, list::InvalidList, text::plain};

@@ -1,6 +1,7 @@
 //! Files as they were before they were uploaded: from an edge, and opened where their vault is encrypted.
 
 mod remote;
+mod signed;
 mod verify;
 
 use std::{
@@ -16,8 +17,10 @@ use http::Uri;
 use tokio::{net::TcpStream, task::spawn_blocking, time::timeout};
 use wcdn_proto::pb::admin::v1::{File, VersionState};
 
+pub(crate) use self::signed::Signing;
 use self::{
-    remote::{Http, Remote},
+    remote::{Http, Remote, is_restricted},
+    signed::Signer,
     verify::Verifier,
 };
 use crate::{
@@ -52,17 +55,23 @@ pub(crate) struct Fetcher {
     /// The region that was connected to first.
     nearest: Option<String>,
     verifier: Verifier,
+    signer: Signer,
+    /// Whether a signed URL has delivered a file whose blob URL was rejected.
+    needs_signing: bool,
 }
 
 impl Fetcher {
     /// Creates a fetcher that keeps large downloads in the folder `scratch` until they are verified.
-    pub(crate) fn new(scratch: PathBuf) -> Self {
+    pub(crate) fn new(scratch: PathBuf, signing: Signing) -> Self {
         let http = remote::client();
         let verifier = Verifier::new(http.clone(), scratch);
-        Self { http, keys: HashMap::new(), nearest: None, verifier }
+        let signer = Signer::new(signing);
+        Self { http, keys: HashMap::new(), nearest: None, verifier, signer, needs_signing: false }
     }
 
     /// Writes the current version of a file to `into`, and returns that writer. Only verified bytes are written.
+    ///
+    /// Uses blob URLs until the edges reject them, and signed URLs from then on.
     ///
     /// # Errors
     /// [`FetchError`] if no edge delivers the right bytes, and [`Failure::Output`] if they cannot be written.
@@ -71,7 +80,7 @@ impl Fetcher {
         client: &mut Client,
         file: &File,
         wanted: Wanted,
-        into: W,
+        mut into: W,
     ) -> Result<W, Failure> {
         let name = format!("{}/{}", file.vault, file.name);
         let current = file.current.clone().unwrap_or_default();
@@ -83,9 +92,6 @@ impl Fetcher {
         if self.nearest.is_none() {
             self.nearest = nearest(&current.urls).await;
         }
-        let mut urls: Vec<(&String, &String)> = current.urls.iter().collect();
-        urls.sort_by_key(|(region, _)| Some(*region) != self.nearest.as_ref());
-        let urls: Vec<Uri> = urls.into_iter().filter_map(|(_, url)| url.parse().ok()).collect();
         let is_to_come = matches!(current.state(), VersionState::Received | VersionState::Storing);
         let waits = || {
             "the file is not stored on Walrus yet; check its state with `wcdn files show`"
@@ -93,31 +99,68 @@ impl Fetcher {
         };
         let problem = Some(current.problem.clone()).filter(|it| !it.is_empty());
         let problem = problem.unwrap_or_else(waits);
-        if urls.is_empty() {
-            return Err(FetchError::NotServed { file: name, problem }.into());
-        }
-        let (http, verifier) = (self.http.clone(), self.verifier.clone());
-        let done = spawn_blocking(move || match keys {
-            // Decryption authenticates every chunk, so a range does not need the rest of the file.
-            Some(keys) if wanted != Wanted::All || current.digest.is_empty() => {
-                unsealed(Remote::new(http, urls, current.size), &keys, wanted, into)
+        let mut urls = self.nearest_first(&current.urls);
+        let mut is_signed = self.needs_signing;
+        let done = loop {
+            if is_signed && !urls.is_empty() {
+                let signed = self.signer.urls(client, file).await?;
+                urls = self.nearest_first(&signed);
             }
-            Some(keys) => unsealed(verifier.download(urls, &current)?, &keys, wanted, into),
-            None => copied(verifier.download(urls, &current)?, wanted, into),
-        });
-        let done = done.await.expect("fetching does not panic, and is not aborted");
-        done.map_err(|trouble| match trouble {
+            if urls.is_empty() {
+                return Err(FetchError::NotServed { file: name, problem }.into());
+            }
+            let (http, verifier) = (self.http.clone(), self.verifier.clone());
+            let (urls, current, keys) = (urls.clone(), current.clone(), keys.clone());
+            let attempt = spawn_blocking(move || {
+                // Decryption authenticates every chunk, so a range does not need the rest of the file. It does not
+                // identify the version, though, and a name may resolve to another one.
+                let can_stream = !is_signed && (wanted != Wanted::All || current.digest.is_empty());
+                let done = match keys {
+                    Some(keys) if can_stream => {
+                        unsealed(Remote::new(http, urls, current.size), &keys, wanted, &mut into)
+                    }
+                    keys => verifier.download(urls, &current).and_then(|bytes| match keys {
+                        Some(keys) => unsealed(bytes, &keys, wanted, &mut into),
+                        None => copied(bytes, wanted, &mut into),
+                    }),
+                };
+                (done.map(drop), into)
+            });
+            let done;
+            (done, into) = attempt.await.expect("fetching does not panic, and is not aborted");
+            match done {
+                Err(Trouble::Broken(cause)) if !is_signed && is_restricted(&cause) => {
+                    is_signed = true
+                }
+                done => break done,
+            }
+        };
+        self.needs_signing |= is_signed && done.is_ok();
+        done.map(|()| into).map_err(|trouble| match trouble {
             Trouble::Unwritable(cause) => Failure::Output(cause),
             // Edges say no more than that there is no such blob.
             Trouble::Broken(_) if is_to_come => {
                 FetchError::NotServed { file: name, problem }.into()
             }
+            // The name still resolves to the previous version.
+            Trouble::Mismatch if is_to_come && is_signed => {
+                FetchError::NotServed { file: name, problem }.into()
+            }
+            Trouble::Broken(cause) if is_signed => signed::explain(file, Some(cause)).into(),
+            Trouble::Mismatch if is_signed => signed::explain(file, None).into(),
             Trouble::Broken(cause) => FetchError::Broken { file: name, cause }.into(),
             Trouble::Mismatch => FetchError::Mismatch { file: name }.into(),
             Trouble::Locked(error) => {
                 FetchError::Locked { file: name, problem: error.to_string() }.into()
             }
         })
+    }
+
+    /// Returns the URLs of all regions, starting with the nearest.
+    fn nearest_first(&self, urls: &HashMap<String, String>) -> Vec<Uri> {
+        let mut urls: Vec<(&String, &String)> = urls.iter().collect();
+        urls.sort_by_key(|(region, _)| Some(*region) != self.nearest.as_ref());
+        urls.into_iter().filter_map(|(_, url)| url.parse().ok()).collect()
     }
 }
 

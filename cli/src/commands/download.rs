@@ -13,7 +13,7 @@ use crate::{
     args::DownloadArgs,
     client::{Admin, Client},
     failure::{Failure, FetchError},
-    fetching::{Fetcher, Wanted},
+    fetching::{Fetcher, Signing, Wanted},
     files,
     outcome::Outcome,
     output::{self, Output},
@@ -39,12 +39,14 @@ pub(super) async fn run(
     let file = client.present(FILE, told.file, "no file")?;
     let wanted = args.range.map_or(Wanted::All, |(from, to)| Wanted::Part { from, to });
     if args.output.as_deref().is_some_and(|path| path.as_os_str() == "-") {
-        Fetcher::new(env::temp_dir()).fetch(client, &file, wanted, output::data()).await?;
+        let mut fetcher = Fetcher::new(env::temp_dir(), Signing::File);
+        fetcher.fetch(client, &file, wanted, output::data()).await?;
         return Ok(Outcome::Done);
     }
     let path = destination(args.output, &file.name)?;
     let part = files::with_suffix(&path, &format!(".part-{:08x}", rand::random::<u32>()));
-    let mut fetcher = Fetcher::new(Path::new(".").join(path.parent().unwrap_or(&path)));
+    let mut fetcher =
+        Fetcher::new(Path::new(".").join(path.parent().unwrap_or(&path)), Signing::File);
     let bytes = write(&mut fetcher, client, &file, wanted, &part).await;
     let unwritable = |cause| FetchError::Unwritable { path: path.clone(), cause };
     let done = bytes.and_then(|bytes| {

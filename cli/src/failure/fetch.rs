@@ -18,6 +18,12 @@ pub(crate) enum FetchError {
          or proxy returned corrupt data; purge the file and try again"
     )]
     Mismatch { file: String },
+    #[error("cannot download {file}, because the edges reject its blob URL (content.only)")]
+    Restricted {
+        file: String,
+        #[source]
+        reason: Restriction,
+    },
     #[error("cannot decrypt {file}: {problem}")]
     Locked { file: String, problem: String },
     #[error("{} already exists; choose another path with --output", path.display())]
@@ -30,4 +36,27 @@ pub(crate) enum FetchError {
         #[source]
         cause: io::Error,
     },
+}
+
+/// Why a signed URL cannot replace a blob URL that the edges reject.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Restriction {
+    #[error("a file in the trash has no signed URL; restore it with `wcdn files restore`")]
+    Trashed,
+    #[error(
+        "verifying this imported file requires its whole quilt, which has no signed URL; fetch quilt patch \
+         {id} from a Walrus aggregator"
+    )]
+    Quilt { id: String },
+    #[error("they serve only pinned content; run `wcdn pin {id}`")]
+    Unpinned { id: String },
+    #[error("a website does not serve its rule files by name; fetch {id} from a Walrus aggregator")]
+    Rules { id: String },
+    #[error(
+        "the bytes from its signed URL do not match its digest or blob ID and were discarded; the file was \
+         just replaced, a website rule rewrites its path, or the data is corrupt"
+    )]
+    Mismatch,
+    #[error("its signed URL also failed")]
+    Failed(#[source] io::Error),
 }

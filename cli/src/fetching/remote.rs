@@ -9,7 +9,7 @@ use std::{
 
 use bytes::{Buf as _, Bytes};
 use http::{Request, StatusCode, Uri, header::RANGE};
-use http_body_util::{BodyExt as _, Empty};
+use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper::body::{Body as _, Incoming};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::{
@@ -17,6 +17,7 @@ use hyper_util::{
     rt::TokioExecutor,
 };
 use tokio::{runtime::Handle, time::timeout};
+use wcdn_proto::VaultUrl;
 
 /// What edges are asked with. Clones share its connections.
 pub(super) type Http = Client<HttpsConnector<HttpConnector>, Empty<Bytes>>;
@@ -26,6 +27,14 @@ const SILENCE: Duration = Duration::from_secs(60);
 
 /// How often each edge is asked without a byte.
 const TRIES: usize = 2;
+
+/// Maximum size of an error response that is read for its code.
+const MAX_ERROR: usize = 4 << 10;
+
+/// An edge's rejection of a request for the start of a file, because of `content.only`.
+#[derive(Debug, thiserror::Error)]
+#[error("the edge does not serve this content (NOT_SERVED_HERE)")]
+struct Restricted;
 
 /// A file at some edges.
 pub(super) struct Remote {
@@ -54,6 +63,27 @@ pub(super) fn client() -> Http {
     Client::builder(TokioExecutor::new()).build(connector)
 }
 
+/// Whether an edge rejected the download because of `content.only`, before any byte was read.
+pub(super) fn is_restricted(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|inner| inner.is::<Restricted>())
+}
+
+/// Picks the error to report. A rejection takes priority, because that edge is up and may accept a signed URL.
+fn most_useful(earlier: io::Error, later: io::Error) -> io::Error {
+    if is_restricted(&earlier) { earlier } else { later }
+}
+
+/// Returns a URL without its signature, for messages.
+fn redacted(url: &Uri) -> String {
+    VaultUrl::redact(&url.to_string()).into_owned()
+}
+
+async fn error_code(body: Incoming) -> Option<String> {
+    let body = Limited::new(body, MAX_ERROR).collect().await.ok()?.to_bytes();
+    let json: serde_json::Value = serde_json::from_slice(&body).ok()?;
+    json.pointer("/error/code")?.as_str().map(str::to_owned)
+}
+
 impl Remote {
     /// To be read on a thread that may block, of the runtime that this is called on.
     pub(super) fn new(http: Http, urls: Vec<Uri>, length: u64) -> Self {
@@ -69,8 +99,8 @@ impl Remote {
             remote.edge = edge;
             match remote.runtime.block_on(async { timeout(SILENCE, remote.ask()).await }) {
                 Ok(Ok((body, length))) => return Ok(Self { body: Some(body), length, ..remote }),
-                Ok(Err(error)) => failed = error,
-                Err(elapsed) => failed = elapsed.into(),
+                Ok(Err(error)) => failed = most_useful(failed, error),
+                Err(elapsed) => failed = most_useful(failed, elapsed.into()),
             }
         }
         Err(failed)
@@ -78,28 +108,26 @@ impl Remote {
 
     /// The next bytes, from whichever edge has them.
     async fn more(&mut self) -> io::Result<Bytes> {
-        let mut tries = 0;
-        loop {
-            let failed = match timeout(SILENCE, self.piece()).await {
+        let mut failed = io::Error::other("no edge is known");
+        for _ in 0..TRIES * self.urls.len() {
+            let error = match timeout(SILENCE, self.piece()).await {
                 Ok(Ok(bytes)) => return Ok(bytes),
                 Ok(Err(error)) => error,
                 Err(_elapsed) => {
                     io::Error::new(io::ErrorKind::TimedOut, "timed out waiting for the edge")
                 }
             };
-            tries += 1;
-            if tries == TRIES * self.urls.len() {
-                return Err(failed);
-            }
+            failed = most_useful(failed, error);
             (self.body, self.edge) = (None, (self.edge + 1) % self.urls.len());
         }
+        Err(failed)
     }
 
     async fn piece(&mut self) -> io::Result<Bytes> {
         if self.body.is_none() {
             let (body, length) = self.ask().await?;
             if length != self.length - self.at {
-                let url = &self.urls[self.edge];
+                let url = redacted(&self.urls[self.edge]);
                 return Err(io::Error::other(format!(
                     "the length of the response from {url} does not match the file's size"
                 )));
@@ -129,8 +157,15 @@ impl Remote {
         }
         let request = request.body(Empty::new()).map_err(io::Error::other)?;
         let answer = self.http.request(request).await.map_err(io::Error::other)?;
-        if answer.status() != expected {
-            return Err(io::Error::other(format!("{url} returned {}", answer.status())));
+        let (url, status) = (redacted(url), answer.status());
+        if status == StatusCode::FORBIDDEN && self.at == 0 {
+            return Err(match error_code(answer.into_body()).await.as_deref() {
+                Some("NOT_SERVED_HERE") => io::Error::other(Restricted),
+                _ => io::Error::other(format!("{url} returned {status}")),
+            });
+        }
+        if status != expected {
+            return Err(io::Error::other(format!("{url} returned {status}")));
         }
         let length = answer.body().size_hint().exact();
         let length =
@@ -179,7 +214,7 @@ impl Seek for Remote {
 impl fmt::Debug for Remote {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Remote")
-            .field("urls", &self.urls)
+            .field("urls", &self.urls.iter().map(redacted).collect::<Vec<_>>())
             .field("at", &self.at)
             .finish_non_exhaustive()
     }

@@ -20,7 +20,7 @@ use wcdn_walrus::{
 
 use super::{
     Trouble, Wanted, copied,
-    remote::{Http, Remote},
+    remote::{Http, Remote, is_restricted},
 };
 
 /// Size above which a download moves from memory to an unnamed temporary file.
@@ -155,6 +155,9 @@ impl Verifier {
         let urls =
             urls.iter().filter_map(|url| url.to_string().replace(&patch, &quilt).parse().ok());
         Remote::measured(self.http.clone(), urls.collect()).map_err(|error| {
+            if is_restricted(&error) {
+                return Trouble::Broken(error);
+            }
             let problem = format!(
                 "verifying this file requires downloading its whole quilt, which failed: {error}"
             );

@@ -16,7 +16,7 @@ use super::record::Record;
 use crate::{
     client::Client,
     failure::Failure,
-    fetching::{Fetcher, Wanted},
+    fetching::{Fetcher, Signing, Wanted},
     output::complain,
 };
 
@@ -46,7 +46,8 @@ impl Folder {
     pub(super) fn open(path: &Path) -> Result<Self, Failure> {
         fs::create_dir_all(path)?;
         let (record, seen) = (Record::open(path)?, HashSet::new());
-        Ok(Self { path: path.to_owned(), record, fetcher: Fetcher::new(path.to_owned()), seen })
+        let fetcher = Fetcher::new(path.to_owned(), Signing::Vault);
+        Ok(Self { path: path.to_owned(), record, fetcher, seen })
     }
 
     /// Fetches a file, unless it is there as it was fetched before.

@@ -1,0 +1,117 @@
+//! Signed URLs for downloading from edges that reject blob URLs (`content.only`).
+
+use std::{
+    collections::HashMap,
+    fmt, io,
+    time::{Duration, SystemTime},
+};
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use wcdn_proto::{
+    ContentId,
+    pb::admin::v1::{CreateLinkRequest, File},
+};
+
+use super::remote::is_restricted;
+use crate::{
+    client::{Admin, Client},
+    failure::{Failure, FetchError, Restriction},
+};
+
+/// How long a signed URL is reused. The control plane's default lifetime is one hour, which leaves time to resume a download.
+const REUSE_FOR: Duration = Duration::from_secs(15 * 60);
+
+/// Characters of a file name that are percent-encoded in a URL.
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
+
+/// What one signed URL grants access to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Signing {
+    File,
+    /// The whole vault, so that many files need only one API call.
+    Vault,
+}
+
+/// Requests signed URLs from the control plane, and reuses the latest one.
+pub(super) struct Signer {
+    signing: Signing,
+    latest: Option<Link>,
+}
+
+struct Link {
+    request: CreateLinkRequest,
+    /// Wall-clock time, because a signed URL also ages while this host is suspended.
+    created: SystemTime,
+    urls: HashMap<String, String>,
+}
+
+impl Signer {
+    pub(super) fn new(signing: Signing) -> Self {
+        Self { signing, latest: None }
+    }
+
+    /// Returns the file's signed URL in each region.
+    ///
+    /// # Errors
+    /// [`FetchError::Restricted`] if no signed URL can deliver verifiable bytes, or the failure of the API call.
+    pub(super) async fn urls(
+        &mut self,
+        client: &mut Client,
+        file: &File,
+    ) -> Result<HashMap<String, String>, Failure> {
+        let version = file.current.clone().unwrap_or_default();
+        if file.trashed_at_ms > 0 {
+            return Err(restricted(file, Restriction::Trashed).into());
+        }
+        if version.digest.is_empty()
+            && matches!(version.content_id.parse(), Ok(ContentId::Patch(_)))
+        {
+            return Err(restricted(file, Restriction::Quilt { id: version.content_id }).into());
+        }
+        let (path, suffix) = match self.signing {
+            Signing::File => (file.name.clone(), String::new()),
+            Signing::Vault => (String::new(), utf8_percent_encode(&file.name, ENCODED).to_string()),
+        };
+        let request = CreateLinkRequest {
+            vault: file.vault_id.clone(),
+            path,
+            ..CreateLinkRequest::default()
+        };
+        let is_reusable = |link: &Link| {
+            link.request == request && link.created.elapsed().is_ok_and(|age| age < REUSE_FOR)
+        };
+        let link = match self.latest.take().filter(is_reusable) {
+            Some(link) => link,
+            None => {
+                let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
+                let urls = client.call("the signed URL", request.clone(), rpc).await?.urls;
+                client.present("the signed URL", urls.values().next(), "no edge URL")?;
+                Link { request, created: SystemTime::now(), urls }
+            }
+        };
+        let urls = self.latest.insert(link).urls.iter();
+        Ok(urls.map(|(region, url)| (region.clone(), format!("{url}{suffix}"))).collect())
+    }
+}
+
+impl fmt::Debug for Signer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Signer").field("signing", &self.signing).finish_non_exhaustive()
+    }
+}
+
+/// Explains why a download by signed URL failed. `cause` is `None` if the bytes failed verification.
+pub(super) fn explain(file: &File, cause: Option<io::Error>) -> FetchError {
+    let id = file.current.as_ref().map(|version| version.content_id.clone()).unwrap_or_default();
+    let reason = match cause {
+        Some(cause) if is_restricted(&cause) => Restriction::Unpinned { id },
+        _ if ["_headers", "_redirects"].contains(&file.name.as_str()) => Restriction::Rules { id },
+        Some(cause) => Restriction::Failed(cause),
+        None => Restriction::Mismatch,
+    };
+    restricted(file, reason)
+}
+
+fn restricted(file: &File, reason: Restriction) -> FetchError {
+    FetchError::Restricted { file: format!("{}/{}", file.vault, file.name), reason }
+}
