@@ -6,6 +6,7 @@
 #   API         URL of the REST API, if any      API_KEY    file with the API key
 #   API_CA      file with its CA, if it has TLS  VAULT      name of a temporary vault; set only to test an upload
 #   PROXY       set if edges use PROXY protocol  RETRY_FOR  seconds for which a step that may be retried keeps trying
+#   ONLY        content.only, if edges set it
 set -u
 
 # step DESCRIPTION SECONDS COMMAND...: retries the command for that long.
@@ -74,6 +75,25 @@ read_blob() {
   return 1
 }
 
+# edge_returns PATH STATUS TEXT: checks the status of a response, and that its body contains the text.
+edge_returns() {
+  for header in "" ${PROXY:+--haproxy-protocol}; do
+    reply=$(curl --silent --show-error --max-time 60 --write-out '\n%{http_code}' $header "$EDGE$1" 2>&1)
+    case $reply in *"$3"*"$2") return ;; esac
+  done
+  echo "GET $EDGE$1: expected $2 with \"$3\", got $(printf %s "$reply" | tail -n 1)"
+  echo "Check that every edge has content.only = $ONLY, then run wcdn doctor."
+  return 1
+}
+
+rejects_blob() {
+  if [ "$ONLY" = pinned ] && read_blob 200 >/dev/null; then
+    echo "skipped, because test.blob is served and may be pinned"
+  else
+    edge_returns "/cdn/$BLOB" 403 NOT_SERVED_HERE
+  fi
+}
+
 purge() {
   reply=$(api "/cache/$BLOB" --request DELETE) || return
   receipt=$(api "/purges/$(field id "$reply")?wait=20s") || return
@@ -101,15 +121,22 @@ is_stored() {
 delete_vault() { api "/vaults/$VAULT?files=true" --request DELETE >/dev/null; }
 
 step "edges have a control plane session" "$RETRY_FOR" all_edges_have_joined
-step "read a blob" "$RETRY_FOR" read_blob 200
-step "read a byte range" "$RETRY_FOR" read_blob 206 --range 0-99
+if [ -n "${ONLY:-}" ]; then
+  step "reject a blob that content.only excludes" "$RETRY_FOR" rejects_blob
+else
+  step "read a blob" "$RETRY_FOR" read_blob 200
+  step "read a byte range" "$RETRY_FOR" read_blob 206 --range 0-99
+fi
 if [ -n "${API:-}" ]; then
   step "purge the blob on every edge" "$RETRY_FOR" purge
-  step "read the blob after the purge" "$RETRY_FOR" read_blob 200
+  [ -n "${ONLY:-}" ] || step "read the blob after the purge" "$RETRY_FOR" read_blob 200
 fi
 if [ -n "${VAULT:-}" ]; then
   step "create a vault" 0 create_vault
   step "upload a file" 0 upload
   step "store the file on Walrus" 240 is_stored
+  if [ "${ONLY:-}" = names ]; then
+    step "read the file by name" "$RETRY_FOR" edge_returns "/cdn/n/$VAULT/file.txt" 200 'helm test stores'
+  fi
   step "delete the vault" 0 delete_vault
 fi

@@ -3,6 +3,7 @@
 use std::{fs, process::Command};
 
 use tokio::task::block_in_place;
+use wcdn_node::config::Only;
 use wcdn_proto::BlobId;
 use wcdn_tests::{Fleet, bytes, helm::Release};
 
@@ -81,5 +82,27 @@ async fn the_test_passes_wherever_a_balancer_with_proxy_headers_stands() {
             format!("edge.config.proxy.trusted={{{trusted}}},edge.config.proxy.protocol=true");
         let (passed, log) = helm_test(&fleet, &blob, &values);
         assert!(passed, "{trusted}: {log}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_content_only_the_test_expects_the_blob_to_be_rejected() {
+    for (only, value) in
+        [(Some(Only::Names), "names"), (Some(Only::Pinned), "pinned"), (None, "names")]
+    {
+        let fleet = Fleet::with(|topology| {
+            topology.edge.content.only = only;
+            topology.control_plane = true;
+        });
+        let (fleet, blob) = joined(fleet.await).await;
+        let values = format!("publisher.enabled=true,edge.config.content.only={value}");
+        let (passed, log) = helm_test(&fleet, &blob, &values);
+        assert_eq!(passed, only.is_some(), "{only:?}: {log}");
+        let verdict = if passed { "PASS" } else { "FAIL" };
+        assert!(
+            log.contains(&format!("{verdict}  reject a blob that content.only excludes\n")),
+            "{log}"
+        );
+        assert_eq!(log.contains("PASS  read the file by name"), only == Some(Only::Names), "{log}");
     }
 }

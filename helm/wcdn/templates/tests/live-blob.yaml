@@ -8,6 +8,7 @@
       "BLOB" .Values.test.blob
       "RETRY_FOR" "45" }}
 {{- if dig "proxy" "protocol" false .Values.edge.config }}{{ $_ := set $env "PROXY" "yes" }}{{ end }}
+{{- with dig "content" "only" "" .Values.edge.config }}{{ $_ := set $env "ONLY" . }}{{ end }}
 {{- if $plane.enabled }}
 {{- $_ := set $env "API" (printf "%s://%s:4500/api/v1" ($plane.tls.enabled | ternary "https" "http") (include "wcdn.controlPlane.host" .)) }}
 {{- $_ := set $env "API_KEY" "/run/secrets/wcdn/api.key" }}
