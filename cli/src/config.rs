@@ -183,10 +183,14 @@ fn places(
         None if is_named => return Err(ConfigError::NoHome),
         None => Default::default(),
     };
-    // A profile overrides the environment only if the command line selects it.
-    Ok(match is_named {
-        true => vec![flags, profile, environment, head],
-        false => vec![flags, environment, profile, head],
+    if is_named {
+        return Ok(vec![flags, profile, environment, head]);
+    }
+    // The key and CA of a login belong to its endpoint, and must not be used for another one.
+    let requested = flags.endpoint.as_ref().or(environment.endpoint.as_ref());
+    Ok(match requested.is_none() || requested == profile.endpoint.as_ref() {
+        true => vec![flags, environment, profile, head],
+        false => vec![flags, environment, head],
     })
 }
 
@@ -209,7 +213,12 @@ fn settings(path: &Path, profile: Option<String>) -> Result<(Settings, Settings)
             .profile
             .remove(&name)
             .ok_or_else(|| ConfigError::NoProfile { name, path: path.to_owned() })?,
-        None => file.profile.remove(DEFAULT_PROFILE).unwrap_or_default(),
+        // A handwritten profile applies only with --profile, even if it is named "default".
+        None => {
+            let key_file = Some(profile::key_file(DEFAULT_PROFILE).into());
+            let login = file.profile.remove(DEFAULT_PROFILE);
+            login.filter(|login| login.api_key_file == key_file).unwrap_or_default()
+        }
     };
     let head = Settings {
         endpoint: file.endpoint,

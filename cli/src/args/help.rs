@@ -24,7 +24,7 @@ Configuration:
     1. Command-line flags
     2. The profile selected with --profile
     3. WCDN_ENDPOINT, WCDN_API_KEY and WCDN_CA_FILE
-    4. The profile \"default\", unless --profile is used
+    4. The login saved by `wcdn login`, unless another profile or endpoint is selected
     5. The top level of the configuration file
 
   Paths in the file are relative to the file:

@@ -39,10 +39,10 @@ pub(super) async fn run(
 ) -> Result<Outcome, Failure> {
     let name = flags.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
     let profile = Profile::locate(name, |name| env::var_os(name))?;
-    let saved_ca_file = profile.ca_file()?;
     let ca_file = flags.ca_file.clone().or_else(|| variable("WCDN_CA_FILE").map(PathBuf::from));
     let ca_file = ca_file.map(|path| path::absolute(&path).unwrap_or(path));
     let (endpoint, link_key) = split_link(&args.url);
+    let saved_ca_file = profile.ca_file(&endpoint)?;
     let Some(key) = read_key(link_key, flags.api_key_file.as_deref()).await? else {
         return Ok(Outcome::Interrupted);
     };

@@ -37,11 +37,13 @@ impl Profile {
         Ok(Self { name, path: file_path(variable).ok_or(ConfigError::NoHome)? })
     }
 
-    /// Returns the CA file that the configuration file already sets for this profile.
-    pub(crate) fn ca_file(&self) -> Result<Option<PathBuf>, ConfigError> {
+    /// Returns the CA file that the configuration file already sets for this profile at `endpoint`, or at its top level.
+    pub(crate) fn ca_file(&self, endpoint: &str) -> Result<Option<PathBuf>, ConfigError> {
         let (_, mut file) = self.read()?;
-        let own = file.profile.remove(&self.name).and_then(|profile| profile.ca_file);
-        Ok(own.or(file.ca_file).map(|path| self.path.with_file_name("").join(path)))
+        let own = file.profile.remove(&self.name);
+        let own = own.filter(|profile| profile.endpoint.as_deref() == Some(endpoint));
+        let path = own.and_then(|profile| profile.ca_file).or(file.ca_file);
+        Ok(path.map(|path| self.path.with_file_name("").join(path)))
     }
 
     /// Writes the key to its own file and the settings to the configuration file, both with mode 0600.
@@ -51,11 +53,16 @@ impl Profile {
         key: &ApiKey,
         ca_file: Option<&Path>,
     ) -> Result<(), ConfigError> {
-        let key_file = format!("credentials/{}", self.name);
+        let key_file = key_file(&self.name);
         let ca_file = ca_file.map(Path::to_string_lossy);
         let mut settings = vec![("endpoint", endpoint), ("api_key_file", &key_file)];
         settings.extend(ca_file.as_deref().map(|path| ("ca_file", path)));
-        let text = with_settings(self.read()?.0, &self.name, &settings).ok_or_else(|| {
+        let (mut text, file) = self.read()?;
+        if file.profile.get(&self.name).is_some_and(|old| old.endpoint.as_deref() != Some(endpoint))
+        {
+            remove_setting(&mut text, &self.name, "ca_file");
+        }
+        let text = with_settings(text, &self.name, &settings).ok_or_else(|| {
             ConfigError::ProfileLayout { name: self.name.clone(), path: self.path.clone() }
         })?;
         let key_path = self.path.with_file_name("").join(&key_file);
@@ -80,6 +87,11 @@ impl Profile {
         let file = toml::from_str(&text).map_err(|cause| nonsense(&self.path, &text, cause))?;
         Ok((text, file))
     }
+}
+
+/// Returns the file in which a login stores its key, relative to the configuration file.
+pub(super) fn key_file(profile: &str) -> String {
+    format!("credentials/{profile}")
 }
 
 fn unwritable(path: &Path) -> impl FnOnce(io::Error) -> ConfigError {
@@ -121,6 +133,17 @@ fn with_settings(mut text: String, name: &str, settings: &[(&str, &str)]) -> Opt
     Some(text)
 }
 
+/// Removes a setting from the profile `name` in TOML text, if it is present.
+fn remove_setting(text: &mut String, name: &str, key: &str) {
+    let span = profile_table(text, name).and_then(|(_, table)| {
+        let (key, value) = table.iter().find(|(found, _)| found.get_ref() == key)?;
+        Some(key.span().start..value.span().end)
+    });
+    if let Some(span) = span {
+        text.replace_range(span, "");
+    }
+}
+
 /// Returns the offset at which a profile is declared, and its settings with their spans.
 fn profile_table<'t>(text: &'t str, name: &str) -> Option<(usize, DeTable<'t>)> {
     let root = DeTable::parse(text).ok()?;
@@ -152,6 +175,19 @@ mod tests {
             "[ profile.\"a\" ] # prod\napi_key_file = \"key\"\n# grün\nendpoint  = \"new\" # why\n{rest}"
         );
         assert_eq!(edited(&before).unwrap(), after);
+    }
+
+    #[test]
+    fn a_saved_ca_is_kept_only_for_the_same_endpoint() {
+        let home = tempfile::tempdir().unwrap();
+        let profile = Profile::locate("a", |_| Some(home.path().into())).unwrap();
+        let (key, ca) = (ApiKey::parse("wcdn_k", String::new()).unwrap(), Path::new("/ca.pem"));
+        profile.save("https://old", &key, Some(ca)).unwrap();
+        profile.save("https://old", &key, None).unwrap();
+        assert_eq!(profile.ca_file("https://old").unwrap().as_deref(), Some(ca));
+        assert_eq!(profile.ca_file("https://new").unwrap(), None);
+        profile.save("https://new", &key, None).unwrap();
+        assert_eq!(profile.ca_file("https://new").unwrap(), None);
     }
 
     #[test]

@@ -79,17 +79,32 @@ fn flags_count_more_than_a_profile_than_the_environment_than_the_file() {
 }
 
 #[test]
-fn the_default_profile_ranks_between_the_environment_and_the_top_level() {
-    let default =
-        "[profile.default]\nendpoint = \"http://default:5\"\napi_key_file = \"own-key\"\n";
-    let home = home(&format!("{FILE}{default}"));
-    fs::write(home.path().join(".config/wcdn/own-key"), "wcdn_own").unwrap();
-    assert_eq!(address(flags(None, None), home.path(), &[]), "http://default:5");
+fn a_login_overrides_the_top_level_but_its_key_goes_only_to_its_own_endpoint() {
+    let login =
+        "[profile.default]\nendpoint = 'http://login:5'\napi_key_file = 'credentials/default'\n";
+    let home = home(&format!("{FILE}{login}"));
+    fs::create_dir(home.path().join(".config/wcdn/credentials")).unwrap();
+    fs::write(home.path().join(".config/wcdn/credentials/default"), "wcdn_login").unwrap();
+    assert_eq!(address(flags(None, None), home.path(), &[]), "http://login:5");
     let variables = [("WCDN_ENDPOINT", "http://variable:3")];
     assert_eq!(address(flags(None, None), home.path(), &variables), "http://variable:3");
-    let key = |profile| read(flags(None, profile), home.path(), &[]).unwrap().key.header();
-    assert_eq!(key(None), "wcdn_own");
-    assert_eq!(key(Some("staging")), "wcdn_head", "other profiles must not inherit its key");
+    for (flags, variables, key) in [
+        (flags(None, None), &[][..], "wcdn_login"),
+        (flags(Some("http://login:5"), None), &[], "wcdn_login"),
+        (flags(Some("http://other:6"), None), &[], "wcdn_head"),
+        (flags(None, None), &variables, "wcdn_head"),
+        (flags(None, Some("staging")), &[], "wcdn_head"),
+    ] {
+        assert_eq!(read(flags, home.path(), variables).unwrap().key.header(), key);
+    }
+}
+
+#[test]
+fn a_handwritten_profile_named_default_applies_only_when_it_is_selected() {
+    let plain = address(flags(None, None), home(FILE).path(), &[]);
+    let home = home(&format!("{FILE}[profile.default]\nendpoint = 'http://default:5'\n"));
+    assert_eq!(address(flags(None, None), home.path(), &[]), plain);
+    assert_eq!(address(flags(None, Some("default")), home.path(), &[]), "http://default:5");
 }
 
 #[test]

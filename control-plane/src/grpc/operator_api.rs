@@ -3,10 +3,13 @@
 use std::{net::IpAddr, sync::Arc};
 
 use http::{Request, Response};
-use tonic::{body::Body, service::Routes};
+use tokio::time::timeout_at;
+use tonic::{Status, body::Body, metadata::MetadataMap, service::Routes};
 use tower::ServiceExt as _;
 
-use super::{connections::ConnectionInfo, gate::Gate, operator_routes, patience::Patience};
+use super::{
+    admit::deadline, connections::ConnectionInfo, gate::Gate, operator_routes, patience::Patience,
+};
 use crate::services::Services;
 
 /// The `wcdn.admin.v1` services, with the same authentication, limits and call timeout as on the gRPC port.
@@ -22,7 +25,15 @@ impl OperatorApi {
     /// Handles one call that arrived on a connection from `peer`.
     pub(crate) async fn call(self, peer: IpAddr, mut request: Request<Body>) -> Response<Body> {
         request.extensions_mut().insert(ConnectionInfo { peer, has_certificate: false });
-        let Ok(response) = self.0.oneshot(request).await;
+        // On the gRPC port, tonic's server enforces the client's deadline.
+        let deadline = deadline(&MetadataMap::from_headers(request.headers().clone()));
+        let call = self.0.oneshot(request);
+        let Ok(response) = match deadline {
+            Some(deadline) => timeout_at(deadline, call)
+                .await
+                .unwrap_or_else(|_| Ok(Status::cancelled("Timeout expired").into_http())),
+            None => call.await,
+        };
         response
     }
 }
