@@ -111,7 +111,7 @@ impl Metrics {
             "Sequence number of the latest event in the event log",
             self.seq.clone(),
         );
-        let help = "1 if the last database read succeeded, otherwise 0";
+        let help = "Whether the last database read succeeded";
         registry.register("store_up", help, self.store_up.clone());
         registry.register("nodes", "Edges, by state", self.nodes.clone());
         registry.register("pins", "Pins, by state", self.pins.clone());
@@ -125,7 +125,8 @@ impl Metrics {
         let help = "Old event log frames compacted into the checkpoint";
         registry.register("pruned_frames", help, self.pruned_frames.clone());
         registry.register("refused_calls", "API calls rejected, by reason", self.refused.clone());
-        let help = "1 if audit log entries that this control plane saw earlier are missing or changed, otherwise 0";
+        let help =
+            "Whether audit log entries that this control plane saw earlier are missing or changed";
         registry.register("audit_rewritten", help, self.audit_rewritten.clone());
         let help = "Failed runs of periodic maintenance tasks, by task";
         registry.register("chores_failed", help, self.chores_failed.clone());

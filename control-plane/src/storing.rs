@@ -208,7 +208,7 @@ impl Turn {
     }
 
     async fn run(self) {
-        self.surely("take over", || self.store().take_over_storing(self.fence)).await;
+        self.surely("take over storing", || self.store().take_over_storing(self.fence)).await;
         let (turn, at_once) = (&self, self.shared.config.at_once);
         let workers = [Storer::Publishers, Storer::Tusky]
             .into_iter()

@@ -118,7 +118,6 @@ async fn fetch(prefetcher: Prefetcher, job: u64, id: BlobId) -> Preloaded {
             }
             Ok(Fetched::Large { total }) => {
                 let (total, most) = (ByteSize::new(total), ByteSize::new(prefetcher.whole()));
-                // Older control planes recognize this case by the end of the message.
                 // Older control planes ignore the reason and match the last five words of this message.
                 break (
                     0,

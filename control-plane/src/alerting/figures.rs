@@ -111,7 +111,7 @@ figures! {
         "Days until this control plane's TLS certificate expires; for edges, use the Prometheus metric \
          wcdn_certificate_expires_timestamp_seconds";
     AuditRewritten = "audit_rewritten", Count [] "audit log integrity failures",
-        "1 if audit log entries that the control plane saw earlier are missing or changed, otherwise 0";
+        "Whether audit log entries that the control plane saw earlier are missing or changed";
     ChannelsFailing = "channels_failing", Count [Channel] "failing alert channels",
         "Alert channels that failed to deliver a notification within an hour and have delivered none since";
     WebhooksFailing = "webhooks_failing", Count [Webhook] "failing webhooks",

@@ -71,7 +71,7 @@ impl HealthMetrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
         let help = "Health score of an origin, from 0 to 100";
         registry.register("origin_health_score", help, self.score.clone());
-        let help = "1 if the origin is in this health state, otherwise 0";
+        let help = "Whether the origin is in this health state";
         registry.register("origin_health_state", help, self.state.clone());
         let help = "Origin health probes, by result";
         registry.register("origin_health_probes", help, self.probes.clone());

@@ -76,7 +76,8 @@ impl StoringMetrics {
         let help = "Time that a publisher took to store a blob";
         let seconds = self.seconds.clone();
         registry.register_with_unit("storing", help, Unit::Seconds, seconds);
-        let help = "1 if the publisher is failing repeatedly, for example because its wallet is empty, otherwise 0";
+        let help =
+            "Whether the publisher is failing repeatedly, for example because its wallet is empty";
         registry.register("storing_failing", help, self.failing.clone());
     }
 

@@ -56,7 +56,7 @@ impl Turn {
         }
         // One of them was deleted or moved to another vault: the others make another quilt.
         let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
-        self.surely("write off", || self.store().write_off_quilt(self.fence, &id, payer, &ids))
+        self.surely("discard quilt", || self.store().write_off_quilt(self.fence, &id, payer, &ids))
             .await;
         let places: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
         self.surely("place", || self.store().place_blobs(self.fence, payer, &places)).await;

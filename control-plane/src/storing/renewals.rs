@@ -106,7 +106,7 @@ impl Turn {
             return !can_wait;
         };
         let Some(end) = committees.guaranteed_end(status) else { return true };
-        self.surely("record end", || self.store().set_end_epoch(self.fence, blob, end)).await;
+        self.surely("record expiry", || self.store().set_end_epoch(self.fence, blob, end)).await;
         end <= next_epoch
     }
 }

@@ -111,7 +111,7 @@ async fn nonsense_is_refused_with_its_cause_and_a_clock_that_is_off_loses_nothin
     for (wrong, told) in [
         (vec![record(2, now), record(1, now)], "records[1].number is 1, after 2"),
         (vec![record(0, now)], "records[0].number is 0"),
-        (vec![Traffic { bytes: u64::MAX, ..record(1, now) }], "records[0].bytes counts"),
+        (vec![Traffic { bytes: u64::MAX, ..record(1, now) }], "records[0].bytes has a count"),
         (vec![Traffic { contents: vec![content(5)], ..record(1, now) }], "records[0].contents"),
         (vec![Traffic { names: vec![name], ..record(1, now) }], "records[0].names has"),
         ((1..=65).map(|number| record(number, now)).collect(), "records has 65 entries"),

@@ -25,7 +25,8 @@ async fn an_interrupted_migration_is_repeated_and_no_output_has_the_password() {
     serving(&mut running).await;
     fails(&["migrate", "--to", &inline], "stop the control plane").await;
     stopped(running).await;
-    fails(&["migrate", "--to", &format!("{inline}?x=1")], "--to has a parameter").await;
+    fails(&["migrate", "--to", &format!("{inline}?x=1")], "--to has an unsupported parameter")
+        .await;
     fails(&["migrate", "--to", &inline.replace("-42", "-42x")], "authentication failed").await;
     let mut help = program(home.path());
     help.env("WCDN_MIGRATE_TO", &inline).args(["migrate", "--help"]);

@@ -28,7 +28,7 @@ pub(super) fn body(message: &Message) -> Value {
     }
     let more = message.items.len() - told;
     if more > 0 {
-        content.push_str(&format!("and {more} more; run `wcdn alerts` to list them"));
+        content.push_str(&format!("and {more} more; run \"wcdn alerts\" to list them"));
     }
     json!({"content": content.trim_end(), "allowed_mentions": {"parse": []}})
 }

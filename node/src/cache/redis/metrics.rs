@@ -123,7 +123,7 @@ impl RedisMetrics {
         );
         to.register(
             "redis_available",
-            "Fraction of the regional Redis cache that is available, from 0 (down) to 1 (healthy)",
+            "Share of the regional Redis cache that is available, from 0 (down) to 1 (healthy)",
             self.available.clone(),
         );
     }
