@@ -82,10 +82,10 @@ pub(crate) struct Args {
 #[derive(Debug, Clone, ClapArgs)]
 #[command(next_help_heading = "Connection")]
 pub(crate) struct ConnectionArgs {
-    /// Address of the control plane, as a URL or host:port. Separate several with commas for failover [env:
+    /// Address of the control plane, as a URL or host:port. For failover, separate several addresses with commas [env:
     /// WCDN_ENDPOINT] [default: http://127.0.0.1:4501]
     ///
-    /// Both the gRPC port and the dashboard's port work. host:port uses TLS only if a CA file is set.
+    /// You can use the gRPC port or the dashboard's port. A host:port address uses TLS only if a CA file is set.
     #[arg(long, global = true, value_name = "URL")]
     pub(crate) endpoint: Option<String>,
     /// File that contains the API key. Alternatively, set WCDN_API_KEY to the key
@@ -97,7 +97,7 @@ pub(crate) struct ConnectionArgs {
     /// PEM file of CA certificates to trust instead of the public CAs [env: WCDN_CA_FILE]
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) ca_file: Option<PathBuf>,
-    /// Profile to use from the configuration file. Its settings override environment variables
+    /// Profile to use from the configuration file. The profile's settings override environment variables
     #[arg(long, global = true, value_name = "NAME")]
     pub(crate) profile: Option<String>,
     /// Timeout for each request to the control plane
@@ -109,10 +109,10 @@ pub(crate) struct ConnectionArgs {
 #[derive(Debug, Clone, Copy, ClapArgs)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct OutputArgs {
-    /// Print JSON: one document, or one line per event
+    /// Print JSON instead of text. Commands that stream events print one JSON object per line
     #[arg(long, global = true)]
     pub(crate) json: bool,
-    /// Hide progress and table headers. Commands that create a change print only the change ID
+    /// Hide progress and table headers. Commands that send a change to the edges, such as purge, print only its ID
     #[arg(long, short, global = true)]
     pub(crate) quiet: bool,
 }
@@ -121,12 +121,12 @@ pub(crate) struct OutputArgs {
 pub(crate) enum Command {
     /// Verify an API key and save it, with the control plane's address, for later commands
     ///
-    /// The key is read from the first of these sources: the #key= part of a dashboard link, --api-key-file,
+    /// The API key is read from the first of these sources: the #key= part of a dashboard link, --api-key-file,
     /// WCDN_API_KEY, a hidden prompt or standard input. Nothing is saved unless the control plane accepts the key.
     ///
-    /// The login is saved as the profile named by --profile, or as the profile "default", which commands use
-    /// automatically. The settings go to ~/.config/wcdn/config.toml and the key to ~/.config/wcdn/credentials/PROFILE,
-    /// both readable only by you. Other profiles and comments are kept.
+    /// The login is saved in the profile "default", which commands use automatically, unless you pass --profile.
+    /// Settings are saved in ~/.config/wcdn/config.toml, and the API key in ~/.config/wcdn/credentials/PROFILE. Only
+    /// you can read the saved files. Logging in keeps the other profiles and the comments in config.toml.
     ///
     /// The CLI uses gRPC. If the dashboard is behind a proxy that does not forward gRPC, such as an HTTP ingress, log
     /// in with the control plane's gRPC address (port 4501 by default).
@@ -138,19 +138,19 @@ pub(crate) enum Command {
     Login(LoginArgs),
     /// Upload files and folders to Walrus, and serve them in every region
     ///
-    /// With a trailing slash (dist/), the file dist/app.js is uploaded as app.js. Without the slash, its name is
-    /// dist/app.js. Hidden files are included. Symbolic links to files are followed, but links to folders are not.
+    /// `wcdn upload dist/` stores dist/app.js as app.js, while `wcdn upload dist` stores it as dist/app.js. Hidden
+    /// files are included. Symbolic links to files are followed, but links to folders are not.
     ///
-    /// Uploading to an existing name creates a new version, unless the content is unchanged. To resume an interrupted
-    /// upload, run the same command again, against any control plane of the network.
+    /// Uploading to an existing file name creates a new version, unless the content is unchanged. To resume an
+    /// interrupted upload, run the same command again; any control plane of the network can resume it.
     ///
-    /// Everything on Walrus is public, except files for an encrypted vault, which are encrypted locally before upload.
-    /// Before uploading .git/, .env files or private keys to an unencrypted vault, the command asks for confirmation on
-    /// a terminal, and prints a warning in a script.
+    /// Anyone can read data on Walrus. Files for an encrypted vault are encrypted locally before upload. Uploading
+    /// .git/, .env files or private keys to an unencrypted vault needs confirmation on a terminal. A script that
+    /// uploads such sensitive files only gets a warning.
     ///
-    /// HTML files, _redirects and _headers are uploaded last, once the other files are being served. Without --wait,
-    /// they are uploaded anyway, with a warning, after --timeout or once another file has reported an error for 20
-    /// seconds. If a file fails, a website keeps its old pages.
+    /// Pages (HTML files, _redirects and _headers) are uploaded last, once the other files are being served. Without
+    /// --wait, pages are held back only until --timeout, or until another file has reported an error for 20 seconds.
+    /// The command warns you if it uploads pages early. If any other file fails, a website keeps its old pages.
     #[command(after_long_help = examples(&[
         "wcdn upload dist/ --vault site --wait",
         "wcdn upload dist/ --vault site --exclude '*.map' --delete --dry-run",
@@ -160,9 +160,8 @@ pub(crate) enum Command {
     /// Download a file, and decrypt it if its vault is encrypted
     ///
     /// The file is fetched from the nearest edge, with failover to the next edge. The content is verified against the
-    /// file's digest or blob ID before anything is written, so --range downloads the whole file unless it is encrypted.
-    ///
-    /// Without --output, an existing local file is never overwritten.
+    /// file's digest or blob ID before anything is written. To verify an unencrypted file, --range must download all of
+    /// it. An existing local file is overwritten only if --output names that file.
     #[command(after_long_help = examples(&[
         "wcdn download photos/cat.jpg",
         "wcdn download films/long.mp4 --range 0-999999 -o - | ffprobe -",
@@ -176,7 +175,7 @@ pub(crate) enum Command {
         "wcdn files show photos/cat.jpg",
     ]) + help::FILES)]
     Files(Box<FilesArgs>),
-    /// List and manage vaults, which hold files like storage buckets
+    /// List and manage vaults, which are containers for files, like S3 buckets
     ///
     /// Without a subcommand, lists vaults.
     #[command(after_long_help = examples(&["wcdn vaults", "wcdn vaults create photos --renew"]) + help::VAULTS)]
@@ -196,17 +195,17 @@ pub(crate) enum Command {
         /// Invitation code printed by `wcdn members VAULT invite`
         code: String,
     },
-    /// Show your public key, which owners need to share an encrypted vault with you
+    /// Show your public key, which a vault owner needs in order to share an encrypted vault with you
     ///
-    /// The private key is generated on first use and stored next to the configuration file. If you lose it, you cannot
-    /// decrypt a vault until an owner adds your new public key, or you run `wcdn vaults recover` with the recovery
-    /// code.
+    /// Your private key is generated on first use and stored next to the configuration file. If you lose your private
+    /// key, you can no longer decrypt your vaults. To regain access to a vault, ask its owner to add your new public
+    /// key, or run `wcdn vaults recover` with the recovery code.
     #[command(after_long_help = examples(&["wcdn identity"]) + help::IDENTITY)]
     Identity,
     /// Create a signed URL, which gives temporary access to a file or folder without an API key
     ///
-    /// Prints one URL per region. A signed folder URL also covers the relative links in the folder's pages and
-    /// playlists. In a public vault, edges ignore a URL's expiry and restrictions, because the files are public anyway.
+    /// Prints one URL per region. Relative links in pages and playlists keep working under a folder's signed URL. In a
+    /// public vault, edges ignore a signed URL's expiry and restrictions, because the files are public anyway.
     ///
     /// Signed URLs are not stored, so you cannot list or revoke them individually. `wcdn links rotate VAULT` revokes
     /// all signed URLs of a vault.
@@ -223,24 +222,24 @@ pub(crate) enum Command {
     Import(MoveInArgs),
     /// Export a vault's files, or a list of all their versions
     ///
-    /// The list has one row per version, oldest first, with the current version last. `wcdn import list` can import it
-    /// into this or another WCDN network. Files in the trash are not exported.
+    /// The exported list has one row per file version, oldest first, with the current version last. `wcdn import list`
+    /// can import the list into this or another WCDN network. Files in the trash are not exported.
     ///
-    /// --to downloads the current versions from the nearest region, and verifies each against its ID. Digests are
-    /// recorded in .wcdn-export in the folder, so running the command again skips files that are already complete. A
-    /// file whose name is invalid on the local file system is reported, and saved in .wcdn-aside under its ID.
+    /// --to downloads each file's current version from the nearest region, and verifies its content. A repeated export
+    /// skips complete files, using the digests saved in the folder's .wcdn-export file. If a file's name is invalid on
+    /// the local file system, the command reports it and saves the file as .wcdn-aside/FILE_ID.
     #[command(after_long_help = examples(&[
         "wcdn export --vault photos --list photos.csv --to photos/",
     ]) + help::EXPORT)]
     Export(ExportArgs),
     /// Remove content from the cache of every edge
     ///
-    /// Select the content by ID or URL (at most 100,000 per purge), with file filters such as --vault, or with --all.
-    /// If you combine filters, a file must match all of them. Filters are evaluated when the purge runs, and cover all
-    /// versions of each file.
+    /// Select the content by ID, URL or VAULT/NAME (at most 100,000 per purge), with file filters such as --vault, or
+    /// with --all. If you combine filters, a file must match all of them. Filters are evaluated when the purge runs,
+    /// and cover all versions of each file.
     ///
-    /// Purging one file of a quilt (a blob that holds many small files) purges the whole quilt. If any of the content
-    /// is pinned, nothing is purged unless you pass --force.
+    /// Purging one file of a quilt (a blob that holds many small files) purges the whole quilt. If any of the selected
+    /// content is pinned, nothing is purged unless you pass --force.
     #[command(after_long_help = examples(&[
         "wcdn purge https://cdn.example.com/cdn/n/photos/cat.jpg --wait",
         "wcdn purge M4hsZGQ1oCktdzegB6HnI6Mi28S2nqOPHxK-W7_4BUk",
@@ -249,11 +248,12 @@ pub(crate) enum Command {
     Purge(Box<PurgeArgs>),
     /// Block content, so that every edge returns HTTP 451 for it
     ///
-    /// Responses in progress are aborted. A block applies to the content, not to its name: if you upload a new version
-    /// of a blocked file, edges serve the new version. The content stays available on Walrus itself.
+    /// Downloads of the blocked content that are in progress are aborted. A block applies to the content, not to its
+    /// name: if you upload a new version of a blocked file, edges serve the new version. Blocked content stays
+    /// available on Walrus itself.
     ///
-    /// An uploaded file can have two IDs: a Walrus blob ID and an IPFS CID. Blocking either one blocks both, so the
-    /// result can report more IDs than you specified.
+    /// An uploaded file can have two IDs: a Walrus blob ID and an IPFS CID. Blocking a file's blob ID also blocks its
+    /// CID, and vice versa, so the result can report more IDs than you specified.
     #[command(after_long_help = examples(&[
         "wcdn block https://cdn.example.com/cdn/n/photos/cat.jpg --reason 'court order' --wait",
         "wcdn block --from-file takedowns.txt",
@@ -269,12 +269,12 @@ pub(crate) enum Command {
     Blocks(BlocksArgs),
     /// Keep blobs cached in every region: in Redis, and in the memory of two edges
     ///
-    /// Pins use reserved memory (the edge setting cache.pinned_memory), so they never evict other pins or cached
-    /// content. Edges fetch a pinned blob again if they lose it, unless it is gone from Walrus and from every edge. In
-    /// a region with one edge, that edge holds the only copy in memory.
+    /// Pinned blobs use reserved memory (the edge setting cache.pinned_memory), so they never evict other cached
+    /// content. An edge that loses a pinned blob fetches it again from Walrus or from another edge, if a copy exists.
+    /// In a region with only one edge, a pinned blob has only one copy in memory.
     ///
-    /// Pinning one file of a quilt pins the whole quilt. One command can pin at most 10,000 IDs. With --wait, the exit
-    /// code is 5 unless every pin reaches the state "held".
+    /// Pinning one file of a quilt (a blob that holds many small files) pins the whole quilt. One command can pin at
+    /// most 10,000 IDs. With --wait, the exit code is 5 unless every pin reaches the state "held" (fully cached).
     #[command(after_long_help = examples(&[
         "wcdn pin https://cdn.example.com/cdn/n/films/trailer.mp4 --note 'launch week' --wait",
     ]) + help::PIN)]
@@ -289,17 +289,17 @@ pub(crate) enum Command {
     Pins(PinsArgs),
     /// Fetch blobs into each region's cache before viewers request them
     ///
-    /// One edge per region fetches each blob, at a lower priority than viewer requests. The region's other edges get
-    /// the blob from that copy. Preloading one file of a quilt preloads the whole quilt. One command can preload at
-    /// most 10,000 IDs.
+    /// One edge per region fetches each blob, at a lower priority than viewer requests, and shares it with the region's
+    /// other edges. Preloading one file of a quilt (a blob that holds many small files) preloads the whole quilt. One
+    /// command can preload at most 10,000 IDs.
     ///
-    /// The control plane that started a preload keeps its status for an hour; show it with --job. The exit code is 5 if
-    /// a blob failed or the preload is incomplete.
+    /// For an hour, --job can show a preload's status from the control plane that started it. The exit code is 5 if a
+    /// blob could not be fetched or the preload is incomplete.
     #[command(after_long_help = examples(&[
         "wcdn preload --from-file launch.txt --region eu-west --wait",
     ]) + help::PRELOAD)]
     Preload(PreloadArgs),
-    /// Send an empty change, to check that every edge receives changes
+    /// Send a test update that changes nothing, to check that every edge receives purges and other changes
     #[command(after_long_help = examples(&["wcdn barrier --wait"]) + help::CHANGE)]
     Barrier(WaitArgs),
     /// Show which edges have applied a change, such as a purge, and how long each took
@@ -321,14 +321,14 @@ pub(crate) enum Command {
     Alerts(Box<AlertsArgs>),
     /// List and manage origins: the Walrus aggregators that serve reads, and the publishers that store uploads
     ///
-    /// Without a subcommand, shows the health of each origin, with a score from 0 to 100. The 24-hour chart has one bar
-    /// per hour, whose height is the success rate.
+    /// Without a subcommand, shows the health of each origin, with a score from 0 to 100. In the 24-hour chart, each
+    /// bar shows an origin's success rate for one hour.
     #[command(after_long_help = examples(&["wcdn origins --healthy --best 3"]) + help::ORIGINS)]
     Origins(OriginsArgs),
     /// Show the event log, which records every change that is sent to the edges
     #[command(after_long_help = examples(&["wcdn events", "wcdn events --after 1:42 --follow"]) + help::EVENTS)]
     Events(EventsArgs),
-    /// Show whether an ID or URL is cached, blocked or pinned on each live edge
+    /// Show whether content is cached, blocked or pinned on each live edge
     #[command(after_long_help = examples(&[
         "wcdn explain https://cdn.example.com/cdn/n/photos/cat.jpg",
     ]) + help::EXPLAIN)]
@@ -349,8 +349,8 @@ pub(crate) enum Command {
     Webhooks(Box<WebhooksArgs>),
     /// Show traffic statistics: requests, bandwidth, latency, top content and monthly usage
     ///
-    /// Use at most one of the filters --region, --node, --vault, --content and --key. Edges report every ten seconds.
-    /// Referrers, countries and status codes come from a sample of 1 in 64 requests.
+    /// Use at most one of the filters --region, --node, --vault, --content and --key. Edges report their traffic every
+    /// ten seconds. Referrers, countries and status codes come from a sample of 1 in 64 requests.
     #[command(after_long_help = examples(&[
         "wcdn stats --from 7d --region eu-west",
         "wcdn stats --day yesterday --top name",
@@ -362,18 +362,18 @@ pub(crate) enum Command {
     /// Without a subcommand, lists the most recent entries that match all of the filters.
     #[command(after_long_help = examples(&["wcdn audit --from 24h --action key."]) + help::AUDIT)]
     Audit(Box<AuditArgs>),
-    /// Show the control plane's version, event log position, live edges and Walrus committee
+    /// Show the control plane's version, latest event, live edges and known Walrus storage nodes
     #[command(after_long_help = examples(&["wcdn status"]) + help::STATUS)]
     Status,
     /// Diagnose problems in a deployment
     ///
-    /// Checks nodes and their versions, a verified read in each region, range support of each aggregator, the Walrus
-    /// committee, storage nodes, publishers, public URLs, clock skew, certificate expiry, and whether edges serve all
-    /// of Walrus. The checks run on the control plane and the edges, and take up to 25 seconds. They need the
-    /// nodes:admin scope, and spend no money without --upload.
+    /// Checks nodes and their versions, public URLs, clock skew and certificate expiry. Tests Walrus publishers,
+    /// storage nodes and their committee, and each aggregator's support for range requests. Reads and verifies a blob
+    /// in each region. Warns if anyone can use your edges to fetch any blob on Walrus.
     ///
-    /// The exit code is 1 if a check fails, and 0 if there are only warnings. With --quiet, only warnings and failures
-    /// are printed.
+    /// The checks run on the control plane and the edges, and take up to 25 seconds. Your API key needs the nodes:admin
+    /// scope. The checks cost nothing unless you pass --upload. The exit code is 1 if a check fails, and 0 if there are
+    /// only warnings. With --quiet, only warnings and failures are printed.
     #[command(after_long_help = examples(&["wcdn doctor", "wcdn doctor --upload photos"]) + help::DOCTOR)]
     Doctor(DoctorArgs),
     /// Print a shell completion script

@@ -28,7 +28,7 @@ pub(crate) enum AlertsCommand {
     #[command(name = "metrics", alias = "figures")]
     #[command(after_long_help = examples(&["wcdn alerts metrics"]))]
     Figures,
-    /// Create an alert rule. Fails if the name is already in use
+    /// Create an alert rule. The command fails if a rule with this name exists
     #[command(mut_arg("figure", |metric| metric.required(true)))]
     #[command(after_long_help = examples(&[
         "wcdn alerts create errors --metric error_rate --by region --above 5 --for 2m",
@@ -99,23 +99,25 @@ pub(crate) struct RuleArgs {
     /// Rule type [default for a new rule: threshold]
     #[arg(long, value_enum)]
     pub(crate) kind: Option<KindWord>,
-    /// Metric to watch, from `wcdn alerts metrics`. For a pattern rule, an audit log action such as key.refused
+    /// Metric to watch, from `wcdn alerts metrics`. With --kind pattern, give the audit log action to count, such as
+    /// key.refused
     #[arg(long = "metric", alias = "figure", value_name = "METRIC")]
     pub(crate) figure: Option<String>,
-    /// Evaluate the metric separately for each value of this dimension, such as region or node. Use "" for the whole
-    /// network
+    /// Evaluate the metric separately for each value of this dimension, such as region or node. Use "" to evaluate the
+    /// metric for the whole network
     #[arg(long, value_name = "DIMENSION")]
     pub(crate) by: Option<String>,
-    /// Fire when the metric exceeds this value. For an anomaly rule, the value is a multiple of the normal variation;
-    /// for a pattern rule, a number of audit log entries
+    /// Fire when the metric exceeds this value. With --kind anomaly, the value is a multiple of the metric's normal
+    /// variation. With --kind pattern, the value is a number of audit log entries
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub(crate) above: Option<f64>,
-    /// Fire when the metric falls below this value. For an anomaly rule, the value is a multiple of the normal
+    /// Fire when the metric falls below this value. With --kind anomaly, the value is a multiple of the metric's normal
     /// variation
     #[arg(long, value_name = "N", allow_negative_numbers = true, conflicts_with = "above")]
     pub(crate) below: Option<f64>,
-    /// How long the condition must hold before the alert fires. For a trend rule, how far to forecast; for a pattern
-    /// rule, the time window [default for a new rule: 0s]
+    /// How long the condition must hold before the alert fires. With --kind trend, the duration is how far ahead to
+    /// forecast. With --kind pattern, the duration is the window in which audit log entries are counted [default for a
+    /// new rule: 0s]
     #[arg(long = "for", value_name = "DURATION")]
     pub(crate) time: Option<Span>,
     /// Severity of the rule's alerts [default for a new rule: warning]
@@ -146,7 +148,7 @@ pub(crate) struct ChannelsArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ChannelsCommand {
-    /// Create a notification channel. Fails if the name is already in use
+    /// Create a notification channel. The command fails if a channel with this name exists
     #[command(mut_arg("kind", |kind| kind.required(true)))]
     #[command(after_long_help = examples(&[
         "wcdn alerts channels create ops --kind slack url=@slack.url",
@@ -155,7 +157,7 @@ pub(crate) enum ChannelsCommand {
     Create(ChannelArgs),
     /// Update an existing notification channel. Settings that you omit are unchanged
     ///
-    /// If you change the URL or the mail server, you must provide the channel's secrets again.
+    /// If you change a channel's URL or mail server, you must provide the channel's secrets again.
     #[command(after_long_help = examples(&["wcdn alerts channels update ops --min-severity warning"]))]
     Update(ChannelArgs),
     /// Create a notification channel, or update it if it exists
@@ -175,7 +177,7 @@ pub(crate) enum ChannelsCommand {
 pub(crate) struct ChannelArgs {
     /// Channel name, made of a-z, 0-9 and "-"
     pub(crate) name: String,
-    /// Channel type, which determines the settings; required for a new channel
+    /// Channel type, which determines the NAME=VALUE settings to provide; required for a new channel
     #[arg(long, value_enum)]
     pub(crate) kind: Option<ChannelWord>,
     /// Channel settings, such as url=https://…. To keep a secret out of the shell history, use NAME=@FILE to read it
@@ -197,7 +199,7 @@ pub(crate) struct ChannelArgs {
 pub(crate) enum KindWord {
     /// Fires when the metric is above or below a fixed value
     Threshold,
-    /// Fires when the metric deviates from the same hour in the last four weeks; needs two weeks of data
+    /// Fires when the metric differs from its usual value at that hour in the last four weeks; needs two weeks of data
     Anomaly,
     /// Fires when the last hour's trend predicts that the metric will cross the threshold
     Trend,
@@ -214,19 +216,21 @@ pub(crate) enum SeverityWord {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ChannelWord {
-    /// Needs `url`, a Slack incoming webhook
+    /// Posts to Slack. Set `url` to a Slack incoming webhook URL
     Slack,
-    /// Needs `url`, a Discord webhook
+    /// Posts to Discord. Set `url` to a Discord webhook URL
     Discord,
-    /// Needs `smtp` (host:port), `from` and `to` (comma-separated). Optional: `user`, `password`, `tls` (starttls, tls
-    /// or none) and `ca` (a PEM certificate)
+    /// Sends email. Required email settings: `smtp` (host:port), `from` and `to` (comma-separated). Optional email
+    /// settings: `user`, `password`, `tls` (starttls, tls or none) and `ca` (a PEM certificate)
     Email,
-    /// Posts to an SMS gateway. Settings: `url`, `to` (comma-separated), `headers` (one per line) and `body` (JSON or a
-    /// form, with the placeholders {to} and {text})
+    /// Posts to an SMS gateway. SMS settings: `url`, `to` (comma-separated), `headers` (one per line) and `body` (JSON
+    /// or a form, with the placeholders {to} and {text})
     Sms,
-    /// Needs `routing_key`, from an Events API v2 integration. For the EU service region, also set `url`
+    /// Notifies PagerDuty. Set `routing_key` to the key of a PagerDuty Events API v2 integration. For PagerDuty's EU
+    /// service region, also set `url`
     Pagerduty,
-    /// Needs `url`. Optional: `authorization`, the value of the Authorization header
+    /// Posts to the address in the `url` setting. The optional `authorization` setting is sent as the Authorization
+    /// header
     Webhook,
 }
 

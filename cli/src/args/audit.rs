@@ -42,8 +42,8 @@ pub(crate) enum AuditCommand {
     /// Verify offline that an exported audit log has not been tampered with
     ///
     /// Each entry contains the hash of the previous entry, so a modified, removed or reordered entry is detected. An
-    /// unfiltered export ends with the control plane's signature of the last entry. Save the SEQ:HASH that this command
-    /// prints, and pass it to --after when you verify the next export.
+    /// unfiltered export ends with the control plane's signature of the last entry. Save the last entry's sequence
+    /// number and hash (SEQ:HASH) that this command prints, and pass them to --after when you verify the next export.
     #[command(after_long_help = examples(&[
         "wcdn audit verify audit.jsonl --issuer-key \"$ISSUER_KEY\" --max-age 24h",
     ]))]
@@ -53,8 +53,8 @@ pub(crate) enum AuditCommand {
         /// Public key that must have signed the export, from `wcdn-control-plane issuer-key`
         #[arg(long, value_name = "KEY")]
         issuer_key: Option<String>,
-        /// Last entry of an earlier export, as printed when you verified it. This export must contain that entry or
-        /// start directly after it
+        /// Last entry of an earlier export, as printed when you verified it. The new export must contain the given
+        /// entry or start directly after it
         #[arg(long, value_name = "SEQ:HASH", value_parser = parse_end)]
         after: Option<AuditLink>,
         /// Reject an export whose signature is older than this, such as 24h
@@ -72,7 +72,8 @@ pub(crate) struct FilterArgs {
     /// End of the time range (exclusive): a timestamp, or a duration before now
     #[arg(long, value_name = "TIME", value_parser = text::parse_past)]
     pub(crate) until: Option<Moment>,
-    /// Filter by class: authentication, operation or system
+    /// Filter by entry class: authentication (an API key was presented), operation (a requested action) or system (an
+    /// automatic action)
     #[arg(long)]
     pub(crate) class: Option<String>,
     /// Filter by action, such as purge. A trailing dot matches a prefix, so "key." matches all API key actions
@@ -87,7 +88,7 @@ pub(crate) struct FilterArgs {
     /// Filter by the object of the action, such as a change, an API key or a node
     #[arg(long)]
     pub(crate) target: Option<String>,
-    /// Filter by request ID, which also appears in other logs
+    /// Filter by request ID, to match audit entries with lines in other logs
     #[arg(long)]
     pub(crate) request_id: Option<String>,
 }

@@ -15,11 +15,13 @@ pub(crate) struct BlocksArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BlocksCommand {
-    /// Block all content in a denylist: a plain list, a table or a compact denylist (IPIP-383)
+    /// Block all content in a denylist: a plain list, a table or the IPFS compact denylist format (IPIP-383)
     ///
-    /// The whole list is validated first. If a line is invalid, nothing is blocked and the exit code is 2. Content that
-    /// is already blocked keeps its reason, so you can safely rerun an interrupted import. The command creates one
-    /// change per 10,000 IDs, and the receipt of the last change covers all of them.
+    /// The whole list is validated before anything is blocked. If a line is invalid, nothing is blocked and the exit
+    /// code is 2. You can safely rerun an interrupted import, because existing blocks and their reasons are kept.
+    ///
+    /// Blocks are sent to the edges in batches of 10,000 IDs. To check that the edges have applied the whole import,
+    /// run `wcdn receipt` with the last batch's change ID.
     #[command(after_long_help = examples(&[
         "wcdn blocks import denylist.txt --dry-run",
         "curl -s https://example.com/denylist.txt | wcdn blocks import - --reason 'partner list'",
@@ -32,7 +34,7 @@ pub(crate) struct ImportArgs {
     /// File that contains the list, or "-" for standard input
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// Reason to record for entries that have none in the list
+    /// Reason to record for list entries that do not give their own reason
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = parse_words)]
     pub(crate) reason: String,
     /// Show what would be blocked, without blocking it

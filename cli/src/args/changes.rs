@@ -11,12 +11,12 @@ use crate::text;
 /// Which ids.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct IdArgs {
-    /// Blob IDs, quilt patch IDs, or URLs (including named and signed URLs). purge, block and unblock also accept IPFS
-    /// CIDs
+    /// Content to act on: blob IDs, quilt patch IDs, files as VAULT/NAME, or URLs (including signed URLs). The purge,
+    /// block and unblock commands also accept IPFS CIDs
     #[arg(value_name = "ID")]
     pub(crate) ids: Vec<String>,
-    /// Read IDs from this file, or from standard input if it is "-". The file can be a list in the format of `wcdn
-    /// blocks import`, or a table with an "id" column
+    /// Read IDs from this file, or "-" for standard input. The file can be a list in the format of `wcdn blocks
+    /// import`, or a table with an "id" column
     #[arg(long, alias = "file", value_name = "FILE")]
     pub(crate) from_file: Option<PathBuf>,
 }
@@ -35,8 +35,8 @@ pub(crate) struct WaitArgs {
 /// What makes it safe to send a change again.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct TokenArgs {
-    /// Token that makes retries safe: repeating a request with the same token creates only one change [default: a
-    /// random token, printed if the outcome is unknown]
+    /// Token that makes retries safe: requests with the same token take effect only once [default: a random token,
+    /// which is printed if the request's outcome is unknown]
     #[arg(long, value_name = "TOKEN")]
     pub(crate) idempotency_token: Option<String>,
 }
@@ -58,7 +58,7 @@ pub(crate) struct PurgeArgs {
     pub(crate) all: bool,
     #[command(flatten)]
     pub(crate) files: SelectorArgs,
-    /// Also purge pinned content. It stays pinned, and edges fetch it again
+    /// Also purge pinned content, which stays pinned and is fetched again by the edges
     #[arg(long)]
     pub(crate) force: bool,
     /// Show how many blobs would be purged, without purging them
@@ -110,14 +110,15 @@ pub(crate) struct EventsArgs {
     /// --follow]
     #[arg(long, value_name = "LOG_EPOCH:SEQ", value_parser = text::parse_position)]
     pub(crate) after: Option<Position>,
-    /// Keep printing new events until interrupted. After a dropped connection, resumes without missing events
+    /// Keep printing new events until interrupted. After a dropped connection, the command resumes without missing
+    /// events
     #[arg(long, short)]
     pub(crate) follow: bool,
 }
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ExplainArgs {
-    /// Blob ID, quilt patch ID, IPFS CID, or URL (including a named or signed URL)
+    /// Content to look up: a blob ID, quilt patch ID, IPFS CID, file as VAULT/NAME, or URL (including a signed URL)
     #[arg(value_parser = text::parse_id)]
     pub(crate) id: String,
 }

@@ -5,11 +5,12 @@ use wcdn_proto::{BlobId, Span};
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct DoctorArgs {
-    /// Blob to read, at most 16 MiB [default: health.known_blob, or the public network's test blob]
+    /// Blob to use for the read test, at most 16 MiB [default: the control plane's health.known_blob setting, or the
+    /// public Walrus network's test blob]
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     pub(crate) blob: Option<BlobId>,
-    /// Also upload a small test file to this vault and wait until every region has it. This pays
-    /// for one epoch of storage, and needs the files:write scope
+    /// Also upload a small test file to this vault and wait until every region has it. The test upload pays for one
+    /// Walrus epoch of storage, and needs the files:write scope
     #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) upload: Option<String>,
     /// How long to wait for the test upload

@@ -8,10 +8,11 @@ use clap::Args as ClapArgs;
 pub(crate) struct DownloadArgs {
     /// File ID or VAULT/NAME
     pub(crate) file: String,
-    /// Path to write to, or "-" for standard output [default: the file's base name, in the current directory]
+    /// File or existing folder to write to, or "-" for standard output. In a folder, the download keeps its base name,
+    /// such as cat.jpg [default: the current directory]
     #[arg(long, short, value_name = "PATH")]
     pub(crate) output: Option<PathBuf>,
-    /// Write only this byte range: 0-99 is the first 100 bytes, and 100- is the rest
+    /// Write only this byte range: 0-99 is the first 100 bytes, and 100- is everything after them
     #[arg(long, value_name = "FROM-TO", value_parser = span)]
     pub(crate) range: Option<(u64, Option<u64>)>,
 }

@@ -9,8 +9,8 @@ pub(crate) struct ExportArgs {
     /// Name or ID of the vault to export
     #[arg(long, value_name = "VAULT")]
     pub(crate) vault: String,
-    /// Write the list of versions to this file, as CSV, or as JSON if the name ends in .json. Without --list or --to,
-    /// the list goes to standard output
+    /// Write the list of file versions to this file, as CSV, or as JSON if the name ends in .json. Without --list or
+    /// --to, the list goes to standard output
     #[arg(long, value_name = "FILE")]
     pub(crate) list: Option<PathBuf>,
     /// Download every file into this folder

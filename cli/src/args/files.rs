@@ -31,10 +31,10 @@ pub(crate) struct FilesListArgs {
     /// List only files with this tag
     #[arg(long, value_name = "TAG", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) tag: Option<String>,
-    /// List only files that have a version with this blob ID, quilt patch ID or quilt ID
+    /// List only files that have a version with this Walrus ID (a blob ID, quilt patch ID or quilt ID)
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) blob: Option<String>,
-    /// List the files in the trash instead
+    /// List only files that are in the trash
     #[arg(long)]
     pub(crate) trashed: bool,
     /// Maximum number of files to list [default: no limit]
@@ -114,7 +114,7 @@ pub(crate) enum FilesCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Retry failed uploads, using the copy that the control plane has kept
+    /// Retry failed uploads to Walrus, using the control plane's saved copy of each file
     #[command(override_usage = "wcdn files retry [OPTIONS] <FILE>...\n       \
         wcdn files retry [OPTIONS] --vault <VAULT>")]
     #[command(after_long_help = examples(&["wcdn files retry photos/cat.jpg", "wcdn files retry --vault photos"]))]
@@ -128,8 +128,8 @@ pub(crate) enum FilesCommand {
     },
     /// Permanently delete files and all their versions, and purge them from every edge
     ///
-    /// The content stays on Walrus until its storage expires. To stop edges from serving it by its blob ID, use `wcdn
-    /// block`.
+    /// A deleted file's content stays on Walrus until its storage expires. To stop edges from serving deleted content
+    /// by its blob ID, use `wcdn block`.
     #[command(after_long_help = examples(&["wcdn files rm photos/cat.jpg --wait"]))]
     Rm {
         /// File IDs or VAULT/NAME paths
@@ -146,7 +146,7 @@ pub(crate) enum FilesCommand {
 /// Where a file goes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Destination {
-    /// Purge the files in this vault
+    /// Name or ID of the destination vault.
     pub(crate) vault: String,
     /// None if it keeps the one that it has.
     pub(crate) name: Option<String>,
@@ -165,20 +165,20 @@ fn destination(text: &str) -> Result<Destination, String> {
 /// Files by what they have in common. None of it may be empty: a script whose variable is not set would remove more than it meant.
 #[derive(Debug, Clone, Default, ClapArgs)]
 pub(crate) struct SelectorArgs {
-    /// Instead of ids, remove the content of files, all versions: of those in this vault. Of several such
-    /// options all must hold
+    /// Purge the files in this vault
     #[arg(long, value_name = "VAULT", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) vault: Option<String>,
     /// Purge the files in this tenant's vaults
     #[arg(long, value_name = "OWNER", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) owner: Option<String>,
-    /// Purge the files that have this tag, or whose vault has it
+    /// Purge the files that have this tag, and all files in vaults that have this tag
     #[arg(long, value_name = "TAG", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) tag: Option<String>,
     /// Purge the files whose names start with this text
     #[arg(long, value_name = "TEXT", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) prefix: Option<String>,
-    /// Purge the files whose names match this pattern, ignoring case. "*" matches any characters, and "?" matches one
+    /// Purge the files whose names match this pattern, ignoring case. "*" matches any number of characters, and "?"
+    /// matches one character
     #[arg(long, value_name = "PATTERN", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) pattern: Option<String>,
 }
@@ -205,13 +205,14 @@ pub(crate) struct UploadArgs {
     pub(crate) name: Option<String>,
     /// Skip files and folders that match this gitignore pattern; can be repeated
     ///
-    /// Patterns are relative to each source folder. You can list more patterns in a .wcdnignore file.
+    /// Exclude patterns are relative to each folder that you upload. You can list more patterns in a .wcdnignore file.
     #[arg(long, value_name = "PATTERN")]
     pub(crate) exclude: Vec<String>,
     /// After all uploads succeed, trash the vault's files that no longer exist locally; implies --wait
     ///
-    /// Excluded files are kept. Only the destination folder is affected: for the source dist/, that is --prefix or the
-    /// whole vault; for the source dist, it is dist/.
+    /// Files that match an exclude pattern are not trashed. Only files in the vault's destination folder are trashed.
+    /// `wcdn upload dist/ --delete` affects the whole vault, or only the --prefix folder if you set one. `wcdn upload
+    /// dist --delete` affects only the destination folder dist/.
     #[arg(long)]
     pub(crate) delete: bool,
     /// List the uploads, exclusions and deletions, without changing anything
@@ -223,7 +224,7 @@ pub(crate) struct UploadArgs {
     /// Tag to add to every uploaded file; can be repeated
     #[arg(long = "tag", value_name = "TAG")]
     pub(crate) tags: Vec<String>,
-    /// Storage period in Walrus epochs (two weeks each on mainnet) [default: the vault's setting]
+    /// Storage period in Walrus epochs (two weeks each on mainnet), at most 53 [default: the vault's setting]
     #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
     pub(crate) epochs: u32,
     /// Number of files to upload in parallel

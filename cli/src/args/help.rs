@@ -11,11 +11,11 @@ pub(super) const PROGRAM: &str = "\
 Exit codes:
   0    success
   1    failure
-  2    invalid arguments, configuration, IDs or list
+  2    invalid arguments, configuration, IDs or input list
   3    the API key was rejected, or lacks permission
   4    the control plane is unreachable
   5    timed out or incomplete: a change, pin, preload or upload has not reached every edge
-  130  interrupted while waiting; the change continues, and its ID was printed
+  130  interrupted while waiting; the operation continues, and its change ID was printed
 
 Configuration:
   `wcdn login` writes ~/.config/wcdn/config.toml (or $XDG_CONFIG_HOME/wcdn/config.toml). Each setting comes from the first \
@@ -27,7 +27,7 @@ Configuration:
     4. The login saved by `wcdn login`, unless another profile or endpoint is selected
     5. The top level of the configuration file
 
-  Paths in the file are relative to the file:
+  Relative paths in config.toml start from the folder that contains it. For example:
 
     ca_file = \"ca.pem\"
 
@@ -70,12 +70,13 @@ JSON output:
   versions: {versions: [{version, blobId, …}]}
   trash, restore, rm: {results: [{file, id, problem}], change}
 
-  Commands that affect a named URL also return the change that was sent to the edges. With --wait, their output is the same as \
-  for `wcdn receipt`.
+  Commands that affect what a file's URL serves also print the change that was sent to the edges. With --wait, commands that \
+  send a change print the same output as `wcdn receipt`.
 
-  status is received (by the control plane), storing, certified (stored on Walrus), failed or expired. urls has this version's \
-  blob URL in each region, and urlsByName has the named URLs, which always serve the current version. served lists the regions \
-  that have fetched the file. endEpoch is the Walrus epoch in which its storage expires.";
+  A file's `status` is received (by the control plane), storing, certified (stored on Walrus), failed or expired. `urls` has \
+  one URL per region for this exact version of the file. `urlsByName` has the URLs that always serve the file's current \
+  version. `served` lists the regions that have fetched the file. `endEpoch` is the Walrus epoch in which the file's storage \
+  expires.";
 
 pub(super) const VAULTS: &str = "\
 JSON output:
@@ -87,7 +88,8 @@ JSON output:
   reserved: {names: [{name, owner, vaultId, reservedAt}]}
   release: {released: [NAME]}
 
-  An update that affects the edges also returns a change. With --wait, the output is the same as for `wcdn receipt`.";
+  If a vault update must be sent to the edges, the output also has a `change` field. With --wait, such a vault update prints \
+  the same output as `wcdn receipt`.";
 
 pub(super) const MEMBERS: &str = "\
 JSON output:
@@ -109,7 +111,7 @@ pub(super) const LINK: &str = "\
 JSON output:
   {path, urls, until}
 
-  urls has one signed URL per region. path is the signed path, which is valid on every edge.";
+  `urls` has one signed URL per region. `path` is the signed URL without its host, and works on every edge.";
 
 pub(super) const LINKS: &str = "\
 JSON output:
@@ -123,16 +125,17 @@ JSON output:
 
 pub(super) const IMPORT_LIST: &str = "\
 List format:
-  The list is a table, such as the one that `wcdn export --list` writes. Cells are separated by commas, semicolons, tabs or \
-  \"|\". Columns are identified by their headers (name, path or file; quiltPatchId, blobId, id or url; type), or otherwise by \
-  their content. Title rows above the header are skipped. A line that starts with # is a comment, unless one of its cells is an \
-  ID or a column header. An ID can also be a URL that contains one. A file without a name is named after its ID.
+  The import list is a table, such as the one that `wcdn export --list` writes. Cells are separated by commas, semicolons, \
+  tabs or \"|\". The file name column can be named name, path or file. The ID column can be named quiltPatchId, blobId, id \
+  or url. The content type column is named type. Without a header row, columns are recognized by their content. Title rows \
+  above the header are skipped. A line that starts with # is a comment, unless one of its cells is an ID or a column header. \
+  In place of an ID, you can give a URL that contains the ID. A file without a name is named after its ID.
 
 JSON output:
   {files: [{name, id, size}], failures: [{name, problem}], dryRun, renewalCostFrost}
 
-  renewalCostFrost is the estimated cost of the storage that a vault with --renew buys after the import. It is omitted if no \
-  purchase is due.";
+  `renewalCostFrost` estimates the cost, in FROST (billionths of a WAL), of renewing the imported files' storage. \
+  `renewalCostFrost` appears only if the vault has --renew set and a renewal is due.";
 
 pub(super) const EXPORT: &str = "\
 List columns:
@@ -144,26 +147,34 @@ JSON output:
   {change: {id, kind, first, last, committedAt, ids, by}, nodes: [{node, region, state, appliedAfterMs, memoryRemoved, \
   fillsMarked, redis, redisRemoved, readBack}], settled, complete}
 
-  state is pending, applied, unconfirmed (out of contact, but still serving public content), fenced (out of contact, and no \
-  longer serving) or lost. redis is none, removed or unreachable. readBack is clean, stale or unknown. appliedAfterMs is the time \
-  from the commit of the change until the edge's acknowledgement arrived.";
+  An edge's `state` is one of:
+    pending      The edge has not confirmed the change yet
+    applied      The change is in effect on the edge
+    unconfirmed  The edge is out of contact, but still serves public content
+    fenced       The edge is out of contact, and has stopped serving content
+    lost         The edge is offline or unreachable
+
+  `redis` is the result of removing the content from Redis: none, removed or unreachable. `readBack` is the result of checking \
+  the cache afterwards: clean (no copy left), stale (a copy remains, but is not served) or unknown (the check failed). \
+  `appliedAfterMs` is the time from when the change was saved until the edge confirmed it.";
 
 pub(super) const BLOCKS: &str = "\
 JSON output:
   {blocks: [{id, cid, reason, by, blockedAt}]}
 
-  cid is set for IPFS content.";
+  `cid` is set only for blocked IPFS content.";
 
 pub(super) const DENYLIST: &str = "\
 List format:
-  Each line has either several IDs, or one item and an optional reason. An item is an ID, a CID, /walrus/ID, /ipfs/CID, or the \
-  content's path or URL on an edge, aggregator or gateway. # starts a comment. !ITEM cancels an earlier line of the same list, \
-  but does not unblock anything.
+  Each line of a denylist has either several IDs, or one item and an optional reason. A denylist item is an ID, a CID, \
+  /walrus/ID, /ipfs/CID, or the content's path or URL on an edge, aggregator or gateway. # starts a comment. A line of the \
+  form !ITEM cancels an earlier line for that item, but does not remove an existing block.
 
-  In a table, cells are separated by commas, semicolons, tabs or \"|\". An optional header row can name the columns id and \
-  reason (or note). The file can be UTF-8 or UTF-16.
+  If the denylist is a table, its cells are separated by commas, semicolons, tabs or \"|\". An optional header row can name \
+  the columns id and reason (or note). The denylist file can be UTF-8 or UTF-16.
 
-  Compact denylist rules of the forms /ipfs/CID/PATH, /ipns/… and //HASH are not supported. They are counted and skipped.
+  Compact denylist rules of the forms /ipfs/CID/PATH, /ipns/… and //HASH are not supported, so the import counts and skips \
+  them.
 
 JSON output:
   {lines, ids, blocked, already, allowed, notServed: {ipfs, ipns, hashed}, damaged, damagedLines: [{line, text, problem}], \
@@ -179,7 +190,8 @@ pub(super) const PINS: &str = "\
 JSON output:
   {pins: [{id, state, held, expected, overBudget, failed, reason, note, by, pinnedAt}]}
 
-  state is requested, filling, held, degraded or over_budget. held, overBudget and failed are numbers of edges.";
+  A pin's `state` is requested, filling, held, degraded or over_budget, as described under --state. `held` counts the edges \
+  that have cached the blob, `overBudget` those without enough memory for it, and `failed` those that could not fetch it.";
 
 pub(super) const PRELOAD: &str = "\
 JSON output:
@@ -192,9 +204,14 @@ JSON output:
   No subcommand: {head, nodes: [NODE]}
   forget: {node, forgotten}
 
-  state is live, unconfirmed (out of contact, but still serving public content), fenced (out of contact, and no longer serving) \
-  or lost. cpu ranges from 0 to 1000, where 1000 means that all cores are busy. load is null if the node has not reported its \
-  load for three seconds.";
+  A node's `state` is one of:
+    live         The node is in contact with the control plane
+    unconfirmed  The node is out of contact, but still serves public content
+    fenced       The node is out of contact, and has stopped serving content
+    lost         The node is offline or unreachable
+
+  `cpu` ranges from 0 to 1000, where 1000 means that all cores are busy. `load` is null if the node has not reported its load \
+  for three seconds.";
 
 pub(super) const ALERTS: &str = "\
 JSON output:
@@ -205,7 +222,8 @@ JSON output:
   silence, silences: {silences: [{id, rule, subject, until, reason, createdBy}]}
   test: {delivered, answer}
 
-  `figure` is the metric, `bound` is the threshold, `least` is the minimum severity, and `told` lists the notified channels.";
+  In the JSON output, `figure` is the metric, `bound` is the threshold, `least` is the minimum severity, and `told` lists the \
+  notified channels.";
 
 pub(super) const ORIGINS: &str = "\
 JSON output:
@@ -218,43 +236,52 @@ JSON output:
   refresh: {change, added, removed, altered, skipped}
   Other subcommands: {change: {…}, pool: {…}}; with --wait, the same as for `wcdn receipt`
 
-  kind is aggregator or publisher. state is healthy, degraded, unhealthy or ejected. `wcdn origins get` includes weight, \
-  ejected, reason, automatic and operator only if they differ from their defaults.";
+  An origin's `kind` is aggregator (for reads) or publisher (for uploads). An origin's `state` is healthy, degraded, unhealthy \
+  or ejected (taken out of service). `wcdn origins get` includes the fields `weight`, `ejected`, `reason`, `automatic` and \
+  `operator` only if they differ from their defaults.";
 
 pub(super) const EVENTS: &str = "\
 Log positions:
-  A position has the form LOG_EPOCH:SEQ. The log epoch is the generation of the event log, and is unrelated to Walrus storage \
-  epochs. SEQ is the event's sequence number.
+  A position in the event log has the form LOG_EPOCH:SEQ, such as 1:42. LOG_EPOCH is the generation number of the event log, \
+  and is unrelated to Walrus storage epochs. SEQ is the event's sequence number.
 
 JSON output:
   One line per event: {position, committedAt, kind, all, ids, revision}
 
-  kind is purge, block, unblock, pin, unpin, origins, key, certified (an upload was stored on Walrus), names (named URLs \
-  changed), barrier or unknown.";
+  An event's `kind` is one of:
+    purge, block, unblock, pin, unpin
+    origins    The list of origins changed
+    key        An API key changed
+    certified  An upload was stored on Walrus
+    names      The file names that edges serve changed
+    barrier    A test event from `wcdn barrier`
+    unknown    An event type that this CLI does not recognize";
 
 pub(super) const EXPLAIN: &str = "\
 JSON output:
   {id, blocked, pinned, nodes: [{node, region, unanswered, holding: {tier, blocked, pinned, length, verified, contentType, \
   token, removed, fetchedAt, applied}, pin: {state, reason}}]}
 
-  tier is memory, redis, filling, or null if the edge has no cached copy. verified is full, attested or origin. pin is null if \
-  the edge is not assigned the pin; otherwise its state is filling, held, over_budget or failed.
+  `tier` shows where the edge has cached the content: memory, redis, filling (being fetched) or null (not cached). `verified` \
+  is full (this edge verified the content), attested (another edge did) or origin (not verified). `pin` is null unless the \
+  edge was chosen to hold a pinned copy. `pin.state` is filling (being fetched), held (cached), over_budget (not enough \
+  memory) or failed.
 
-  token is the edge's event log position when it fetched the content, and removed is the position of the latest purge. An edge \
-  serves its cached copy only if token is not older than removed.";
+  `token` is the position in the event log at which the edge fetched the content. `removed` is the event log position of the \
+  content's latest purge. An edge does not serve a cached copy that it fetched before the latest purge.";
 
 pub(super) const STATUS: &str = "\
 JSON output:
   {endpoint, version, head, floorSeq, nodesLive, committee: {epoch, nodes, leftOut, ageMs, problem}, checksByProof, checksById}
 
-  head is the latest event log position, as LOG_EPOCH:SEQ. The log epoch is unrelated to committee.epoch, which is the current \
-  Walrus epoch, or 0 if it is unknown.
+  `head` is the position of the latest event in the event log, as LOG_EPOCH:SEQ (log generation and sequence number). \
+  `committee.epoch` is the current Walrus epoch, or 0 if unknown. Walrus epochs are unrelated to the event log's LOG_EPOCH.
 
-  committee describes the Walrus storage nodes, and is null if no storage nodes are announced to the edges. committee.problem is \
-  the error from the last attempt to read the committee.
+  `committee` describes the current Walrus storage nodes, and is null if the control plane sends no list of storage nodes to \
+  the edges. `committee.problem` is the error from the last attempt to fetch the list of storage nodes.
 
-  checksByProof counts the blobs that edges verified with hashes from storage nodes. checksById counts the blobs that they \
-  verified by recomputing the blob ID, which is much slower.";
+  `checksByProof` counts the blobs that edges verified with hashes from storage nodes. `checksById` counts the blobs that \
+  edges verified by recomputing the blob ID, which is much slower.";
 
 pub(super) const KEYS: &str = "\
 JSON output:
@@ -296,14 +323,14 @@ JSON output:
 
 pub(super) const HOOK_REQUESTS: &str = "\
 Calling a hook:
-  POST {\"ids\": [...]}, {\"all\": true} or {\"vault\": NAME} to the hook's path on the control plane's HTTP port. Sign the \
-  request with these Standard Webhooks headers:
+  POST {\"ids\": [...]}, {\"all\": true} or {\"vault\": NAME} to the hook's path on the control plane's HTTP port. Sign each \
+  purge request with these headers, from the Standard Webhooks specification:
 
     webhook-id         Unique request ID; repeating an ID does not purge again
     webhook-timestamp  Unix time in seconds, within five minutes of the current time
     webhook-signature  \"v1,\" followed by the base64 HMAC-SHA-256 of ID.TIMESTAMP.BODY
 
-  The HMAC key is the base64-decoded part of the secret after \"whsec_\".";
+  The HMAC key is the base64-decoded part of the hook's secret after \"whsec_\".";
 
 pub(super) const STATS: &str = "\
 JSON output:
@@ -334,4 +361,4 @@ pub(super) const DOCTOR: &str = "\
 JSON output:
   {ok, checks: [{name, subject, status, message, nextStep}]}
 
-  status is pass, warn or fail.";
+  A check's `status` is pass, warn or fail.";

@@ -16,9 +16,9 @@ pub(crate) struct MoveInArgs {
 pub(crate) enum MoveInCommand {
     /// Import the vaults, folders, files and versions of a Tusky account
     ///
-    /// Files that are already on Walrus are linked without transferring data. Files that exist only in Tusky are
-    /// copied. No file is imported twice, so you can rerun the command to watch a running import or to resume an
-    /// interrupted one.
+    /// Files that are already on Walrus are added by their IDs, without transferring data. Files that exist only in
+    /// Tusky are copied. No file is imported twice, so you can rerun the command to watch a running import or to resume
+    /// an interrupted one.
     #[command(after_long_help = examples(&[
         "wcdn import tusky old-account --dry-run",
         "wcdn import tusky old-account --vault-prefix tusky-",
@@ -26,7 +26,7 @@ pub(crate) enum MoveInCommand {
     Tusky(AccountArgs),
     /// Add files that are already on Walrus to a vault, from a list of names and IDs
     ///
-    /// If a name already exists in the vault, the file gets a new version. To add local files, use `wcdn upload`.
+    /// If a file name already exists in the vault, that file gets a new version. To add local files, use `wcdn upload`.
     #[command(after_long_help = examples(&["wcdn import list files.csv --vault photos --dry-run"]) + help::IMPORT_LIST)]
     List(ListedArgs),
     /// Cancel a running import. Files that were already imported are kept
@@ -40,7 +40,7 @@ pub(crate) enum MoveInCommand {
 /// An account, and how its vaults are called here.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct AccountArgs {
-    /// Name of the publisher that represents the Tusky account in the control plane's configuration
+    /// Tusky account to import, by the name of its publisher entry in the control plane's configuration
     #[arg(value_name = "PUBLISHER")]
     pub(crate) publisher: String,
     /// Show what would be imported, without importing it

@@ -23,14 +23,15 @@ pub(crate) struct KeysArgs {
 pub(crate) enum KeysCommand {
     /// Create an API key, and print its secret, which is shown only once
     ///
-    /// At least one --scope is required. A key that is restricted with --vault or --owner can access only those vaults
-    /// and the vaults of those tenants.
+    /// At least one --scope is required. Use --vault or --owner to restrict the key to certain vaults or to a tenant's
+    /// vaults.
     #[command(after_long_help = examples(&[
         "wcdn keys create ci --scope files:write --vault site --expires 90d",
         "wcdn keys create ann --scope files:write --member-only",
     ]) + help::SCOPES)]
     Create {
-        /// Key name, shown in changes and the audit log. A name can never be reused, even after its key is revoked
+        /// Key name, which identifies the key in the audit log and as the author of changes. A name can never be
+        /// reused, even after its key is revoked
         name: String,
         #[command(flatten)]
         settings: SettingsArgs,
@@ -60,10 +61,10 @@ pub(crate) enum KeysCommand {
         /// API key name or ID
         key: String,
         /// How long the old secret stays valid. Use 0s to invalidate a leaked secret immediately [default: the control
-        /// plane's keys.grace, normally 1d]
+        /// plane's keys.grace setting, normally 1d]
         #[arg(long, value_name = "DURATION")]
         grace: Option<Span>,
-        /// Start of the grace period, such as 2026-12-31T00:00:00Z [default: now]
+        /// When the old secret's grace period (--grace) starts, such as 2026-12-31T00:00:00Z [default: now]
         #[arg(long, value_name = "TIME", value_parser = text::parse_moment)]
         at: Option<Moment>,
     },
@@ -98,36 +99,39 @@ pub(crate) struct SettingsArgs {
     /// Restrict the key to the vaults that it is a member of, plus any allowed by --vault or --owner
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) member_only: Option<bool>,
-    /// Accept the key only from this network, such as 10.0.0.0/8; can be repeated
+    /// Accept the key only from this IP address range, such as 10.0.0.0/8; can be repeated
     #[arg(long = "network", value_name = "CIDR")]
     pub(crate) networks: Vec<String>,
-    /// Remove the --vault restriction
+    /// Remove the key's --vault restriction
     #[arg(long, conflicts_with = "vaults")]
     pub(crate) any_vault: bool,
-    /// Remove the --owner restriction
+    /// Remove the key's --owner restriction
     #[arg(long, conflicts_with = "owners")]
     pub(crate) any_owner: bool,
-    /// Remove the --network restriction
+    /// Remove the key's --network restriction, so that the key works from any IP address
     #[arg(long, conflicts_with = "networks")]
     pub(crate) any_network: bool,
-    /// Maximum requests per minute. 0, the default, uses the control plane's limits.key_per_minute
+    /// Maximum requests per minute for the key. The default, 0, uses the control plane's limits.key_per_minute setting
     #[arg(long = "rate-limit", alias = "per-minute", value_name = "N")]
     pub(crate) per_minute: Option<u32>,
     /// When the key expires: a duration such as 90d, a timestamp such as 2026-12-31T00:00:00Z, or "never" [default for
     /// a new key: never]
     #[arg(long, value_name = "TIME", value_parser = text::parse_end)]
     pub(crate) expires: Option<Moment>,
-    /// Largest file that the key can upload, such as 1GiB. 0, the default, uses the control plane's uploads.max_file
+    /// Largest file that the key can upload, such as 1GiB. The default, 0, uses the control plane's uploads.max_file
+    /// setting
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_file: Option<ByteSize>,
-    /// Quota for the total size of all versions that the key uploads, such as 50GiB. 0, the default, means no limit
+    /// Quota for the total size of all file versions that the key uploads, such as 50GiB. The default, 0, means no
+    /// quota
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<ByteSize>,
-    /// Rotation interval in whole days, such as 90d. Webhooks receive reminders, but the key is not rotated
-    /// automatically. 0d, the default, disables reminders
+    /// How often the key should be rotated, in whole days, such as 90d. Rotation reminders are sent to webhooks, but
+    /// the key is not rotated automatically. The default, 0d, disables rotation reminders
     #[arg(long, value_name = "DURATION", value_parser = days)]
     pub(crate) rotate_every: Option<u32>,
-    /// Make the key expire if it is not rotated within --rotate-every. Each rotation extends the expiry
+    /// Make the key expire if it is not rotated within the --rotate-every interval. Each rotation postpones the key's
+    /// expiry
     #[arg(long = "expire-if-not-rotated", alias = "ends-if-not-rotated", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", conflicts_with = "expires")]
     pub(crate) ends_if_not_rotated: Option<bool>,
 }

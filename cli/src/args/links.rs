@@ -13,7 +13,8 @@ pub(crate) struct LinkArgs {
     pub(crate) to: Linked,
     /// How long the URL stays valid, such as 30m or 7d [default: 1h]
     ///
-    /// The maximum is ten years, or one day if your API key cannot revoke the vault's signed URLs.
+    /// A signed URL can be valid for up to ten years. If your API key lacks permission to revoke the vault's signed
+    /// URLs, the limit is one day.
     #[arg(long = "expires", alias = "for", value_name = "DURATION")]
     pub(crate) span: Option<Span>,
     /// Exact expiry time, such as 2026-12-31T14:00:00Z, as an alternative to --expires
@@ -22,7 +23,7 @@ pub(crate) struct LinkArgs {
     /// Print only the URL for this region
     #[arg(long, value_name = "REGION")]
     pub(crate) region: Option<Region>,
-    /// Accept the URL only from this network, such as 203.0.113.0/24 [default: any network]
+    /// Accept the URL only from this IP address range, such as 203.0.113.0/24 [default: any address]
     #[arg(long, value_name = "CIDR", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) network: Option<String>,
     /// Allow only HEAD requests, which return the file's headers but not its content
@@ -73,7 +74,7 @@ pub(crate) enum LinksCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Print a vault's signing secret and key number, so that your application can sign URLs itself
+    /// Print a vault's signing secret and its version number, so that your application can sign URLs itself
     ///
     /// docs/guides/private-files.md explains how to sign a URL.
     #[command(after_long_help = examples(&["wcdn links secret photos"]))]

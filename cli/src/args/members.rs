@@ -21,19 +21,21 @@ pub(crate) enum MembersCommand {
     /// For an existing member, settings that you omit are unchanged.
     #[command(after_long_help = examples(&["wcdn members photos add ann --role contributor --until 90d"]))]
     Add {
-        /// Name or ID of the API key to add. If your own key is restricted to certain vaults, you must use the ID
+        /// Name or ID of the API key to add. If your own API key is restricted to certain vaults, you must identify the
+        /// new member by key ID
         key: String,
         #[command(flatten)]
         share: ShareArgs,
-        /// The member's public key (age1…), from `wcdn identity` on their machine. An encrypted vault's keys are then
-        /// encrypted to exactly this public key, not to one that the control plane supplies
+        /// The member's public key (age1…), from `wcdn identity` on their machine. With this flag, the vault's
+        /// encryption keys are shared with the public key that you give, instead of one that the control plane supplies
         #[arg(long, value_name = "PUBLIC_KEY")]
         recipient: Option<String>,
     },
     /// Remove a member, who loses access immediately
     ///
-    /// Invitations that the member created or accepted are revoked. An encrypted vault also gets new encryption keys
-    /// for future uploads, and the command lists the members who can use them.
+    /// Invitations that the removed member created or accepted are revoked. Removing a member from an encrypted vault
+    /// also generates new encryption keys for future uploads. The command lists the members who receive the new
+    /// encryption keys.
     #[command(name = "remove", alias = "rm")]
     #[command(after_long_help = examples(&["wcdn members photos remove ann"]))]
     Rm {
@@ -43,7 +45,7 @@ pub(crate) enum MembersCommand {
         #[arg(long)]
         keep_keys: bool,
     },
-    /// Give up your own membership; requires only the files:read scope
+    /// Leave a vault that is shared with you; requires only the files:read scope
     #[command(after_long_help = examples(&["wcdn members photos leave"]))]
     Leave,
     /// Create an invitation code for `wcdn join`. The code is shown only once
@@ -51,7 +53,7 @@ pub(crate) enum MembersCommand {
     Invite {
         #[command(flatten)]
         share: ShareArgs,
-        /// When the code expires: a timestamp or a duration, at most a month from now [default: 7d]
+        /// When the invitation code expires: a timestamp or a duration, at most a month from now [default: 7d]
         #[arg(long, value_name = "TIME", value_parser = text::parse_end)]
         expires: Option<Moment>,
         /// Number of API keys that can accept the invitation
@@ -72,7 +74,8 @@ pub(crate) enum MembersCommand {
 /// As what a vault is shared, and until when.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ShareArgs {
-    /// The member's role. The scopes of the member's API key still apply [default: viewer]
+    /// The member's role in the vault. A role never allows more than the scopes of the member's API key [default:
+    /// viewer]
     #[arg(long, value_name = "ROLE")]
     pub(crate) role: Option<RoleWord>,
     /// When the membership expires: a timestamp, a duration such as 90d, or "never" [default: never]
@@ -85,7 +88,7 @@ pub(crate) struct ShareArgs {
 pub(crate) enum RoleWord {
     /// Can list and download files
     Viewer,
-    /// Can also upload, update and trash files
+    /// Can list, download, upload, update and trash files
     Contributor,
     /// Has full control, including sharing and deleting the vault
     Owner,

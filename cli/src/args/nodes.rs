@@ -15,13 +15,13 @@ pub(crate) struct NodesArgs {
 pub(crate) enum NodesCommand {
     /// Take a node out of service, so that load balancers stop sending it traffic
     ///
-    /// The node fails its readiness check, but still serves the requests that reach it.
+    /// A cordoned node fails its readiness check, but still serves the requests that reach it.
     #[command(after_long_help = examples(&["wcdn nodes cordon us-west-1 --reason 'disk replacement'"]))]
     Cordon(CordonArgs),
     /// Return a cordoned node to service
     #[command(after_long_help = examples(&["wcdn nodes uncordon us-west-1"]))]
     Uncordon(CordonArgs),
-    /// Remove a lost node from the node list, receipts and alerts, until it connects again
+    /// Remove an offline ("lost") node from the node list, receipts and alerts, until it connects again
     #[command(after_long_help = examples(&["wcdn nodes forget us-west-1"]))]
     Forget {
         /// Node name
@@ -33,7 +33,7 @@ pub(crate) enum NodesCommand {
 pub(crate) struct CordonArgs {
     /// Node name
     pub(crate) node: String,
-    /// Reason to record. If you cordon a node again without this flag, its reason is kept
+    /// Reason to record. If you cordon a node again without --reason, the earlier reason is kept
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = text::parse_words)]
     pub(crate) reason: String,
 }

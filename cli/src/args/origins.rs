@@ -25,10 +25,10 @@ pub(crate) struct ListArgs {
     /// List only the N best-performing origins, best first
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) best: Option<u32>,
-    /// List only publishers
+    /// List only publishers, which store uploads on Walrus
     #[arg(long, conflicts_with = "aggregators")]
     pub(crate) publishers: bool,
-    /// List only aggregators
+    /// List only aggregators, which serve reads from Walrus
     #[arg(long)]
     pub(crate) aggregators: bool,
 }
@@ -38,7 +38,7 @@ pub(crate) struct ListArgs {
 pub(crate) struct OneArgs {
     /// Origin name
     pub(crate) name: OriginName,
-    /// Select the publisher with this name instead of the aggregator
+    /// Treat NAME as the name of a publisher (for uploads) instead of an aggregator (for reads)
     #[arg(long)]
     pub(crate) publisher: bool,
     #[command(flatten)]
@@ -53,7 +53,8 @@ pub(crate) enum OriginsCommand {
     /// Replace all origins with an edited copy of the output of `wcdn origins get --json`
     ///
     /// If the origins were modified after the file was exported, the command fails and changes nothing. Commands that
-    /// update a single origin retry automatically in that case, and keep the other modifications.
+    /// update a single origin, such as `wcdn origins add`, retry automatically after a concurrent edit and preserve
+    /// that edit.
     #[command(after_long_help = examples(&["wcdn origins set origins.json --wait"]))]
     Set {
         /// JSON file, or "-" for standard input
@@ -63,7 +64,7 @@ pub(crate) enum OriginsCommand {
     },
     /// Show an origin's recent health probes, traffic by region and state changes
     ///
-    /// Traffic data comes from the edges, and covers about the last 15 minutes.
+    /// An origin's traffic data comes from the edges, and covers about the last 15 minutes.
     #[command(after_long_help = examples(&["wcdn origins show my-aggregator"]))]
     Show {
         /// Origin names
@@ -76,7 +77,7 @@ pub(crate) enum OriginsCommand {
         /// Origin names [default: all origins]
         names: Vec<OriginName>,
     },
-    /// Add an aggregator or a publisher
+    /// Add a Walrus aggregator (for reads) or publisher (for uploads)
     #[command(after_long_help = examples(&[
         "wcdn origins add my-aggregator https://aggregator.example.com --weight 200 --wait",
         "wcdn origins add my-publisher https://publisher.example.com --publisher",
@@ -86,18 +87,18 @@ pub(crate) enum OriginsCommand {
         name: OriginName,
         /// Base URL of the origin
         url: String,
-        /// Skip verification of this origin's content, and accept its "blob not found" responses without asking another
-        /// origin
+        /// Skip verification of this origin's content, and treat its "blob not found" responses as final
         #[arg(long)]
         trusted: bool,
-        /// Relative share of requests among origins of similar speed, from 1 to 1000
+        /// Load balancing weight, from 1 to 1000. Among origins of similar speed, a higher weight receives more
+        /// requests
         #[arg(long, value_name = "WEIGHT", default_value_t = 100, value_parser = weight())]
         weight: u32,
-        /// Add a publisher instead of an aggregator
+        /// Add a publisher (for uploads) instead of an aggregator (for reads)
         #[arg(long)]
         publisher: bool,
-        /// Tusky API version, if the publisher is a Tusky service. The control plane's configuration must also list
-        /// this publisher and its API key
+        /// API version to use if the publisher is a Tusky storage service. A Tusky publisher and its API key must also
+        /// be listed in the control plane's configuration
         #[arg(long, value_parser = ["tusky-v1", "tusky-v2"], requires = "publisher")]
         dialect: Option<String>,
         /// URL for reading files from Tusky, if it differs from the publisher's URL
@@ -117,23 +118,24 @@ pub(crate) enum OriginsCommand {
     Eject {
         #[command(flatten)]
         one: OneArgs,
-        /// Reason, shown by `wcdn origins`. If you eject an origin again without this flag, its reason is kept
+        /// Reason for the ejection, shown by `wcdn origins`. If you eject an origin again without --reason, the earlier
+        /// reason is kept
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,
     },
-    /// Return an ejected origin to service
+    /// Resume using an origin that was taken out of service (ejected)
     #[command(name = "restore", alias = "return")]
     #[command(after_long_help = examples(&["wcdn origins restore my-aggregator"]))]
     Return {
         #[command(flatten)]
         one: OneArgs,
     },
-    /// Set an origin's relative share of requests among origins of similar speed
+    /// Set an origin's load balancing weight, which divides requests among origins of similar speed
     #[command(after_long_help = examples(&["wcdn origins weight my-aggregator 200"]))]
     Weight {
         /// Origin name
         name: OriginName,
-        /// New weight, from 1 to 1000. Origins start at 100
+        /// New weight, from 1 to 1000. An origin's default weight is 100
         #[arg(value_name = "WEIGHT", value_parser = weight())]
         weight: u32,
         #[command(flatten)]
@@ -141,7 +143,7 @@ pub(crate) enum OriginsCommand {
     },
     /// Mark an origin as trusted, so that edges skip verification of its content
     ///
-    /// Edges also accept a trusted origin's "blob not found" responses without asking another origin.
+    /// If a trusted origin responds "blob not found", edges do not try another origin.
     #[command(after_long_help = examples(&[
         "wcdn origins trust my-aggregator",
         "wcdn origins trust my-aggregator --off",
@@ -153,7 +155,7 @@ pub(crate) enum OriginsCommand {
         #[arg(long)]
         off: bool,
     },
-    /// Update the origins from a list of public Walrus operators
+    /// Update the origins from a published list of public Walrus aggregators and publishers
     #[command(after_long_help = examples(&["wcdn origins refresh operators.json --dry-run"]))]
     Refresh {
         /// The operators.json file from the Walrus documentation: a path, "-" for standard input, or a URL for the

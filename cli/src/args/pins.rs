@@ -15,7 +15,7 @@ pub(crate) struct PinArgs {
     pub(crate) note: String,
     #[command(flatten)]
     pub(crate) token: TokenArgs,
-    /// Wait until every assigned edge has cached the blobs or reported an error
+    /// Wait until every edge that should hold the pinned blobs has cached them or reported an error
     #[arg(long)]
     pub(crate) wait: bool,
     /// Maximum time to wait with --wait
@@ -61,13 +61,13 @@ pub(crate) struct PreloadArgs {
 /// How far a pin is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum PinWord {
-    /// No edge has reported on the pin yet
+    /// The pin was created, but no edge has reported progress yet
     Requested,
-    /// Edges are fetching the blob
+    /// Edges are fetching the pinned blob
     Filling,
-    /// Every assigned edge has cached the blob
+    /// Every edge that should hold the pinned blob has cached it
     Held,
-    /// An edge has lost the blob or cannot fetch it
+    /// An edge has lost the pinned blob or cannot fetch it
     Degraded,
     /// An edge has run out of memory for pins
     OverBudget,

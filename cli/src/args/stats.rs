@@ -22,16 +22,16 @@ pub(crate) struct StatsArgs {
     pub(crate) day: Option<u64>,
     #[command(flatten)]
     pub(crate) of: StatsOfArgs,
-    /// Show a ranking by number of requests instead of totals
+    /// Instead of totals, rank content, vaults, countries or another dimension by number of requests
     #[arg(long, value_name = "KIND", value_enum, conflicts_with = "usage")]
     pub(crate) top: Option<TopWord>,
-    /// Rank --top by bytes served instead of by requests
+    /// Sort the --top ranking by bytes served instead of by requests
     #[arg(long, requires = "top")]
     pub(crate) by_bytes: bool,
     /// Number of rows in the --top ranking
     #[arg(long, value_name = "N", default_value_t = 20)]
     pub(crate) limit: u32,
-    /// Show each vault's usage for a month, such as 2026-12. Without a value, shows the current month
+    /// Show each vault's usage for a month, such as 2026-12. If you omit the month, the current month is shown
     #[arg(long, value_name = "MONTH", num_args = 0..=1, default_missing_value = "",
         conflicts_with_all = ["from", "until", "region", "node", "vault", "content", "key"])]
     pub(crate) usage: Option<String>,
@@ -52,7 +52,7 @@ pub(crate) struct StatsOfArgs {
     /// Count only traffic for this vault (name or ID)
     #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) vault: Option<String>,
-    /// Count only traffic for this blob ID or quilt patch ID
+    /// Count only traffic for this content, given as a Walrus blob ID or quilt patch ID
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) content: Option<String>,
     /// Count only viewer requests that used this API key (name or ID)
@@ -63,23 +63,23 @@ pub(crate) struct StatsOfArgs {
 /// Dimension that `--top` ranks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum TopWord {
-    /// Blob IDs and quilt patch IDs
+    /// Rank content, by Walrus blob ID or quilt patch ID
     Content,
-    /// File names, for requests by named URL
+    /// Rank files that were requested by name
     Name,
-    /// Vaults
+    /// Rank vaults
     Vault,
-    /// API keys used by viewers
+    /// Rank the API keys that viewers used
     Key,
-    /// Referring sites (sampled)
+    /// Rank referring sites, from a sample of requests
     Referrer,
-    /// Viewer countries (sampled)
+    /// Rank viewer countries, from a sample of requests
     Country,
-    /// HTTP status codes (sampled)
+    /// Rank HTTP status codes, from a sample of requests
     Status,
-    /// Regions
+    /// Rank regions
     Region,
-    /// Edges
+    /// Rank edges
     Node,
 }
 

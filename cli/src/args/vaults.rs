@@ -51,11 +51,12 @@ pub(crate) enum VaultsCommand {
         /// API key]
         #[arg(long, value_name = "OWNER", default_value = "", hide_default_value = true)]
         owner: String,
-        /// Encrypt files locally before upload, so that only members can read them. This setting cannot be changed
-        /// later
+        /// Encrypt files locally before upload, so that only the vault's members can read them. Encryption cannot be
+        /// turned on or off after the vault is created
         #[arg(long)]
         encrypted: bool,
-        /// Write the recovery code to this new file instead of showing it on the terminal. Required in scripts
+        /// Write the encrypted vault's recovery code to this new file instead of showing it on the terminal. Scripts
+        /// that create an encrypted vault must pass --recovery-file
         #[arg(long, value_name = "FILE", requires = "encrypted")]
         recovery_file: Option<PathBuf>,
         #[command(flatten)]
@@ -78,7 +79,7 @@ pub(crate) enum VaultsCommand {
         /// New name for the vault
         #[arg(long, value_name = "NAME")]
         name: Option<String>,
-        /// Transfer the vault to this tenant; requires an unrestricted API key
+        /// Transfer the vault to this tenant; requires an API key that has access to all vaults
         #[arg(long, value_name = "OWNER")]
         owner: Option<String>,
         /// Remove all of the vault's tags
@@ -91,7 +92,7 @@ pub(crate) enum VaultsCommand {
     },
     /// Generate new encryption keys for an encrypted vault, and share them with its members
     ///
-    /// Future uploads use the new keys. Existing files are not re-encrypted.
+    /// Future uploads use the new encryption keys. Existing files are not re-encrypted.
     #[command(after_long_help = examples(&["wcdn vaults rotate backups"]))]
     Rotate {
         /// Vault name or ID
@@ -102,7 +103,7 @@ pub(crate) enum VaultsCommand {
     },
     /// Regain access to an encrypted vault with its recovery code
     ///
-    /// The code is read from a prompt or from standard input.
+    /// The recovery code is read from a prompt or from standard input.
     #[command(after_long_help = examples(&["wcdn vaults recover backups < recovery-code.txt"]))]
     Recover {
         /// Vault name or ID
@@ -134,16 +135,17 @@ pub(crate) enum VaultsCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// List the former names of renamed and deleted vaults; requires an operator key
+    /// List the former names of renamed and deleted vaults; requires an API key that has access to all vaults
     ///
-    /// A former name stays reserved for the vault's tenant until an operator releases it.
+    /// Other tenants cannot use a vault's former name until an operator runs `wcdn vaults release`.
     #[command(after_long_help = examples(&["wcdn vaults reserved --owner shop"]))]
     Reserved {
         /// List only names that are reserved for this tenant
         #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
         owner: Option<String>,
     },
-    /// Make reserved vault names available to every tenant; requires an operator key
+    /// Let any tenant use the former names of renamed or deleted vaults; requires an API key that has access to all
+    /// vaults
     #[command(after_long_help = examples(&["wcdn vaults release old-photos"]))]
     Release {
         /// Vault names, from `wcdn vaults reserved`
@@ -155,36 +157,37 @@ pub(crate) enum VaultsCommand {
 /// Settings shared by `vaults create` and `vaults update`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct VaultChangeArgs {
-    /// Tag for the vault; can be repeated. Replaces any existing tags
+    /// Tag for the vault; can be repeated. The given tags replace the vault's existing tags
     #[arg(long = "tag", value_name = "TAG")]
     pub(crate) tags: Vec<String>,
-    /// Storage period for files, in Walrus epochs (two weeks each on mainnet). 0, the default, uses the control plane's
-    /// setting, normally 26
+    /// Storage period for files, in Walrus epochs (two weeks each on mainnet), at most 53. The default, 0, uses the
+    /// control plane's storage period, normally 26 epochs
     #[arg(long, value_name = "N")]
     pub(crate) epochs: Option<u32>,
     /// Automatically pay to extend each file's storage before it expires [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) renew: Option<bool>,
-    /// Combine small files into quilts (shared blobs). This costs much less, but files get their IDs slightly later
-    /// [default for a new vault: false]
+    /// Store small files together in shared blobs, called quilts. Batching costs much less, but files get their Walrus
+    /// IDs slightly later [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) batch: Option<bool>,
-    /// Quota for the total size of all versions in the vault, such as 50GiB. 0, the default, means no limit
+    /// Quota for the total size of all file versions in the vault, such as 50GiB. The default, 0, means no quota
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<ByteSize>,
-    /// Store files through this Tusky publisher, which does not support --epochs, --renew or --batch. "", the default,
-    /// uses Walrus publishers
+    /// Store the vault's files through the Tusky service with this publisher name. Tusky does not support --epochs,
+    /// --renew or --batch. The default, an empty name, stores files through Walrus publishers
     #[arg(long, value_name = "NAME")]
     pub(crate) backend: Option<String>,
-    /// Who can fetch files by their named URLs. Content stays public by blob ID unless the vault is encrypted [default
-    /// for a new vault: public]
+    /// Who can fetch the vault's files by name. In every access mode, anyone who knows a file's blob ID can read it,
+    /// unless the vault is encrypted [default for a new vault: public]
     #[arg(long, value_name = "MODE")]
     pub(crate) access: Option<AccessWord>,
-    /// Browser cache TTL for named URLs, such as 5m. With 0, the default, browsers revalidate on every request
+    /// How long browsers may cache files that they fetch by name, such as 5m. With the default, 0, browsers revalidate
+    /// on every request
     #[arg(long, value_name = "DURATION")]
     pub(crate) max_age: Option<Span>,
-    /// Serve the vault as a static website, with index.html for folders, and _redirects and _headers rules [default for
-    /// a new vault: false]
+    /// Serve the vault as a static website: use index.html for folders, and apply the rules in its _redirects and
+    /// _headers files [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) site: Option<bool>,
 }
@@ -192,11 +195,11 @@ pub(crate) struct VaultChangeArgs {
 /// Access mode of a vault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum AccessWord {
-    /// Anyone
+    /// Anyone can fetch the files
     Public,
-    /// Clients with a signed URL, or with an API key that can read the vault
+    /// Fetching a file needs a signed URL, or an API key that can read the vault
     Key,
-    /// Only clients with a signed URL
+    /// Fetching a file needs a signed URL
     Private,
 }
 

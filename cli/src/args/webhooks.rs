@@ -56,7 +56,7 @@ pub(crate) enum WebhooksCommand {
         /// Enable the webhook, and resume its pending deliveries
         #[arg(long)]
         enable: bool,
-        /// Disable the webhook. Events that occur while it is disabled are not delivered later
+        /// Disable the webhook. Events that occur while the webhook is disabled are never delivered to it
         #[arg(long, conflicts_with = "enable")]
         disable: bool,
     },
@@ -104,7 +104,7 @@ pub(crate) enum WebhooksCommand {
     /// Send a custom event to the webhooks that subscribe to it
     #[command(after_long_help = examples(&["wcdn webhooks send deployed '{\"version\": \"1.4.0\"}' --vault site"]))]
     Send {
-        /// Event name. Receivers see the event type custom.NAME
+        /// Event name. Webhooks receive the event with the type custom.NAME
         name: String,
         /// Event payload, as JSON
         #[arg(default_value = "{}")]
@@ -130,10 +130,10 @@ pub(crate) struct WantedArgs {
 /// How far a message is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum StateWord {
-    /// Queued for its first attempt or for a retry
+    /// The delivery is queued for its first attempt or for a retry
     Waiting,
-    /// Accepted by the receiver
+    /// The receiving server accepted the delivery
     Delivered,
-    /// Not delivered, and no longer retried
+    /// The delivery failed, and is no longer retried
     Failed,
 }
