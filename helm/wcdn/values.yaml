@@ -8,7 +8,7 @@ region: ""
 network: mainnet
 
 global:
-  # -- Registry for the WCDN images if `image.registry` is empty. It also replaces `docker.io` in all other images.
+  # -- Registry for the WCDN images if `image.registry` is empty. This registry also replaces `docker.io` in all other images.
   imageRegistry: ""
 
 image:
@@ -33,10 +33,12 @@ fullnameOverride: ""
 commonLabels: {}
 # -- Labels for all pods.
 podLabels: {}
-# -- Overrides fields of every pod's security context. The default is non-root, user and group 65532. `""` removes a field.
-# Set `runAsUser` before the first install: files on existing volumes belong to the old user.
+# -- Overrides fields of every pod's security context. By default, pods run as the non-root user and group 65532. Set a field to
+# `""` to remove it. Choose `runAsUser` before the first install, because changing it later does not change the owner of files on
+# existing volumes.
 podSecurityContext: {}
-# -- Overrides fields of every container's security context. The default is a read-only root and no capabilities.
+# -- Overrides fields of every container's security context. By default, containers have a read-only root filesystem and no Linux
+# capabilities.
 securityContext: {}
 # -- Log filter of edges and control planes, such as `debug` or `info,wcdn_node=debug`. Defaults to `info`.
 logLevel: ""
@@ -44,9 +46,10 @@ logLevel: ""
 ipFamily: IPv4
 
 serviceAccount:
-  # -- Create a ServiceAccount for the pods. They never mount its token.
+  # -- Create a ServiceAccount for the pods. The pods never mount the ServiceAccount's token.
   create: false
-  # -- Name of the ServiceAccount. Defaults to the release's full name with `create`, and to `default` without it.
+  # -- Name of the ServiceAccount. Defaults to the release's full name if `serviceAccount.create` is true, and to `default`
+  # otherwise.
   name: ""
   # -- Annotations of the created ServiceAccount.
   annotations: {}
@@ -54,37 +57,42 @@ serviceAccount:
 configCheck:
   # -- Validate the configuration in a Job before each install, upgrade and rollback.
   enabled: true
-  # -- Resources of the check Jobs, the test pod and its cleanup Job. If empty, they request 50m of CPU and 64Mi, with a limit of
-  # 128Mi and the workload's CPU limit, if it has one. Set this to meet a LimitRange.
+  # -- Resource requests and limits of the configuration check Jobs, and of the `helm test` pod and its cleanup Job. By default,
+  # each pod requests 50m of CPU and 64Mi of memory, with a memory limit of 128Mi. The default CPU limit is copied from the edge
+  # or control plane, if one is set there. Set this value if a LimitRange in your namespace rejects the defaults.
   resources: {}
 
 keys:
-  # -- Secret with `cluster.key` and `issuer.key`, plus `signing.key` and `api.key` for a control plane. If empty, the first install
-  # generates one. Required for several regions and for Argo CD.
+  # -- Name of a Secret that contains `cluster.key` and `issuer.key`. In a region with a control plane, the Secret must also
+  # contain `signing.key` and `api.key`. If empty, the first install generates the Secret. You must provide the Secret if you run
+  # several regions or deploy with Argo CD.
   existingSecret: ""
 
 edge:
-  # -- `StatefulSet` (stable names and volumes), `DaemonSet` (one edge per selected node) or `Deployment` (for trials).
+  # -- Workload type of the edges: `StatefulSet` (stable names and volumes), `DaemonSet` (one edge per selected node) or
+  # `Deployment` (for trials).
   kind: StatefulSet
   # -- Number of edges.
   replicas: 2
-  # -- Settings of `wcdn-node`, such as `{verify: {mode: strict}}`. The chart sets addresses, TLS, Redis and keys itself.
+  # -- Configuration of the edges (`wcdn-node`), such as `{verify: {mode: strict}}`. The chart generates the settings for
+  # addresses, TLS, Redis and keys.
   config: {}
-  # -- Public URL of this region, used in file URLs. Defaults to the first ingress host or certificate name, else a pod address.
+  # -- Public URL of this region, used in file URLs. Defaults to the first Ingress host or the first DNS name of the TLS
+  # certificate. Without an Ingress host or a certificate name, file URLs use a pod's address.
   url: ""
-  # -- Resource requests and limits. The cache uses half of the memory limit unless `config.cache.memory` is set. There
-  # is no CPU limit by default, because throttling delays all requests.
+  # -- Resource requests and limits. The cache uses half of the memory limit unless `edge.config.cache.memory` is set. There is no
+  # CPU limit by default, because throttling delays all requests.
   resources:
     requests: {cpu: 500m, memory: 2Gi}
     limits: {memory: 2Gi}
-  # -- A stopping edge accepts connections for `delay` seconds, then has `timeout` seconds to finish. Keep `delay` longer than your
-  # load balancer takes to remove a backend.
+  # -- A stopping edge accepts connections for `delay` seconds, then has `timeout` seconds to finish requests in progress. Set
+  # `delay` higher than the time that your load balancer takes to remove a backend.
   drain: {delay: 35, timeout: 30}
-  # -- Volume for each edge's blocklist, purge history and ACME certificates. StatefulSet only.
+  # -- Volume for each edge's blocklist, purge history and ACME certificates. Used only if `edge.kind` is `StatefulSet`.
   persistence: {enabled: true, size: 1Gi, storageClass: ""}
 
   service:
-    # -- Type of the Service for viewers.
+    # -- Type of the Kubernetes Service that receives viewer traffic.
     type: LoadBalancer
     # -- External traffic policy of the Service. `Local` preserves client IP addresses, which rate limits depend on.
     externalTrafficPolicy: Local
@@ -102,24 +110,28 @@ edge:
   ipFamilies: []
 
   tls:
-    # -- Secret with `tls.crt` and `tls.key` for viewers. Set only one of `existingSecret`, `issuer` and `acme`.
+    # -- Name of a Secret with the certificate (`tls.crt`) and key (`tls.key`) for serving HTTPS to viewers. Set only one of
+    # `existingSecret`, `issuer` and `acme`.
     existingSecret: ""
     # -- cert-manager issuer, such as `{name: letsencrypt, kind: ClusterIssuer}`.
     issuer: {}
     # -- DNS names of the certificate.
     names: []
-    # -- The edge orders its own certificate: `{names: [cdn.example.com], agree_to_terms: true}`. One replica only.
+    # -- Settings with which the edge obtains its own certificate through ACME, such as
+    # `{names: [cdn.example.com], agree_to_terms: true}`. ACME works only with a single edge replica.
     acme: {}
 
-  # -- Ingress for viewers. Requires `config.proxy.trusted` with the network of the controller's pods.
+  # -- Ingress for viewers. To use the Ingress, set `edge.config.proxy.trusted` to the network of the ingress controller's pods.
   ingress: {enabled: false, className: "", annotations: {}, hosts: [], tlsSecret: ""}
-  # -- Gateway API route for viewers. Requires `config.proxy.trusted`.
+  # -- Gateway API route for viewers. Requires `edge.config.proxy.trusted`.
   gateway: {enabled: false, parentRefs: [], hostnames: []}
-  # -- Use the node's network, on ports 4510, 4511, 4513, 4519 and 4543.
+  # -- Run edges in the host network of their Kubernetes node, on ports 4510, 4511, 4513, 4519 and 4543.
   hostNetwork: false
-  # -- A `LoadBalancer` or `NodePort` Service per edge, for UDP gossip from other regions. `addresses` has one `IP:PORT` per replica.
+  # -- Create a `LoadBalancer` or `NodePort` Service for each edge, so that other regions can send it events by UDP gossip. In
+  # `addresses`, list one external `IP:PORT` for each edge replica.
   external: {type: "", addresses: [], annotations: {}}
-  # -- Scale by requests per second per pod. Requires a metrics adapter that serves `metric`.
+  # -- Scale the number of edges based on requests per second per pod. Autoscaling requires a Kubernetes metrics adapter that
+  # provides the metric named in `metric`.
   autoscaling: {enabled: false, minReplicas: 2, maxReplicas: 10, requestsPerSecond: 2000, metric: wcdn_requests_per_second}
 
   # -- Overrides the chart-wide `logLevel`.
@@ -143,13 +155,14 @@ edge:
   tolerations: []
   # -- Affinity rules.
   affinity: {}
-  # -- Replaces the default, best-effort spread over zones and nodes. `labelSelector` defaults to these pods.
+  # -- Topology spread constraints of the edge pods. By default, pods are spread across zones and nodes where possible. A
+  # constraint without a `labelSelector` selects the edge pods.
   topologySpreadConstraints: []
   # -- Priority class.
   priorityClassName: ""
   # -- Additional environment variables.
   extraEnv: []
-  # -- Secrets and ConfigMaps to load variables from, such as `[{secretRef: {name: more}}]`.
+  # -- Secrets and ConfigMaps to load environment variables from, such as `[{secretRef: {name: more}}]`.
   extraEnvFrom: []
   # -- Init containers.
   extraInitContainers: []
@@ -161,54 +174,59 @@ edge:
   extraVolumeMounts: []
 
 controlPlane:
-  # -- Run a control plane in this region. Without one, set `endpoints`.
+  # -- Run a control plane in this region. If false, set `controlPlane.endpoints`.
   enabled: true
   # -- Number of control planes. More than one requires `postgres.url`.
   replicas: 1
-  # -- Keep the pods and their volume, but stop the control plane, so that you can restore a backup or migrate to PostgreSQL.
+  # -- Stop the control plane process, but keep its pods and their volume. Use maintenance mode to restore a backup or migrate to
+  # PostgreSQL.
   maintenance: false
   # -- gRPC URLs of other regions' control planes, such as `https://control-eu-west.example.com:4501`.
   endpoints: []
-  # -- Settings of `wcdn-control-plane`, such as `{audit: {retention: 800d}}`.
+  # -- Configuration of the control plane (`wcdn-control-plane`), such as `{audit: {retention: 800d}}`.
   config: {}
   # -- Resource requests and limits.
   resources:
     requests: {cpu: 100m, memory: 512Mi}
     limits: {memory: 512Mi}
-  # -- Volume for the SQLite database and pending uploads, which may use half of it. Kept on uninstall. Not used with
-  # PostgreSQL.
+  # -- Volume for the SQLite database and for uploads that are waiting to be stored on Walrus. By default, waiting uploads can
+  # fill up to half of the volume. The volume is kept when you uninstall the chart. With PostgreSQL, no volume is used.
   persistence: {existingClaim: "", size: 10Gi, storageClass: ""}
   postgres:
     # -- PostgreSQL URL without the password, such as `postgres://wcdn@db.example.com/wcdn?sslmode=verify-full`.
     url: ""
-    # -- Secret with the password and, optionally, `ca.crt`. It is mounted at `/run/secrets/postgres`.
+    # -- Name of a Secret with the PostgreSQL password and, optionally, a CA certificate (`ca.crt`). The Secret is mounted at
+    # `/run/secrets/postgres`.
     existingSecret: ""
-    # -- Key of the password in that Secret.
+    # -- Key under which the password is stored in `existingSecret`.
     existingSecretKey: password
-    # -- Keep the edges' caches when a standby is promoted. Only safe with synchronous replication.
+    # -- Keep the edges' caches when a PostgreSQL standby is promoted. Enable this setting only with synchronous replication.
     keepEpochOnFailover: false
   tls:
-    # -- Serve gRPC and REST over TLS. Required if edges of other regions connect over the internet.
+    # -- Serve gRPC and REST over TLS. TLS is required if edges in other regions connect over the internet.
     enabled: false
-    # -- Secret with `tls.crt`, `tls.key` and `ca.crt`; the certificate must include `localhost`,
-    # `FULLNAME-control-plane.NAMESPACE.svc` and `FULLNAME-control-plane-nodes.NAMESPACE.svc`. If empty, the chart uses
-    # `keys.existingSecret` or generates one.
+    # -- Name of a Secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate must be valid for `localhost`,
+    # `FULLNAME-control-plane.NAMESPACE.svc` and `FULLNAME-control-plane-nodes.NAMESPACE.svc`. If empty, the chart uses the
+    # certificate in `keys.existingSecret` or generates a certificate.
     existingSecret: ""
-    # -- Additional DNS names for a generated certificate.
+    # -- Additional DNS names for the certificate that the chart generates.
     names: []
-  # -- Ingress for the REST API and the dashboard. Requires `config.proxy.trusted` and `networkPolicy.controlPlaneFrom`. The chart
-  # disables nginx's upload size limit and buffering; other controllers need their own annotations.
+  # -- Ingress for the REST API and the dashboard. Requires `controlPlane.config.proxy.trusted` and
+  # `networkPolicy.controlPlaneFrom`. For the nginx ingress controller, the chart disables the upload size limit and buffering.
+  # For other ingress controllers, add annotations that disable the upload size limit and buffering.
   ingress: {enabled: false, className: "", annotations: {}, hosts: [], tlsSecret: ""}
-  # -- Gateway API routes instead of the ingress, with the same requirements. `grpcHostnames` must differ from `hostnames`. With
-  # `tls.enabled`, add a BackendTLSPolicy.
+  # -- Gateway API routes to the control plane, as an alternative to `controlPlane.ingress`. Requires
+  # `controlPlane.config.proxy.trusted` and `networkPolicy.controlPlaneFrom`. `grpcHostnames` must differ from `hostnames`. If
+  # `controlPlane.tls.enabled` is true, add a BackendTLSPolicy.
   gateway: {enabled: false, parentRefs: [], hostnames: [], grpcHostnames: []}
   # -- IP family policy of the Service, such as `PreferDualStack`.
   ipFamilyPolicy: ""
   # -- IP families of the Service, such as `[IPv4, IPv6]`.
   ipFamilies: []
-  # -- Use the node's network, on ports 4500, 4501 and 4600.
+  # -- Run control planes in the host network of their Kubernetes node, on ports 4500, 4501 and 4600.
   hostNetwork: false
-  # -- A `LoadBalancer` or `NodePort` Service per control plane, for edges of other regions. `addresses` adds UDP gossip.
+  # -- Create a `LoadBalancer` or `NodePort` Service for each control plane, so that edges in other regions can connect. To also
+  # expose UDP gossip, list one external `IP:PORT` for each replica in `addresses`.
   external: {type: "", addresses: [], annotations: {}}
 
   # -- Overrides the chart-wide `logLevel`.
@@ -237,7 +255,7 @@ controlPlane:
   priorityClassName: ""
   # -- Additional environment variables.
   extraEnv: []
-  # -- Secrets and ConfigMaps to load variables from.
+  # -- Secrets and ConfigMaps to load environment variables from.
   extraEnvFrom: []
   # -- Init containers.
   extraInitContainers: []
@@ -251,23 +269,25 @@ controlPlane:
 # publisher, scanner and valkey also accept nodeSelector, tolerations, affinity, topologySpreadConstraints, priorityClassName,
 # podLabels, podAnnotations, podSecurityContext and securityContext. scanner and valkey accept podDisruptionBudget.
 publisher:
-  # -- Run a Walrus publisher, which stores uploads and pays from its wallet. It starts once the wallet is funded.
+  # -- Run a Walrus publisher, which stores uploads on Walrus and pays for the storage from its own wallet. The publisher starts
+  # once its wallet is funded.
   enabled: false
-  # -- Publisher image. Defaults to `docker.io/mysten/walrus-service:NETWORK`. Add a digest to pin it.
+  # -- Publisher image. Defaults to `docker.io/mysten/walrus-service:NETWORK`. To pin the image, add a digest to its name.
   image: ""
   # -- Secret with a Sui wallet: `client.yaml` and `sui.keystore`. If empty, the publisher creates a wallet.
   wallet: {existingSecret: ""}
-  # -- Number of sub-wallets that pay for storage, and the amount of WAL and of SUI to keep in each. The balance must
-  # exceed the cost of four files. With several sub-wallets, a retried upload may be paid for twice.
+  # -- `count` is the number of sub-wallets from which the publisher pays for storage. `balance` is the amount of each token, WAL
+  # and SUI, to keep in every sub-wallet. `balance` must exceed the cost of storing four of your largest files. If `count` is
+  # above 1, the publisher may pay twice for an upload that is retried.
   payers: {count: 1, balance: 6}
   # -- gRPC URL of a Sui full node with higher rate limits than the public one, such as `https://sui.example.com:443`.
   fullNode: ""
-  # -- Secret with `jwt`, the key with which control planes sign their requests. If empty, the chart generates one.
+  # -- Secret whose `jwt` entry is the key that control planes use to sign requests to the publisher. If `existingSecret` is
+  # empty, the chart generates the Secret.
   token: {existingSecret: ""}
-  # -- Volume for the wallet. Kept on uninstall.
+  # -- Volume for the publisher's wallet. The volume is kept when you uninstall the chart.
   persistence: {size: 1Gi, storageClass: "", accessMode: ReadWriteOncePod}
-  # -- Resource requests and limits. The publisher stores four files at once, and each needs six times its size in
-  # memory.
+  # -- Resource requests and limits. The publisher stores four files at once, and needs memory of six times the size of each file.
   resources:
     requests: {cpu: 500m, memory: 1Gi}
     limits: {memory: 4Gi}
@@ -287,27 +307,30 @@ scanner:
     limits: {memory: 3Gi}
 
 gossip:
-  # -- Gossip addresses in other regions, such as `[gossip-eu-west.example.com:4519]`. Optional: gossip makes purges faster.
+  # -- Gossip addresses of nodes in other regions, such as `[gossip-eu-west.example.com:4519]`. Gossip between regions is
+  # optional, but makes purges faster.
   seeds: []
-  # -- Annotations of the headless edge Service, for example to publish a seed name with external-dns.
+  # -- Annotations of the headless edge Service, for example to have external-dns publish a DNS name that other regions list in
+  # `gossip.seeds`.
   annotations: {}
 
 redis:
-  # -- URLs of your own Redis, which the region's edges share as a cache. If empty, the chart runs Valkey.
+  # -- URLs of your own Redis, which the region's edges share as a cache. If empty, the chart deploys Valkey, a Redis-compatible
+  # server.
   urls: []
-  # -- Whether `urls` lists nodes of a Redis Cluster.
+  # -- Whether `redis.urls` lists nodes of a Redis Cluster.
   cluster: false
   # -- Redis user name.
   username: ""
-  # -- Secret with the Redis password, plus `ca.crt` if `ca` is true.
+  # -- Name of a Secret with the Redis password. If `redis.ca` is true, the Secret must also contain `ca.crt`.
   existingSecret: ""
-  # -- Key of the password in that Secret.
+  # -- Key under which the password is stored in `existingSecret`.
   existingSecretKey: password
   # -- Verify the Redis server's certificate with `ca.crt` from `existingSecret`.
   ca: false
 
 valkey:
-  # -- Run Valkey if `redis.urls` is empty.
+  # -- Deploy Valkey, a Redis-compatible server, as the region's shared cache if `redis.urls` is empty.
   enabled: true
   # -- Number of Valkey servers: 1 for a single server, or at least 3 for a cluster.
   replicas: 1
@@ -321,11 +344,13 @@ valkey:
 networkPolicy:
   # -- Create NetworkPolicies for ingress and egress.
   enabled: true
-  # -- NetworkPolicy peers that may read metrics.
+  # -- Sources that may scrape metrics, as NetworkPolicy `from` entries.
   metricsFrom: [{namespaceSelector: {}}]
-  # -- NetworkPolicy peers that may call the control plane, besides edges and `kubectl port-forward`.
+  # -- Additional sources that may connect to the control plane, as NetworkPolicy `from` entries. Edges and `kubectl port-forward`
+  # can always connect to the control plane.
   controlPlaneFrom: []
-  # -- Additional egress rules, for private addresses that the chart cannot derive from other values.
+  # -- Additional NetworkPolicy egress rules. Add a rule for each private address that pods must reach and that the chart cannot
+  # detect from your other values.
   extraEgress: []
 
 monitoring:
@@ -333,14 +358,14 @@ monitoring:
   serviceMonitor: {enabled: false, interval: 30s, labels: {}}
   # -- PrometheusRule with the chart's alerts.
   rules: {enabled: false, labels: {}}
-  # -- ConfigMaps with dashboards for Grafana's sidecar.
+  # -- Create ConfigMaps with Grafana dashboards, which Grafana's dashboard sidecar loads.
   dashboards: {enabled: false, labels: {grafana_dashboard: "1"}}
 
 test:
-  # -- Blob that `helm test` reads and purges. The default exists on mainnet and testnet.
+  # -- ID of the blob that `helm test` downloads and purges. The default blob exists on mainnet and testnet.
   blob: bfH-ZqYV5faXTiq2-FVBT2cLQD61VYRuDje0cIkMWMo
-  # -- Image for `helm test`. It needs `curl`, `sh` and `getent`.
+  # -- Image for `helm test`. The image must contain `curl`, `sh` and `getent`.
   image: docker.io/curlimages/curl:8.11.1
 
-# -- Additional manifests. They may contain templates.
+# -- Additional manifests. The manifests may contain Helm templates.
 extraObjects: []
