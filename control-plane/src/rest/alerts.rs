@@ -107,7 +107,7 @@ pub(super) async fn channels(call: ApiCall) -> Result<Json<Page<AlertChannel>>, 
 
 /// Create or replace an alert channel
 ///
-/// Replaces any existing channel with the same name. Secret settings are never returned.
+/// Replaces any existing channel with the same name. Responses never include a channel's secret settings.
 #[utoipa::path(post, path = "/alert-channels", tag = "alerts", operation_id = "setChannel",
     request_body = AlertChannel, responses((status = 200, body = AlertChannel)))]
 pub(super) async fn set_channel(call: ApiCall, body: Body) -> Result<Json<AlertChannel>, Problem> {
@@ -157,7 +157,7 @@ pub(super) async fn silences(call: ApiCall) -> Result<Json<Page<Silence>>, Probl
 
 /// Create a silence
 ///
-/// Suppresses notifications for matching alerts until the silence expires.
+/// Mutes notifications for matching alerts for a limited time.
 #[utoipa::path(post, path = "/silences", tag = "alerts", operation_id = "createSilence",
     request_body = NewSilence, responses((status = 200, body = Silence)))]
 pub(super) async fn silence(call: ApiCall, body: Body) -> Result<Json<Silence>, Problem> {
@@ -181,8 +181,8 @@ pub(super) async fn end_silence(call: ApiCall, silence: Id) -> Result<StatusCode
 
 /// Cordon a node
 ///
-/// The node reports itself as not ready, so load balancers stop sending it traffic. It keeps serving its current
-/// viewers.
+/// Makes the node fail its readiness check, so that load balancers stop sending it new traffic. A cordoned node
+/// continues to serve viewers that are already connected.
 #[utoipa::path(post, path = "/nodes/{id}/cordon", tag = "system", operation_id = "cordonNode",
     params(("id" = String, Path, description = "Node name.")),
     request_body(content = Option<CordonReason>),
@@ -193,7 +193,7 @@ pub(super) async fn cordon(call: ApiCall, node: Id, body: Body) -> Result<Json<N
 
 /// Uncordon a node
 ///
-/// The node receives traffic from load balancers again.
+/// Returns a cordoned node to service, so that load balancers send it traffic again.
 #[utoipa::path(post, path = "/nodes/{id}/uncordon", tag = "system", operation_id = "uncordonNode",
     params(("id" = String, Path, description = "Node name.")),
     request_body(content = Option<CordonReason>),

@@ -81,8 +81,8 @@ pub(super) struct TrafficQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct TopQuery {
-    /// Dimension to rank: "content", "name" (files requested by name), "vault", "key", "region" or "node". The
-    /// dimensions "referrer", "country" and "status" are based on a sample of requests.
+    /// Dimension to rank: "content" (blobs), "name" (files requested by name), "vault", "key" (API keys), "region" or
+    /// "node". You can also rank by "referrer", "country" or "status", which are measured from a sample of requests.
     #[serde(default)]
     #[param(required = true)]
     kind: String,
@@ -144,8 +144,8 @@ pub(super) struct ReportQuery {
 
 /// Get traffic statistics
 ///
-/// Returns requests, cache hits, bytes and latency, as a time series and as totals. Data after `completeUntil` may be
-/// incomplete, because some edges have not reported it yet.
+/// Returns requests, cache hits, bytes and latency, as a time series and as totals. Traffic after the time in the
+/// response's `completeUntil` field may be undercounted, because some edges have not reported it yet.
 #[utoipa::path(get, path = "/analytics/traffic", tag = "analytics", operation_id = "getTraffic",
     params(TrafficQuery),
     responses((status = 200, content((Traffic = "application/json"), (String = "text/csv")))))]
@@ -214,7 +214,8 @@ pub(super) async fn top(call: ApiCall) -> Result<Response, Problem> {
 
 /// Get monthly usage per vault
 ///
-/// The numbers are exact, and suitable for billing, once `completeUntil` is past the end of the month.
+/// A month's usage is final and suitable for billing once the response's `completeUntil` time is after the end of that
+/// month.
 #[utoipa::path(get, path = "/analytics/usage", tag = "analytics", operation_id = "getUsage",
     params(UsageQuery),
     responses((status = 200, content((MonthlyUsage = "application/json"), (String = "text/csv")))))]
@@ -269,7 +270,8 @@ async fn first(
 
 /// Stream live traffic (server-sent events)
 ///
-/// Sends one "second" event per second. The stream closes under the same conditions as `/live`.
+/// Sends the latest traffic metrics once per second, in an event named "second". The traffic stream closes for the same
+/// reasons as the `/live` event stream, such as a shutdown or a revoked API key.
 #[utoipa::path(get, path = "/analytics/live", tag = "analytics", operation_id = "watchTraffic",
     responses((status = 200, content_type = "text/event-stream", body = String)))]
 pub(super) async fn live(call: ApiCall) -> Result<Response, Problem> {

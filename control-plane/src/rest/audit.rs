@@ -38,11 +38,12 @@ pub(super) struct AuditQuery {
     /// End of the time range, exclusive.
     #[param(format = DateTime)]
     until: Option<String>,
-    /// Filter by entry class: "authentication", "operation" or "system".
+    /// Filter by category: "authentication" (API key checks), "operation" (client requests) or "system" (automatic
+    /// actions).
     #[serde(default)]
     #[param(required = false)]
     class: String,
-    /// Filter by action, such as "purge". A value with a trailing dot, such as "key.", matches as a prefix.
+    /// Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.".
     #[serde(default)]
     #[param(required = false)]
     action: String,
@@ -54,7 +55,7 @@ pub(super) struct AuditQuery {
     #[serde(default)]
     #[param(required = false)]
     key: String,
-    /// Filter by the target of the action, such as a change, an API key or a node.
+    /// Filter by the resource that the action applied to, such as a purge, an API key or a node.
     #[serde(default)]
     #[param(required = false)]
     target: String,
@@ -78,11 +79,12 @@ pub(super) struct ExportQuery {
     /// End of the time range, exclusive.
     #[param(format = DateTime)]
     until: Option<String>,
-    /// Filter by entry class: "authentication", "operation" or "system".
+    /// Filter by category: "authentication" (API key checks), "operation" (client requests) or "system" (automatic
+    /// actions).
     #[serde(default)]
     #[param(required = false)]
     class: String,
-    /// Filter by action, such as "purge". A value with a trailing dot, such as "key.", matches as a prefix.
+    /// Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.".
     #[serde(default)]
     #[param(required = false)]
     action: String,
@@ -94,7 +96,7 @@ pub(super) struct ExportQuery {
     #[serde(default)]
     #[param(required = false)]
     key: String,
-    /// Filter by the target of the action, such as a change, an API key or a node.
+    /// Filter by the resource that the action applied to, such as a purge, an API key or a node.
     #[serde(default)]
     #[param(required = false)]
     target: String,
@@ -119,8 +121,8 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<AuditEntry>>, Proble
 
 /// Export the audit log
 ///
-/// Returns entries as a file, oldest first. An unfiltered JSON Lines export ends with the signed head of the hash
-/// chain, so `wcdn audit verify` can verify the file.
+/// Returns audit log entries as a file, oldest first. A JSON Lines export without filters ends with a signature, which
+/// `wcdn audit verify` uses to detect tampering.
 #[utoipa::path(get, path = "/audit/export", tag = "audit", operation_id = "exportAudit",
     params(ExportQuery),
     responses((status = 200, content((String = "application/jsonl"), (String = "text/csv")))))]

@@ -39,9 +39,10 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Block>>, Problem> {
 
 /// Block content on every edge
 ///
-/// Edges return 451 for the content and abort responses that are in progress.
+/// Edges return HTTP 451 for blocked content, and abort any downloads of it that are in progress.
 #[utoipa::path(put, path = "/blocks/{id}", tag = "blocks", operation_id = "block",
-    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.")),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs \
+        (`/cdn/n/`) and signed URLs are also accepted.")),
     request_body(content = Option<NewBlock>),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response, Problem> {
@@ -57,7 +58,8 @@ pub(super) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response,
 
 /// Unblock content
 #[utoipa::path(delete, path = "/blocks/{id}", tag = "blocks", operation_id = "unblock",
-    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.")),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs \
+        (`/cdn/n/`) and signed URLs are also accepted.")),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Unblock).await?;
@@ -74,15 +76,15 @@ pub(super) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> 
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]
 pub(super) struct How {
-    /// Reason to record for entries that have no reason in the list.
+    /// Default reason for blocking, used for denylist lines that do not give their own.
     #[serde(default)]
     #[param(required = false, max_length = 500)]
     reason: String,
-    /// Report the result without blocking anything.
+    /// Preview the import without blocking anything.
     #[serde(default)]
     #[param(required = false)]
     dry_run: bool,
-    /// Skip invalid lines. By default, one invalid line rejects the whole list and nothing is blocked.
+    /// Skip invalid lines. By default, the import fails and blocks nothing if any line of the denylist is invalid.
     #[serde(default)]
     #[param(required = false)]
     lenient: bool,
@@ -90,9 +92,10 @@ pub(super) struct How {
 
 /// Import a denylist
 ///
-/// Accepts a plain list with one ID or CID per line, or a compact denylist (IPIP-383). Text after an ID is recorded as
-/// the reason. IDs that are already blocked are unchanged, so importing a list twice is safe. Returns 202 with one
-/// change per 10,000 IDs, or 200 if nothing changed.
+/// Accepts a plain-text list with one Walrus ID or IPFS CID per line, or the IPFS compact denylist format (IPIP-383).
+/// Any text after the ID on a line is recorded as the reason for blocking that ID. IDs that are already blocked are
+/// unchanged, so importing a list twice is safe. Returns 202 if the import blocked new IDs, or 200 if nothing changed.
+/// New blocks are sent to the edges in batches, as one change per 10,000 IDs.
 #[utoipa::path(post, path = "/blocks/import", tag = "blocks", operation_id = "importBlocks",
     params(How),
     request_body(content = Denylist, content_type = "text/plain"),

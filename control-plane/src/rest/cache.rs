@@ -36,18 +36,20 @@ const WAIT: Duration = Duration::from_secs(25);
 /// What is left to answer within `limits.call_timeout`, if nothing settles.
 const ANSWER: Duration = Duration::from_secs(1);
 
-/// Content to purge from every edge. Set `ids`, `all` or file filters. File filters purge all versions of the files
-/// that match every filter.
+/// Content to purge from every edge. Select the content with `ids`, with `all`, or with file filters such as `vault`
+/// and `prefix`. If you set several file filters, a file must match all of them. File filters purge every version of
+/// each matching file.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub(super) struct Invalidation {
-    /// Blob IDs, quilt patch IDs, IPFS CIDs, or URLs (including named and signed URLs), 100,000 at most. Purging a patch
-    /// purges its whole quilt.
+    /// Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. File URLs
+    /// (`/cdn/n/`) and signed URLs are also accepted. Purging one file of a quilt (a blob that holds many small files)
+    /// purges all files in that quilt.
     #[schema(example = json!(["AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc"]))]
     ids: Option<Vec<String>>,
     /// Purge all cached content.
     all: Option<bool>,
-    /// Also purge pinned content. The pins are kept, and edges fetch the content again.
+    /// Also purge pinned content. Pinned content stays pinned after a purge, so edges fetch it again.
     force: bool,
     /// Purge files in this vault (ID or name).
     vault: Option<String>,
@@ -75,16 +77,17 @@ pub(super) struct Matched {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Wait {
-    /// Maximum time to wait until no node is pending, such as `2s`. Limited to 25 seconds, and to one second less than
-    /// `limits.call_timeout`.
+    /// Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
+    /// or at one second less than the server's `limits.call_timeout` if that is shorter.
     #[param(value_type = Option<String>, example = "2s")]
     pub(super) wait: Option<Span>,
 }
 
 /// Purge content from every edge
 ///
-/// Returns once the purge is written to the event log. The purge's receipt shows which nodes have applied it. A purge
-/// of many files that takes longer than 20 seconds returns `running: true` and continues in the background.
+/// Responds as soon as the purge is recorded, without waiting for edges to apply it. To see which nodes have applied
+/// the purge, get its receipt from `GET /purges/{id}`. If purging many files takes longer than 20 seconds, the response
+/// has `running: true` and the purge continues in the background.
 #[utoipa::path(post, path = "/invalidate", tag = "cache", operation_id = "purge",
     request_body = Invalidation,
     responses((status = 200, body = Matched, description = "Dry run: the number of blobs that would be purged."),
@@ -108,7 +111,8 @@ pub(super) async fn invalidate(call: ApiCall, body: Body) -> Result<Response, Pr
 
 /// Purge one blob from every edge
 #[utoipa::path(delete, path = "/cache/{id}", tag = "cache", operation_id = "purgeOne",
-    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL."), Force),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs \
+        (`/cdn/n/`) and signed URLs are also accepted."), Force),
     responses((status = 202, body = Purged, headers(("location" = String)))))]
 pub(super) async fn forget(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let (caller, Force { force }) = call.admit_asking(Operation::Purge).await?;
@@ -205,7 +209,8 @@ pub(super) fn patience(asked: Option<Span>, call_timeout: Span) -> Duration {
 
 /// Get the cache status of a blob
 #[utoipa::path(get, path = "/blobs/{id}", tag = "blobs", operation_id = "getBlob",
-    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.")),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs \
+        (`/cdn/n/`) and signed URLs are also accepted.")),
     responses((status = 200, body = Blob)))]
 pub(super) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
     Ok(Json(explained(call, id).await?.into()))
@@ -215,7 +220,8 @@ pub(super) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
 ///
 /// Shows whether each node has the blob cached, blocked or pinned.
 #[utoipa::path(get, path = "/blobs/{id}/explain", tag = "blobs", operation_id = "explain",
-    params(("id" = String, Path, description = "Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.")),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs \
+        (`/cdn/n/`) and signed URLs are also accepted.")),
     responses((status = 200, body = Explanation)))]
 pub(super) async fn explain(call: ApiCall, id: Id) -> Result<Json<Explanation>, Problem> {
     Ok(Json(explained(call, id).await?.into()))

@@ -13,8 +13,8 @@ use crate::{auth::Operation, calls::doctor, services::Services};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schema(example = json!({}))]
 pub(super) struct DiagnoseRequest {
-    /// ID of the blob to use for the read check, at most 16 MiB. Defaults to `health.known_blob`, or to the public
-    /// network's test blob.
+    /// ID of a blob to download as a test, which must be no larger than 16 MiB. The default test blob is the one in the
+    /// `health.known_blob` setting, or else a known blob on the public Walrus network.
     #[serde(default)]
     blob_id: String,
 }
@@ -22,7 +22,7 @@ pub(super) struct DiagnoseRequest {
 /// The results of all checks.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Diagnosis {
-    /// Whether no check failed. Warnings do not count as failures.
+    /// Whether no check failed. Checks that end with a warning do not count as failed.
     ok: bool,
     checks: Vec<Check>,
 }
@@ -33,7 +33,7 @@ pub(super) struct Diagnosis {
 struct Check {
     /// The kind of check, such as `read` or `certificate`.
     name: String,
-    /// The node, region or origin that was checked; null for the whole deployment.
+    /// The node, region or origin that was checked, or null if the check applies to the whole deployment.
     subject: Option<String>,
     status: CheckStatus,
     /// Description of the check's result.
@@ -66,8 +66,8 @@ impl From<admin::Check> for Check {
 
 /// Check the deployment
 ///
-/// Tests nodes, aggregators, storage nodes, publishers, public URLs, clocks and certificates, within 25 seconds.
-/// It changes nothing and spends no money. The status is 200 even when checks fail.
+/// Tests edges, Walrus servers (aggregators, storage nodes and publishers), public URLs, clocks and certificates. The
+/// checks finish within 25 seconds, change nothing and spend no money. The HTTP status is 200 even when checks fail.
 #[utoipa::path(post, path = "/doctor", tag = "system", operation_id = "diagnose",
     request_body(content = Option<DiagnoseRequest>),
     responses((status = 200, body = Diagnosis)))]

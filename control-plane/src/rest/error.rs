@@ -77,7 +77,7 @@ pub(super) struct ProblemDocument {
     error: ErrorBody,
 }
 
-/// The error details that all WCDN errors share.
+/// Error details, in the format that all WCDN errors use.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct ErrorBody {

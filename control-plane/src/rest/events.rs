@@ -53,16 +53,24 @@ pub(super) struct LogEvent {
     position: Option<String>,
     #[schema(format = DateTime)]
     committed_at: Option<String>,
-    /// Event type: "purge", "block", "unblock", "pin", "unpin", "origins", "key", "certified", "names", "barrier" or
-    /// "unknown". The first message of a stream has the type "begin".
+    /// Type of the event:
+    ///
+    /// - `purge`, `block`, `unblock`, `pin`, `unpin`: the named operation was applied to content.
+    /// - `origins`: the list of origins changed.
+    /// - `key`: an API key was created, updated or revoked.
+    /// - `certified`: uploaded blobs are now stored on Walrus.
+    /// - `names`: file names or vault settings changed.
+    /// - `barrier`: the event only tests delivery to the nodes.
+    /// - `unknown`: this server does not recognize the event type.
+    /// - `begin`: the event is the first message of a stream.
     #[schema(example = "purge")]
     kind: &'static str,
     /// Whether the event applies to all content.
     all: bool,
     ids: Vec<String>,
-    /// Revision of the origin pool, for an "origins" event.
+    /// New revision number of the origin pool, if the event type is "origins".
     revision: Option<u64>,
-    /// ID of the API key, for a "key" event.
+    /// ID of the API key that changed, if the event type is "key".
     key: Option<String>,
 }
 
@@ -71,7 +79,8 @@ pub(super) struct LogEvent {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct EventsQuery {
-    /// Return events after this log position (`epoch:seq`). Default: start at the oldest retained event.
+    /// Return events after this position in the event log, in the form `epoch:seq`. By default, the list starts at the
+    /// oldest event that is still in the log.
     #[serde(default)]
     #[param(required = false)]
     after: String,
@@ -90,8 +99,8 @@ pub(super) struct EventsQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct After {
-    /// Stream events after this log position (`epoch:seq`). Default: only new events. The `Last-Event-ID` header takes
-    /// precedence.
+    /// Stream events after this position in the event log, in the form `epoch:seq`. Default: only new events. The
+    /// `Last-Event-ID` header takes precedence over this parameter.
     #[serde(default)]
     #[param(required = false)]
     after: String,
@@ -126,11 +135,15 @@ pub(super) async fn page(call: ApiCall) -> Result<Json<Page<LogEvent>>, Problem>
 
 /// Stream events (server-sent events)
 ///
-/// Each event's `id` is its log position. Reconnect with `Last-Event-ID` to resume without missing events. The first
-/// event, "begin", gives the starting position. The stream closes when the control plane shuts down, the API key
-/// expires or is revoked, the client stops reading, or a new log epoch starts. A final "end" event gives the reason.
+/// Each event's `id` is its position in the event log. Reconnect with `Last-Event-ID` to resume without missing events.
+/// The stream opens with a "begin" event that gives its starting position in the event log.
+///
+/// The stream closes if the control plane shuts down, the API key expires or is revoked, or the client stops reading.
+/// The stream also closes if the event log restarts, such as after a database restore or failover. Before the stream
+/// closes, an "end" event gives the reason.
 #[utoipa::path(get, path = "/live", tag = "events", operation_id = "liveEvents",
-    params(After, ("Last-Event-ID" = Option<String>, Header, description = "Log position of the last event received. The stream resumes after this position.")),
+    params(After, ("Last-Event-ID" = Option<String>, Header, description = "The `id` of the last event that the client received. The stream resumes with the event that follows the \
+        one in `Last-Event-ID`.")),
     responses((status = 200, content_type = "text/event-stream", body = String)))]
 pub(super) async fn live(call: ApiCall) -> Result<Response, Problem> {
     let (caller, after) = call.admit_asking(Operation::TailEvents).await?;
@@ -181,11 +194,16 @@ fn events(
 
 /// Stream events (WebSocket)
 ///
-/// Each event is a text message with the same JSON as `/live`, starting with "begin". Send the API key in a header.
-/// Browsers cannot set WebSocket headers, so they must use `/live` with `fetch`.
+/// Sends each event as a JSON text message, in the same format as the `/live` endpoint. The first message on the
+/// WebSocket is a "begin" event. Send the API key in a header. Browsers cannot set WebSocket headers, so browser
+/// clients must read the `/live` endpoint with `fetch` instead.
 ///
-/// The close reason is an error code. The close code is 1001 if the control plane shuts down, 1008 if the API key is no
-/// longer valid, 1013 if the client stops reading, and otherwise 4000 plus the HTTP status of the error.
+/// When the server closes the WebSocket, the close reason contains a WCDN error code. The close code is one of:
+///
+/// - 1001: the control plane is shutting down.
+/// - 1008: the API key is no longer valid.
+/// - 1013: the client stopped reading messages.
+/// - 4000 plus an HTTP status: another error occurred, such as 4410 for status 410.
 #[utoipa::path(get, path = "/ws", tag = "events", operation_id = "socketEvents", params(After),
     responses((status = 101, description = "The connection was upgraded to a WebSocket.")))]
 pub(super) async fn socket(call: ApiCall) -> Result<Response, Problem> {

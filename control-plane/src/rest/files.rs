@@ -66,8 +66,9 @@ pub(super) struct FilesQuery {
     #[serde(default)]
     #[param(required = false)]
     prefix: String,
-    /// Set to "/" to list one folder level. Names that contain "/" after `prefix` are grouped into `folders`, and each
-    /// folder counts as one item towards `limit`. Requires `vault`. Cannot be combined with `q`, `tag` or `blobId`.
+    /// Set to "/" to list one folder level. Subfolders of `prefix` are returned in `folders`, instead of the files that
+    /// they contain. Each subfolder counts as one item towards `limit`. `delimiter` requires `vault`, and cannot be
+    /// combined with `q`, `tag` or `blobId`.
     #[serde(default)]
     #[param(required = false)]
     delimiter: String,
@@ -78,8 +79,8 @@ pub(super) struct FilesQuery {
     #[serde(default)]
     #[param(required = false)]
     tag: String,
-    /// Only return files that have a version with this blob ID or quilt patch ID. A quilt's blob ID matches all files
-    /// in that quilt.
+    /// Only return files that have a version with this Walrus ID (blob ID or quilt patch ID). The ID of a quilt (a blob
+    /// that holds many small files) matches every file in that quilt.
     #[serde(default)]
     #[param(required = false)]
     blob_id: String,
@@ -122,7 +123,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
 ///
 /// Returns the file's details, current version and URLs.
 #[utoipa::path(get, path = "/files/{id}", tag = "files", operation_id = "getFile",
-    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F."), Wait),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), Wait),
     responses((status = 200, body = File, headers(("etag" = String)))))]
 pub(super) async fn get(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let (caller, Wait { wait }) = call.admit_asking(Operation::GetFile).await?;
@@ -166,11 +167,11 @@ async fn settled(
 
 /// Update a file
 ///
-/// Changes the file's name, vault, tags or metadata. Omitted fields are unchanged (RFC 7396). The receipt of the
-/// returned `change` shows which edges have applied the new name.
+/// Changes the file's name, vault, tags or metadata. Omitted fields are unchanged (RFC 7396). To see which edges have
+/// applied a rename, pass the response's `change.id` to `GET /changes/{id}`.
 #[utoipa::path(patch, path = "/files/{id}", tag = "files", operation_id = "updateFile",
-    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F."),
-        ("If-Match" = String, Header, description = "ETag of the file, a list of ETags, or * for any revision.")),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."),
+        ("If-Match" = String, Header, description = "Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body = FilePatch,
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(super) async fn update(call: ApiCall, file: Id, body: Body) -> Result<Response, Problem> {
@@ -206,11 +207,11 @@ async fn patched(
 
 /// Delete a file permanently
 ///
-/// Deletes all versions of the file. Content that nothing else references is purged from every edge, and the receipt
-/// shows which nodes have applied the purge.
+/// Deletes all versions of the file. The file's content is purged from every edge, unless the same content is still in
+/// use elsewhere. To see which nodes have applied the purge, get its receipt from `GET /purges/{id}`.
 #[utoipa::path(delete, path = "/files/{id}", tag = "files", operation_id = "deleteFile",
-    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F."),
-        ("If-Match" = Option<String>, Header, description = "ETag of the file, a list of ETags, or * for any revision.")),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."),
+        ("If-Match" = Option<String>, Header, description = "Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.")),
     responses((status = 202, body = Purged, headers(("location" = String)))))]
 pub(super) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::DeleteFiles).await?;
@@ -228,7 +229,7 @@ pub(super) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem>
 ///
 /// Returns versions, newest first.
 #[utoipa::path(get, path = "/files/{id}/versions", tag = "files", operation_id = "listVersions",
-    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F."), Cursor),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), Cursor),
     responses((status = 200, body = Page<Version>)))]
 pub(super) async fn versions(call: ApiCall, file: Id) -> Result<Json<Page<Version>>, Problem> {
     let (caller, Cursor { cursor, limit }) = call.admit_asking(Operation::ListVersions).await?;
@@ -243,7 +244,7 @@ pub(super) async fn versions(call: ApiCall, file: Id) -> Result<Json<Page<Versio
 ///
 /// Rolls the file back, or forward, to one of its existing versions.
 #[utoipa::path(put, path = "/files/{id}/current", tag = "files", operation_id = "useVersion",
-    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F.")),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F.")),
     request_body = VersionChoice,
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(super) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<Response, Problem> {
@@ -260,7 +261,7 @@ pub(super) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
 ///
 /// The file can be restored for 30 days, and is then deleted permanently.
 #[utoipa::path(post, path = "/files/{id}/trash", tag = "files", operation_id = "trashFile",
-    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F.")),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F.")),
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(super) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::TrashFiles).await?;

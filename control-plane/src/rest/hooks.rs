@@ -31,9 +31,10 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Hook>>, Problem> {
 
 /// Create a purge hook
 ///
-/// A purge hook is a URL that lets another system purge content without an API key. To purge, `POST` the same body as
-/// for `/invalidate` to the hook's path, with a Standard Webhooks signature. The path and the signing secret are only
-/// returned in this response.
+/// A purge hook is a URL that lets another system purge content without an API key. To trigger a purge, send a `POST`
+/// request to the hook's path with the same JSON body as `POST /invalidate`. Sign each request to the hook as described
+/// in the Standard Webhooks specification. Save the hook's URL path and signing secret, because they cannot be
+/// retrieved later.
 #[utoipa::path(post, path = "/hooks", tag = "hooks", operation_id = "createHook",
     request_body = NewHook,
     responses((status = 201, body = MadeHook)))]

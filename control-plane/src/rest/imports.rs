@@ -36,7 +36,8 @@ pub(super) struct ImportFilesQuery {
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// Filter by import result: "left", "linked", "copied", "known" or "failed".
+    /// Filter by import result: "left" (waiting), "linked" (added without copying), "copied", "known" (imported
+    /// earlier) or "failed".
     #[serde(default)]
     #[param(required = false)]
     result: String,
@@ -44,7 +45,7 @@ pub(super) struct ImportFilesQuery {
 
 /// List account imports
 ///
-/// Returns the latest import of each account, newest first.
+/// Returns the latest import of each Tusky account, newest first.
 #[utoipa::path(get, path = "/imports", tag = "imports", operation_id = "listImports",
     responses((status = 200, body = Page<Import>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Import>>, Problem> {
@@ -55,8 +56,9 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Import>>, Problem> {
 
 /// Start an account import
 ///
-/// Imports the account's vaults, folders and files in the background. If an import of the account is already running,
-/// returns that import. Files that were imported earlier are skipped.
+/// Imports the vaults, folders and files of a Tusky account in the background. If the account is already being
+/// imported, the response describes the running import instead of starting a new one. Files that were imported earlier
+/// are skipped.
 #[utoipa::path(post, path = "/imports", tag = "imports", operation_id = "beginImport",
     request_body = NewImport,
     responses((status = 202, body = Import, headers(("location" = String)))))]
@@ -83,7 +85,7 @@ pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Import>, Problem> 
 
 /// Stop an import
 ///
-/// Files that were already imported are kept. A new import resumes where this one stopped.
+/// Files that were already imported are kept. To resume a stopped import, start a new import of the same account.
 #[utoipa::path(delete, path = "/imports/{id}", tag = "imports", operation_id = "stopImport",
     params(("id" = String, Path, description = "Import ID.")),
     responses((status = 200, body = Import)))]
@@ -96,7 +98,7 @@ pub(super) async fn stop(call: ApiCall, id: Id) -> Result<Json<Import>, Problem>
 
 /// List the files of an import
 ///
-/// Returns the import result of each file in the account.
+/// Returns the import result of each file in the Tusky account.
 #[utoipa::path(get, path = "/imports/{id}/files", tag = "imports", operation_id = "listImportFiles",
     params(("id" = String, Path, description = "Import ID."), ImportFilesQuery),
     responses((status = 200, body = Page<ImportFile>)))]
@@ -125,8 +127,8 @@ pub(super) async fn files(call: ApiCall, id: Id) -> Result<Json<Page<ImportFile>
 
 /// Import files that are already on Walrus
 ///
-/// Adds existing blobs to a vault without copying their content. If a file name already exists, the file gets a new
-/// version.
+/// Adds existing blobs to a vault without copying their content. If the vault already has a file with the same name,
+/// the import adds a new version of that file.
 #[utoipa::path(post, path = "/imports/files", tag = "imports", operation_id = "importFiles",
     request_body = LinkList,
     responses((status = 200, body = ListedResults)))]

@@ -112,7 +112,7 @@ pub(super) async fn get(call: ApiCall, key: Id) -> Result<Response, Problem> {
 /// Omitted fields are unchanged (RFC 7396).
 #[utoipa::path(patch, path = "/keys/{id}", tag = "keys", operation_id = "updateKey",
     params(("id" = String, Path, description = "API key ID or name."),
-        ("If-Match" = String, Header, description = "ETag of the API key, a list of ETags, or * for any revision.")),
+        ("If-Match" = String, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body = KeyPatch,
     responses((status = 200, body = Key, headers(("etag" = String)))))]
 pub(super) async fn update(call: ApiCall, key: Id, body: Body) -> Result<Response, Problem> {
@@ -158,11 +158,12 @@ async fn patched(
 
 /// Revoke an API key
 ///
-/// Permanently disables the key and its purge hooks on all nodes. API keys that this key created stay valid, and alert
-/// channels whose destination it set stay active. The response lists both.
+/// Permanently disables the key and its purge hooks on all nodes. Revoking a key does not revoke other API keys that it
+/// created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
+/// and alert channels that stay active.
 #[utoipa::path(delete, path = "/keys/{id}", tag = "keys", operation_id = "revokeKey",
     params(("id" = String, Path, description = "API key ID or name."), Reason,
-        ("If-Match" = Option<String>, Header, description = "ETag of the API key, a list of ETags, or * for any revision.")),
+        ("If-Match" = Option<String>, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),
     responses((status = 202, body = Revoked, headers(("location" = String)))))]
 pub(super) async fn revoke(call: ApiCall, key: Id) -> Result<Response, Problem> {
     let (caller, Reason { reason }) = call.admit_asking(Operation::RevokeKey).await?;
@@ -194,10 +195,10 @@ pub(super) struct Reason {
 
 /// Rotate an API key
 ///
-/// Issues a new secret, which is only returned in this response. The previous secret stays valid for a grace period.
+/// Issues a new secret, which is only returned in this response. The key's old secret stays valid for a grace period.
 #[utoipa::path(post, path = "/keys/{id}/rotate", tag = "keys", operation_id = "rotateKey",
     params(("id" = String, Path, description = "API key ID or name."),
-        ("If-Match" = Option<String>, Header, description = "ETag of the API key, a list of ETags, or * for any revision.")),
+        ("If-Match" = Option<String>, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body(content = Option<Rotation>),
     responses((status = 200, body = MadeKey, headers(("etag" = String)))))]
 pub(super) async fn rotate(call: ApiCall, key: Id, body: Body) -> Result<Response, Problem> {
@@ -218,7 +219,8 @@ pub(super) async fn rotate(call: ApiCall, key: Id, body: Body) -> Result<Respons
 
 /// Get the current API key
 ///
-/// Returns the API key that authenticated this request, the default retention and the length of a Walrus epoch.
+/// Returns the API key that authenticated this request. The response also gives the default storage duration and the
+/// length of a Walrus epoch (storage period).
 #[utoipa::path(get, path = "/me", tag = "keys", operation_id = "getCaller",
     responses((status = 200, body = Me)))]
 pub(super) async fn me(call: ApiCall) -> Result<Json<Me>, Problem> {

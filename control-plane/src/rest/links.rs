@@ -20,11 +20,11 @@ use crate::{auth::Operation, calls::links, services::Services};
 
 /// Create a signed URL
 ///
-/// Anyone with the URL can download the file or folder from any edge, without an API key. The URL is not stored, and is
-/// valid until it expires or the vault's signed URLs are revoked.
+/// Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
+/// store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
 ///
-/// An API key that cannot revoke signed URLs can only create URLs that expire within 24 hours, and no later than its
-/// own access to the vault.
+/// If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. With
+/// such a key, a signed URL also cannot outlast the key's own access to the vault.
 #[utoipa::path(post, path = "/links", tag = "links", operation_id = "createLink",
     request_body = NewLink,
     responses((status = 200, body = Link)))]
@@ -38,8 +38,8 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Json<Link>, Prob
 
 /// Get a vault's URL signing secret
 ///
-/// Use the secret to create signed URLs in your own code. Anyone with the secret can sign URLs for every file in the
-/// vault, until the vault's signed URLs are revoked.
+/// Use the secret to create signed URLs in your own code. Anyone with the signing secret can create signed URLs for
+/// every file in the vault, until the secret is rotated.
 #[utoipa::path(get, path = "/vaults/{id}/link-secret", tag = "links", operation_id = "getLinkSecret",
     params(("id" = String, Path, description = "Vault ID or name.")),
     responses((status = 200, body = LinkSecret)))]

@@ -63,11 +63,12 @@ pub(super) struct MemberQuery {
 
 /// Remove a vault member
 ///
-/// Takes effect immediately, and cancels the invitations that the member created or accepted. The member keeps anything
-/// already downloaded, including the keys of an encrypted vault, so rotate those keys afterwards.
+/// Removes the member's access immediately, and cancels the invitations that the member created or accepted. A removed
+/// member keeps any files and encryption keys that they already downloaded. After removing a member from an encrypted
+/// vault, rotate the vault's encryption keys.
 ///
-/// A member of any role can leave by specifying its own API key, which only requires `files:read`. Removing another
-/// member requires `files:write`.
+/// Any member can leave a vault by removing their own API key, which only requires the scope `files:read`. Removing
+/// another member requires the scope `files:write`.
 #[utoipa::path(delete, path = "/vaults/{id}/members", tag = "vaults", operation_id = "removeMember",
     params(("id" = String, Path, description = "Vault ID or name."), MemberQuery),
     responses((status = 204)))]
@@ -94,8 +95,8 @@ pub(super) async fn invitations(
 
 /// Create a vault invitation
 ///
-/// An API key that accepts the invitation code becomes a member of the vault. The code is only returned in this
-/// response.
+/// Returns an invitation code, which the holder of an API key can use to join the vault. Save the invitation code,
+/// because it cannot be retrieved later.
 #[utoipa::path(post, path = "/vaults/{id}/invitations", tag = "vaults", operation_id = "createInvitation",
     params(("id" = String, Path, description = "Vault ID or name.")),
     request_body = NewInvitation,
@@ -150,7 +151,8 @@ pub(super) async fn accept(call: ApiCall, code: Id, body: Body) -> Result<Json<J
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct SecretsQuery {
-    /// Return the copies of the private keys that are encrypted to this public key.
+    /// Public key of a recipient. The response includes the copies of the vault's private keys that were encrypted for
+    /// this recipient.
     #[serde(default)]
     #[param(required = false)]
     recipient: String,
@@ -158,8 +160,9 @@ pub(super) struct SecretsQuery {
 
 /// List a vault's encryption keys
 ///
-/// Returns key pairs, newest first. New files are encrypted to the newest key. The list is empty if the vault is not
-/// encrypted. An API key without `files:read` only receives the public keys of the newest entry.
+/// Returns the vault's key pairs, newest first. New files are encrypted with the vault's newest key pair. The list is
+/// empty if the vault is not encrypted. An API key without the scope `files:read` receives only the newest key pair,
+/// and only its public keys.
 #[utoipa::path(get, path = "/vaults/{id}/secrets", tag = "vaults", operation_id = "listVaultSecrets",
     params(("id" = String, Path, description = "Vault ID or name."), SecretsQuery),
     responses((status = 200, body = Page<Secret>)))]
@@ -173,7 +176,7 @@ pub(super) async fn secrets(call: ApiCall, vault: Id) -> Result<Json<Page<Secret
 
 /// Add an encryption key to a vault
 ///
-/// Existing files are not re-encrypted, and still use their original keys.
+/// Adding a key does not re-encrypt existing files, which keep the keys that they were encrypted with.
 #[utoipa::path(post, path = "/vaults/{id}/secrets", tag = "vaults", operation_id = "addVaultSecret",
     params(("id" = String, Path, description = "Vault ID or name.")),
     request_body = NewSecret,
@@ -189,8 +192,9 @@ pub(super) async fn add_secret(call: ApiCall, vault: Id, body: Body) -> Result<R
 
 /// Share a vault's encryption keys
 ///
-/// Stores copies of the vault's private keys, each encrypted to a recipient's public key. An owner with `files:write`
-/// can replace existing copies. Other members can only add copies for their own public key.
+/// Stores copies of the vault's private keys, each encrypted with a recipient's public key. A vault owner with the
+/// scope `files:write` can replace existing key copies. All other members can only add key copies that are encrypted
+/// with their own public key.
 #[utoipa::path(put, path = "/vaults/{id}/secrets", tag = "vaults", operation_id = "sealVaultSecrets",
     params(("id" = String, Path, description = "Vault ID or name.")),
     request_body = Copies,

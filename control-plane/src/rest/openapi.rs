@@ -35,14 +35,14 @@ pub(super) const FOR_EVERYBODY: [&str; 1] = ["health"];
 
 /// What a status means, where nothing else is said.
 const MEANINGS: [(&str, &str); 18] = [
-    ("304", "The resource still matches If-None-Match."),
+    ("304", "The resource is unchanged: its ETag matches the If-None-Match header."),
     ("400", "The request is invalid. The response lists each invalid field."),
     ("401", "The API key is missing or invalid."),
     ("403", "The API key does not have permission for this operation."),
     ("404", "The resource was not found."),
     ("409", "The request conflicts with the current state of the resource."),
-    ("410", "The events are no longer in the event log, or the upload has expired."),
-    ("412", "The resource was modified and no longer matches If-Match."),
+    ("410", "The requested data is no longer available, such as old events or an expired upload."),
+    ("412", "The resource was modified, so its ETag no longer matches the If-Match header."),
     ("413", "The request body is too large."),
     ("415", "The request body has an unsupported content type or is compressed."),
     ("422", "The virus scanner found malware, or could not scan the file."),
@@ -150,12 +150,13 @@ pub(super) fn about() -> OpenApi {
         .title("WCDN control plane")
         .version(env!("CARGO_PKG_VERSION"))
         .description(Some(
-            "Manage a WCDN network: upload files, purge, block and pin content, and configure origins and API \
-             keys.\n\nEvery endpoint except `/health` requires an API key, sent as `X-API-Key` or as \
-             `Authorization: Bearer …`. Timestamps use RFC 3339, and event log positions have the form \
-             `epoch:seq`. Lists are paginated: send a response's `next` value as `cursor` to get the next \
-             page. Retrying a change with the same `Idempotency-Key` applies it only once. Errors use \
-             `application/problem+json`, and `/docs/errors` explains every error code.",
+            "Use this API to upload files to a WCDN network, manage cached content (purge, block and pin), \
+             and configure origins and API keys.\n\nEvery endpoint except `/health` requires an API key, sent \
+             as `X-API-Key` or as `Authorization: Bearer …`. Timestamps use RFC 3339. A position in the event \
+             log has the form `epoch:seq`: the log's generation number, then the event's sequence number. \
+             Lists are paginated: send a response's `next` value as `cursor` to get the next page. To retry a \
+             purge, block or pin without applying it twice, send the same `Idempotency-Key` header. Errors \
+             use `application/problem+json`, and `/docs/errors` explains every error code.",
         ))
         .contact(Some(ContactBuilder::new().name(Some("WCDN")).build()))
         .build();
@@ -289,7 +290,8 @@ fn tell_scopes(id: &str, call: &mut Value) {
         return;
     }
     let before = call["description"].as_str().unwrap_or_default();
-    let needs = format!("Requires the scope {}.", scopes.join(" or "));
+    let which = if scopes.len() == 1 { "the scope" } else { "one of these scopes:" };
+    let needs = format!("Requires an API key with {which} {}.", scopes.join(", "));
     let description = if before.is_empty() { needs } else { format!("{before}\n\n{needs}") };
     call["description"] = json!(description);
     call["x-scopes"] = json!(operation.scopes().iter().map(|it| it.as_str()).collect::<Vec<_>>());
@@ -314,7 +316,8 @@ fn is_changing(method: &str, id: &str) -> bool {
 fn add_idempotency_key(call: &mut Value) {
     let parameter = json!({
         "name": "Idempotency-Key", "in": "header", "required": false,
-        "description": "Unique value that makes retries safe. Requests with the same value are applied only once.",
+        "description": "Unique value that makes retries safe. If several requests have the same idempotency key, the \
+         operation is applied only once.",
         "schema": {"type": "string", "maxLength": 128},
     });
     match call.get_mut("parameters").and_then(Value::as_array_mut) {

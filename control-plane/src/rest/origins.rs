@@ -41,7 +41,7 @@ pub(super) async fn get(call: ApiCall) -> Result<Response, Problem> {
 
 /// Replace the origin pool
 #[utoipa::path(put, path = "/origins", tag = "origins", operation_id = "setOrigins",
-    params(("If-Match" = String, Header, description = "ETag of the origin pool, a list of ETags, or * for any revision.")),
+    params(("If-Match" = String, Header, description = "Only apply the request if the origin pool's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body = NewPool,
     responses((status = 200, body = SetPool, headers(("etag" = String)))))]
 pub(super) async fn set(call: ApiCall, body: Body) -> Result<Response, Problem> {
@@ -79,11 +79,12 @@ pub(super) struct HealthQuery {
     #[serde(default)]
     #[param(required = false)]
     healthy: bool,
-    /// Return only this many origins, highest health score first. 0 returns all origins.
+    /// Return only this many origins, highest health score first. Use 0 to return all origins.
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     best: Limit,
-    /// Omit the probe results, 24-hour history, per-region data and state changes.
+    /// Return only a summary of each origin, without health check results, 24-hour history, per-region data or state
+    /// changes.
     #[serde(default)]
     #[param(required = false)]
     brief: bool,
@@ -134,7 +135,7 @@ pub(super) async fn probe(call: ApiCall, body: Body) -> Result<Json<Probed>, Pro
     Ok(Json(Probed { items }))
 }
 
-/// Refresh the origin pool from the public operator list
+/// Update the origins from a public list of Walrus operators
 #[utoipa::path(post, path = "/origins/refresh", tag = "origins", operation_id = "refreshOrigins",
     request_body = RefreshRequest,
     responses((status = 200, body = Refreshed)))]

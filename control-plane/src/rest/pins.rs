@@ -35,7 +35,8 @@ pub(super) struct PinsQuery {
     #[serde(default)]
     #[param(required = false, maximum = 1_000, value_type = u32)]
     limit: Limit,
-    /// Filter by pin state: "requested", "filling", "held", "degraded" or "over_budget".
+    /// Filter by pin state: "requested" (not started), "filling" (being fetched), "held" (cached), "degraded" (copies
+    /// missing) or `over_budget` (not enough memory).
     #[serde(default)]
     #[param(required = false)]
     state: String,
@@ -71,7 +72,8 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Pin>>, Problem> {
 ///
 /// Keeps the blob cached in every region.
 #[utoipa::path(put, path = "/pins/{id}", tag = "pins", operation_id = "pin",
-    params(("id" = String, Path, description = "Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL.")),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and \
+        signed URLs are also accepted.")),
     request_body(content = Option<NewPin>),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, Problem> {
@@ -86,7 +88,8 @@ pub(super) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, P
 
 /// Get the status of a pin
 #[utoipa::path(get, path = "/pins/{id}", tag = "pins", operation_id = "getPin",
-    params(("id" = String, Path, description = "Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL.")),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and \
+        signed URLs are also accepted.")),
     responses((status = 200, body = Pin)))]
 pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Pin>, Problem> {
     let caller = call.admit(Operation::ListPins).await?;
@@ -97,9 +100,10 @@ pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Pin>, Problem> {
 
 /// Unpin a blob
 ///
-/// The blob can then be evicted like any other cached content.
+/// An unpinned blob can be evicted from the cache like any other content.
 #[utoipa::path(delete, path = "/pins/{id}", tag = "pins", operation_id = "unpin",
-    params(("id" = String, Path, description = "Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL.")),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and \
+        signed URLs are also accepted.")),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn unpin(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Unpin).await?;

@@ -20,8 +20,8 @@ use crate::{auth::Operation, calls::preloads};
 
 /// Preload blobs into the cache
 ///
-/// One node in each region fetches the blobs, and the other nodes get them from that node. The preload's status is kept
-/// for an hour, only on the control plane that received the request.
+/// One node in each region fetches the blobs, and the region's other nodes get the blobs from that node. A preload's
+/// progress is available for one hour, and only from the control plane instance that started the preload.
 #[utoipa::path(post, path = "/preload", tag = "cache", operation_id = "preload",
     request_body = NewPreload,
     responses((status = 202, body = Preload, headers(("location" = String)))))]

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{auth::Operation, calls::reserved_names};
 
-/// The former name of a renamed or deleted vault. Only its owner can use it again.
+/// The former name of a renamed or deleted vault. Only the owner of the original vault can reuse a reserved name.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ReservedName {
@@ -65,8 +65,8 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<ReservedName>>, Prob
 
 /// Release a reserved vault name
 ///
-/// Any owner can then use the name and serve files at its URLs. Requires an API key that is not restricted to specific
-/// vaults or owners.
+/// After a name is released, any owner can create a vault with that name and serve files at the old vault's URLs.
+/// Requires an API key that is not restricted to specific vaults or owners.
 #[utoipa::path(delete, path = "/reserved-names/{id}", tag = "vaults", operation_id = "releaseReservedName",
     params(("id" = String, Path, description = "Reserved vault name.")),
     responses((status = 204)))]

@@ -24,7 +24,8 @@ use crate::{
 
 /// List nodes
 ///
-/// Includes lost (unreachable) nodes. Omits nodes that shut down cleanly or were removed.
+/// The list includes unreachable nodes, in the state "lost". The list omits nodes that shut down cleanly or were
+/// removed.
 #[utoipa::path(get, path = "/nodes", tag = "system", operation_id = "listNodes",
     responses((status = 200, body = Nodes)))]
 pub(super) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
@@ -44,7 +45,8 @@ pub(super) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
 
 /// Remove a node
 ///
-/// Removes a lost or stopped node from the node list, receipts and alerts, until it connects again.
+/// Removes an unreachable or stopped node from the node list, and stops reporting it in receipts and alerts. A removed
+/// node reappears if it connects again.
 #[utoipa::path(delete, path = "/nodes/{id}", tag = "system", operation_id = "forgetNode",
     params(("id" = String, Path, description = "Node name.")),
     responses((status = 204)))]
@@ -75,7 +77,8 @@ pub(super) async fn status(call: ApiCall) -> Result<Json<Status>, Problem> {
 
 /// Test event delivery to all nodes
 ///
-/// Writes a no-op event to the event log. The event's receipt shows which nodes received it.
+/// Sends every node a test event that changes nothing. To see which nodes received the test event, pass the response's
+/// `change.id` to `GET /changes/{id}`.
 #[utoipa::path(post, path = "/barrier", tag = "system", operation_id = "barrier",
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn barrier(call: ApiCall) -> Result<Response, Problem> {

@@ -34,17 +34,18 @@ use crate::{
     services::Services,
 };
 
-/// A multipart form with the files to upload. Send all other fields before the first file.
+/// A multipart form with the files to upload. Send the `vault`, `tag` and `epochs` fields before the first `file`
+/// field.
 #[derive(ToSchema)]
 #[expect(dead_code, reason = "it is read as it comes; this describes it")]
 struct FileForm {
     /// ID or name of the destination vault.
     #[schema(example = "photos")]
     vault: String,
-    /// Tag to add to the files. Repeat the field for up to 50 tags.
+    /// Tag to add to the files. Repeat the `tag` field to add up to 50 tags.
     #[schema(required = false, example = "summer")]
     tag: String,
-    /// Number of Walrus epochs to store the files for. Default: the vault's setting.
+    /// Storage duration for the files, in Walrus epochs (storage periods). Default: the vault's setting.
     #[schema(required = false, example = 5)]
     epochs: u32,
     /// One or more files, each with a filename. Use "/" in the filename to separate folders.
@@ -57,8 +58,10 @@ struct FileForm {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct UploadWait {
-    /// Wait up to this long after the last byte, until the URLs of all files work on every edge or a file fails. Longer durations
-    /// are reduced to 25 s, and to one second less than `limits.call_timeout`. The response is 201 in every case.
+    /// Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
+    /// file cannot be stored. The wait is capped at 25 seconds, or at one second less than the server's
+    /// `limits.call_timeout` if that is shorter. The response status is 201 even if the wait times out or a file cannot
+    /// be stored.
     #[param(value_type = Option<String>, example = "25s")]
     wait: Option<Span>,
 }
@@ -91,8 +94,9 @@ pub(super) fn are_brought_by(head: &Parts) -> bool {
 
 /// Upload files
 ///
-/// Uploading to an existing file name creates a new version. When the response arrives, each file is saved on the
-/// control plane's disk and has its permanent Walrus ID. If one file is rejected, the files before it are still stored.
+/// Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
+/// control plane's disk and has its permanent Walrus ID. If one file is rejected, the files that came earlier in the
+/// request are still stored.
 #[utoipa::path(post, path = "/files", tag = "files", operation_id = "uploadFiles", params(UploadWait),
     request_body(content = FileForm, content_type = "multipart/form-data"),
     responses((status = 201, body = UploadedFiles)))]

@@ -104,11 +104,11 @@ pub(super) async fn get(call: ApiCall, vault: Id) -> Result<Response, Problem> {
 
 /// Update a vault
 ///
-/// Omitted fields are unchanged (RFC 7396). The receipt of the returned `change` shows which edges have applied the
-/// update.
+/// Omitted fields are unchanged (RFC 7396). To see which edges have applied the update, pass the response's `change.id`
+/// to `GET /changes/{id}`.
 #[utoipa::path(patch, path = "/vaults/{id}", tag = "vaults", operation_id = "updateVault",
     params(("id" = String, Path, description = "Vault ID or name."),
-        ("If-Match" = String, Header, description = "ETag of the vault, a list of ETags, or * for any revision.")),
+        ("If-Match" = String, Header, description = "Only apply the request if the vault's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body = VaultPatch,
     responses((status = 200, body = ChangedVault, headers(("etag" = String)))))]
 pub(super) async fn update(call: ApiCall, vault: Id, body: Body) -> Result<Response, Problem> {
@@ -160,7 +160,7 @@ pub(super) struct WithFiles {
 /// Returns 202 if the vault contained files, and 200 if it was empty.
 #[utoipa::path(delete, path = "/vaults/{id}", tag = "vaults", operation_id = "deleteVault",
     params(("id" = String, Path, description = "Vault ID or name."), WithFiles,
-        ("If-Match" = Option<String>, Header, description = "ETag of the vault, a list of ETags, or * for any revision.")),
+        ("If-Match" = Option<String>, Header, description = "Only apply the request if the vault's current ETag is one of these ETags. Use * to match any ETag.")),
     responses((status = 200, body = Emptied),
         (status = 202, body = Emptied, headers(("location" = String)))))]
 pub(super) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem> {

@@ -38,8 +38,8 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Webhook>>, Problem> 
 
 /// Create a webhook
 ///
-/// Events are sent to the webhook's URL as POST requests with a Standard Webhooks signature. The signing secret is only
-/// returned in this response.
+/// WCDN sends events to the webhook's URL as POST requests, signed according to the Standard Webhooks specification.
+/// Save the webhook's signing secret, because it cannot be retrieved later.
 #[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "createWebhook",
     request_body = NewWebhook,
     responses((status = 201, body = MadeWebhook, headers(("location" = String)))))]
@@ -184,8 +184,8 @@ pub(super) async fn deliveries(
 
 /// Resend a webhook delivery
 ///
-/// Queues the delivery again with the same ID, so the receiver can detect duplicates. List the webhook's deliveries to
-/// see the result.
+/// Queues the delivery again with the same ID, so the receiver can detect duplicates. To see whether the resent
+/// delivery succeeded, call `GET /webhooks/{id}/deliveries`.
 #[utoipa::path(post, path = "/deliveries/{id}/resend", tag = "webhooks",
     operation_id = "resendDelivery",
     params(("id" = String, Path, description = "Delivery ID.")),

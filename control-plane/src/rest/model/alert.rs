@@ -67,7 +67,8 @@ pub(in crate::rest) struct Alert {
     #[schema(example = "alr_01jd8m5x2q9v7k3w4r6t8y0z")]
     id: String,
     rule: String,
-    /// The resource that the alert is about, such as a node or a region. Null if the alert covers the whole network.
+    /// The resource that the alert is about, such as a node or a region. Null if the alert is about the whole
+    /// deployment.
     subject: Option<String>,
     /// Alert severity: "notice", "warning" or "critical".
     #[schema(value_type = String, example = "warning")]
@@ -79,7 +80,7 @@ pub(in crate::rest) struct Alert {
     /// Time when the alert resolved. Null while it is firing.
     #[schema(format = DateTime)]
     ended_at: Option<String>,
-    /// Names of the channels that were notified.
+    /// Names of the alert channels that were notified of this alert.
     told: Vec<String>,
     silenced: bool,
 }
@@ -90,13 +91,20 @@ pub(in crate::rest) struct Alert {
 pub(in crate::rest) struct AlertRule {
     #[schema(example = "errors-of-regions")]
     name: String,
-    /// Rule type: "threshold", "anomaly", "trend" or "pattern".
+    /// Rule type, which determines when the alert fires:
+    ///
+    /// - `threshold`: the metric stays above or below a threshold.
+    /// - `anomaly`: the metric deviates from its value at the same hour of previous weeks.
+    /// - `trend`: the metric is projected to cross a threshold.
+    /// - `pattern`: an action appears in the audit log too often.
     #[schema(value_type = String, example = "threshold")]
     kind: Look,
-    /// Metric to watch, from the list that `GET /alert-rules` returns. For a pattern rule, an audit log action.
+    /// Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set this
+    /// field to the audit log action to count.
     #[schema(example = "error_rate")]
     figure: String,
-    /// Dimension to group by, such as "region" or "node". Each group is evaluated separately. Empty for no grouping.
+    /// Dimension to group the metric by, such as "region" or "node". The rule is evaluated separately for each group.
+    /// Empty for no grouping.
     #[serde(default)]
     #[schema(example = "region")]
     by: String,
@@ -105,8 +113,9 @@ pub(in crate::rest) struct AlertRule {
     below: bool,
     #[schema(example = 5.0)]
     bound: f64,
-    /// How long the condition must hold before the alert fires. For a pattern rule, the time window in which actions
-    /// are counted. For a trend rule, how far ahead the metric is projected.
+    /// How long the condition must hold before the alert fires. If `kind` is "pattern", this field is the time window
+    /// for counting audit log actions. If `kind` is "trend", this field is how far into the future the metric is
+    /// projected.
     #[serde(default, rename = "for")]
     #[schema(example = "2m")]
     time: Option<String>,
@@ -121,7 +130,7 @@ pub(in crate::rest) struct AlertRule {
     #[serde(default = "yes")]
     #[schema(example = true)]
     enabled: bool,
-    /// Whether this is an unmodified built-in rule.
+    /// Whether the rule is built into WCDN and still has its default settings.
     #[serde(default)]
     #[schema(read_only)]
     built_in: bool,
@@ -157,8 +166,8 @@ pub(in crate::rest) struct AlertChannel {
     /// Channel type: "slack", "discord", "email", "sms", "pagerduty" or "webhook".
     #[schema(value_type = String, example = "slack")]
     kind: Way,
-    /// Settings for the channel type (see `/docs/alerts`). Secrets are returned as "…". Send "…" to keep a stored
-    /// secret.
+    /// Settings for the channel type (see `/docs/alerts`). Responses show secret settings as the placeholder "…". To
+    /// keep a secret setting unchanged in an update, send the placeholder "…" as its value.
     #[schema(example = json!({"url": "https://hooks.example.com/services/T0/B0/x"}))]
     settings: BTreeMap<String, String>,
     /// Minimum severity of the alerts that the channel receives.
@@ -168,7 +177,7 @@ pub(in crate::rest) struct AlertChannel {
     #[serde(default = "yes")]
     #[schema(example = true)]
     enabled: bool,
-    /// Reason why notifications to the channel are failing. Null if they are being delivered.
+    /// Reason why notifications to the channel are failing. Null if notifications are being delivered.
     #[serde(default)]
     #[schema(read_only)]
     problem: Option<String>,
@@ -178,11 +187,11 @@ pub(in crate::rest) struct AlertChannel {
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct TriedChannel {
     delivered: bool,
-    /// The destination's response, or the reason why delivery failed.
+    /// The response to the test notification, or the reason why the notification could not be delivered.
     answer: String,
 }
 
-/// A silence, which suppresses notifications for matching alerts.
+/// A silence: a temporary rule that mutes notifications for matching alerts.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Silence {
@@ -190,7 +199,7 @@ pub(in crate::rest) struct Silence {
     id: String,
     /// Name of the silenced rule. Null for all rules.
     rule: Option<String>,
-    /// The silenced resource, such as a node or a region. Null for all resources.
+    /// The resource whose alerts are muted, such as a node or a region. Null for all resources.
     subject: Option<String>,
     #[schema(format = DateTime)]
     until: Option<String>,
@@ -202,14 +211,14 @@ pub(in crate::rest) struct Silence {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct NewSilence {
-    /// Name of the rule to silence. Default: all rules.
+    /// Name of the alert rule whose notifications to mute. Default: all rules.
     #[serde(default)]
     rule: String,
-    /// Resource to silence, such as a node or a region. Default: all resources.
+    /// Resource whose alerts to mute, such as a node or a region. Default: all resources.
     #[serde(default)]
     #[schema(example = "eu-west-1")]
     subject: String,
-    /// Duration of the silence, such as "2h".
+    /// How long to mute notifications, such as "2h".
     #[serde(default, rename = "for")]
     #[schema(example = "2h")]
     time: Option<String>,
@@ -221,7 +230,7 @@ pub(in crate::rest) struct NewSilence {
     reason: String,
 }
 
-/// The reason for cordoning or uncordoning a node.
+/// The reason for taking a node out of service (cordon) or returning it to service (uncordon).
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(in crate::rest) struct CordonReason {

@@ -37,12 +37,12 @@ macro_rules! figures {
 }
 
 figures! {
-    /// Number of requests for which a response was started.
+    /// Number of requests that edges responded to, including responses that did not finish.
     requests,
     /// Number of requests served from an edge's memory cache.
     memory_hits,
     redis_hits,
-    /// Number of requests whose content was fetched from another node or an origin.
+    /// Number of cache misses: requests for which the edge fetched the content from another edge or an origin.
     misses,
     redirects,
     client_errors,
@@ -59,7 +59,7 @@ figures! {
     upload_bytes,
     /// Number of API requests to the control plane.
     api_calls,
-    /// Approximate number of distinct client networks. 0 if unknown.
+    /// Approximate number of viewers, counted as distinct client IP networks, or 0 if unknown.
     viewers,
 }
 
@@ -68,12 +68,12 @@ figures! {
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Traffic {
     total: Figures,
-    /// Totals for the preceding time range of the same length.
+    /// Traffic totals for the previous period of the same length, for comparison.
     before: Figures,
     points: Vec<TrafficPoint>,
     /// Interval between data points, in seconds.
     step_s: u64,
-    /// Time up to which all live edges have reported their traffic.
+    /// Time up to which the traffic data is complete, because every live edge has reported it.
     #[schema(format = DateTime)]
     complete_until: Option<String>,
 }
@@ -92,12 +92,12 @@ pub(in crate::rest) struct TrafficPoint {
 /// One entry in a traffic ranking.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Top {
-    /// The ranked item, such as a blob ID, "vault/path", a vault, a host, "DE" or "404".
+    /// Name of the ranked item, such as a blob ID, file, vault, referrer host, country code or HTTP status.
     name: String,
     requests: u64,
-    /// Bytes sent. 0 if only the request count is known.
+    /// Number of bytes sent for this item, or 0 if only the request count is known.
     bytes: u64,
-    /// For a content entry, a file with that content, as "vault/path".
+    /// When the ranked item is a blob, the name of one file stored in that blob, as "vault/path".
     file: Option<String>,
 }
 
@@ -108,7 +108,8 @@ pub(in crate::rest) struct MonthlyUsage {
     #[schema(example = "2026-12")]
     pub(in crate::rest) month: String,
     usages: Vec<Usage>,
-    /// Time up to which all live edges have reported their traffic. Later usage may be incomplete.
+    /// Time up to which the usage data is complete, because every live edge has reported it. Usage after
+    /// `completeUntil` may be undercounted.
     #[schema(format = DateTime)]
     complete_until: Option<String>,
 }
@@ -123,13 +124,14 @@ pub(in crate::rest) struct Usage {
     bytes: u64,
     uploads: u64,
     upload_bytes: u64,
-    /// Storage cost in FROST (10⁻⁹ WAL).
+    /// Storage cost in FROST, the smallest unit of the Walrus token (1 WAL is 10⁹ FROST).
     cost_frost: u64,
-    /// The part of `costFrost` that is an estimate. Omitted if 0.
+    /// Portion of the storage cost (`costFrost`) that is estimated rather than exact. Omitted if 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     estimated_cost_frost: Option<u64>,
-    /// Total size of all file versions at the end of the month, or now for the current month.
+    /// Total size of all file versions at the end of the month, in bytes. For the current month, `storedBytes` is the
+    /// size stored now.
     stored_bytes: u64,
 }
 
@@ -168,12 +170,12 @@ pub(in crate::rest) struct LiveNode {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct NodeLoad {
-    /// CPU usage of the edge process, in thousandths of all cores.
+    /// CPU usage of the edge process, from 0 (idle) to 1000 (all cores busy).
     cpu: u32,
     /// Resident memory of the edge process, in bytes.
     memory_bytes: u64,
     memory_limit_bytes: u64,
-    /// Size of the file system that holds the edge's state, in bytes.
+    /// Total size of the file system where the edge stores its state, in bytes.
     disk_bytes: u64,
     disk_free_bytes: u64,
     /// Size of the cached content, in bytes.

@@ -11,11 +11,12 @@ use super::{hex, some, time};
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct AuditEntry {
-    /// Sequence number of the entry. Numbers start at 1 and have no gaps.
+    /// Sequence number of the entry. Audit log entries are numbered from 1, without gaps.
     seq: u64,
     #[schema(format = DateTime)]
     at: Option<String>,
-    /// Entry class: "authentication", "operation" or "system".
+    /// Category of the entry: "authentication" (an API key check), "operation" (a client's request) or "system" (an
+    /// automatic action).
     #[schema(example = "operation")]
     class: String,
     /// The recorded action, such as "purge" or "key.rotate".
@@ -26,19 +27,19 @@ pub(in crate::rest) struct AuditEntry {
     outcome: String,
     key_id: Option<String>,
     key_name: Option<String>,
-    /// IP address of the client. Null for actions of the control plane itself.
+    /// IP address of the client. Null if the control plane performed the action itself, without a client request.
     address: Option<String>,
     request_id: Option<String>,
     /// The resource that the action applied to.
     target: Option<String>,
-    /// Number of occurrences that this entry represents.
+    /// Number of times that the action occurred. Frequently repeated actions are combined into one audit log entry.
     count: u64,
     /// Additional details, such as old and new values or the reason for a rejection.
     #[schema(value_type = Object)]
     detail: Value,
     /// Hash of the previous entry.
     previous: String,
-    /// BLAKE3 hash of this entry's other fields, including `previous`.
+    /// BLAKE3 hash of all other fields of this entry, including the previous entry's hash (`previous`).
     hash: String,
 }
 

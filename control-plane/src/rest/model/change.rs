@@ -12,31 +12,31 @@ use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
 use super::{position, time, word};
 use crate::rest::HOME;
 
-/// A change recorded in the event log, such as a purge, block or pin.
+/// A change: an operation that is sent to every edge, such as a purge, block or pin.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Change {
-    /// Change ID. Use it to get the change's receipt.
+    /// Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change.
     #[schema(example = "chg_01jd8m5x2q9v7k3w4r6t8y0z1a")]
     id: String,
     /// Type of the change, such as "purge".
     #[schema(example = "purge")]
     kind: String,
-    /// Log position of the change's first event.
+    /// Position in the event log of the first event that this change wrote.
     #[schema(example = "1764000000000:41")]
     first: Option<String>,
-    /// Log position of the change's last event.
+    /// Position in the event log of the last event that this change wrote.
     #[schema(example = "1764000000000:42")]
     last: Option<String>,
     #[schema(format = DateTime)]
     committed_at: Option<String>,
-    /// Number of IDs in the change. 0 if the change applies to all content.
+    /// Number of IDs that the change affects, or 0 if the change applies to all content.
     ids: u64,
     /// Name of the API key that requested the change.
     by: String,
 }
 
-/// The change that a request created.
+/// The response to a request that sends a change, such as a block or a pin, to every edge.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Changed {
     pub(in crate::rest) change: Change,
@@ -46,10 +46,11 @@ pub(in crate::rest) struct Changed {
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Revoked {
     pub(in crate::rest) change: Change,
-    /// Names of the API keys that the revoked key created, directly or indirectly. These keys are still valid.
+    /// Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
+    /// automatically.
     pub(in crate::rest) made: Vec<String>,
-    /// Names of the alert channels whose destination was set by the revoked key or by a key in `made`. These channels
-    /// stay active. Omitted if empty.
+    /// Names of the alert channels whose destination was set by the revoked key, or by a key that it created. The
+    /// listed channels continue to receive alerts. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     pub(in crate::rest) channels: Vec<String>,
@@ -59,11 +60,12 @@ pub(in crate::rest) struct Revoked {
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Purged {
     pub(in crate::rest) purge: Change,
-    /// Number of blobs purged. Only present for a purge by file filters.
+    /// Number of blobs purged. Only present if the purge selected files with a filter, such as `vault` or `prefix`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(required = false)]
     pub(in crate::rest) matched: Option<u64>,
-    /// True if the operation continues in the background. Its receipt stays pending until it has finished.
+    /// True if the operation continues in the background. The purge's receipt shows "pending" until the background work
+    /// finishes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub(in crate::rest) running: bool,
@@ -75,7 +77,7 @@ pub(in crate::rest) struct Purged {
 pub(in crate::rest) struct Receipt {
     change: Option<Change>,
     nodes: Vec<NodeReceipt>,
-    /// Whether no node is still in the "pending" state.
+    /// Whether the wait is over: every node has either applied the change or stopped responding.
     settled: bool,
     /// Whether every node has applied the change.
     complete: bool,
@@ -87,13 +89,19 @@ pub(in crate::rest) struct Receipt {
 struct NodeReceipt {
     node: String,
     region: String,
-    /// State of the change on the node: "pending", "applied", "unconfirmed", "fenced" or "lost".
+    /// State of the change on the node:
+    ///
+    /// - `pending`: the node has not acknowledged the change yet.
+    /// - `applied`: the node has applied the change.
+    /// - `unconfirmed`: the node did not respond in time, and may still serve old content.
+    /// - `fenced`: the node did not respond in time, and has stopped serving content.
+    /// - `lost`: the node is down or unreachable.
     #[schema(example = "applied")]
     state: String,
-    /// Microseconds from the commit until the node's acknowledgement arrived, which is an upper bound on the
-    /// propagation time. Null if unknown.
+    /// Time from recording the change to receiving the node's acknowledgement, in microseconds. The change took at most
+    /// this long to reach the node. Null if unknown.
     applied_after_us: Option<u64>,
-    /// Effect of the change on the node. Null until the node reports it.
+    /// Effect of the change on the node's caches. Null until the node reports the result of the change.
     outcome: Option<Outcome>,
 }
 
@@ -103,14 +111,17 @@ struct NodeReceipt {
 struct Outcome {
     /// Number of entries removed from the memory cache.
     memory_removed: u64,
-    /// Number of cache fills in progress whose results will not be cached.
+    /// Number of in-progress fetches that the change invalidated, so that their content is not cached.
     fills_marked: u64,
-    /// Result in the region's Redis cache: "none" (the node has no Redis), "removed" or "unreachable".
+    /// Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the node does not use Redis).
     redis: String,
     /// Number of blobs that this node removed from the region's Redis cache.
     redis_removed: u64,
-    /// Result of checking memory and Redis after the purge: "clean" (the content is gone), "stale" (a copy remained,
-    /// but is not served) or "unknown".
+    /// Result of checking the caches again after the purge:
+    ///
+    /// - `clean`: the purged content is gone from memory and Redis.
+    /// - `stale`: a cached copy remained, but the node does not serve it.
+    /// - `unknown`: the node could not read its caches.
     read_back: String,
 }
 

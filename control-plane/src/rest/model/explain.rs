@@ -13,10 +13,14 @@ pub(in crate::rest) struct Blob {
     id: String,
     blocked: bool,
     pinned: bool,
-    /// Size in bytes, if any node knows it.
+    /// Size of the blob in bytes, or null if no node has reported a size.
     length: Option<u64>,
     content_type: Option<String>,
-    /// Strongest verification level on any node: "full", "attested" or "origin".
+    /// The strongest integrity check that any node reports for the blob:
+    ///
+    /// - `full`: the node itself verified the content against the blob ID.
+    /// - `attested`: the node relies on another edge that verified the content.
+    /// - `origin`: the content came from an origin and was not verified.
     verified: Option<String>,
     /// Regions where the blob is cached in memory or in Redis.
     regions: Vec<String>,
@@ -32,7 +36,7 @@ pub(in crate::rest) struct Explanation {
     nodes: Vec<NodeHolding>,
 }
 
-/// One node's report on a blob.
+/// The cache and pin status of a blob, as reported by one node.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct NodeHolding {
@@ -41,7 +45,7 @@ struct NodeHolding {
     holding: Option<Holding>,
     /// Reason why the node returned no cache status.
     unanswered: Option<String>,
-    /// Status of the blob's pin on this node.
+    /// Progress of this node in caching the blob, if the blob is pinned.
     pin: Option<PinState>,
 }
 
@@ -54,12 +58,16 @@ struct Holding {
     /// Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached.
     tier: Option<String>,
     length: u64,
-    /// Verification level of the cached content: "full", "attested" or "origin".
+    /// How the node checked the integrity of its cached copy:
+    ///
+    /// - `full`: the node itself verified the content against the blob ID.
+    /// - `attested`: the node relies on another edge that verified the content.
+    /// - `origin`: the content came from an origin and was not verified.
     verified: Option<String>,
     content_type: Option<String>,
-    /// The node's event log position at the time it fetched the content.
+    /// Position in the event log that the node had reached when it fetched the blob.
     token: Option<String>,
-    /// Log position of the latest purge that covers the blob.
+    /// Position in the event log of the most recent purge that applies to this blob.
     removed: Option<String>,
     /// Time when the content was fetched from its origin.
     #[schema(format = DateTime)]
@@ -71,7 +79,12 @@ struct Holding {
 /// The status of a pin on one node.
 #[derive(Debug, Serialize, ToSchema)]
 struct PinState {
-    /// Pin state on the node: "filling", "held", "over_budget" or "failed".
+    /// State of the pinned blob on this node:
+    ///
+    /// - `filling`: the node is fetching the blob.
+    /// - `held`: the node has the blob in memory.
+    /// - `over_budget`: the blob does not fit in the memory reserved for pins.
+    /// - `failed`: the node could not fetch the blob.
     keeping: String,
     reason: Option<String>,
 }

@@ -27,8 +27,9 @@ pub(in crate::rest) struct File {
     current: Version,
     /// Number of versions of the file.
     versions: u32,
-    /// Named URL of the file in each region, subject to the vault's access mode. The URL serves the current version, or
-    /// the latest earlier version if the current one is not on Walrus yet. Empty for a file in the trash.
+    /// URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
+    /// Each URL serves the file's current version. Until a new version is stored on Walrus, the URLs serve the previous
+    /// stored version. Empty for a file in the trash.
     urls_by_name: BTreeMap<String, String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
@@ -48,10 +49,17 @@ pub(in crate::rest) struct File {
 pub(in crate::rest) struct Version {
     /// Version number, starting at 1.
     version: u32,
-    /// Blob ID or quilt patch ID of the content. Null while a small file waits to be batched with others.
+    /// Walrus ID of the content: a blob ID, or a quilt patch ID if the file was batched with others. Null while a small
+    /// file waits to be batched with others.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     blob_id: Option<String>,
-    /// Storage status: "received", "storing", "certified", "failed" or "expired".
+    /// Storage status of the version:
+    ///
+    /// - `received`: the control plane has saved the upload to disk.
+    /// - `storing`: the content is being written to Walrus.
+    /// - `certified`: the content is stored on Walrus, and edges can serve it.
+    /// - `failed`: the content could not be stored on Walrus.
+    /// - `expired`: the paid storage period has ended.
     #[schema(example = "certified")]
     status: String,
     /// Reason why storing the version on Walrus is delayed or has failed.
@@ -59,35 +67,39 @@ pub(in crate::rest) struct Version {
     /// Time of the next attempt to store the version. Null if no retry is scheduled.
     #[schema(format = DateTime)]
     next_try_at: Option<String>,
-    /// True if retries cannot succeed until an operator fixes the cause in `problem`. Omitted for temporary causes,
-    /// such as a busy, slow or unreachable publisher.
+    /// True if the upload cannot succeed until an operator fixes the error described in `problem`. Omitted if the error
+    /// is temporary, such as a busy, slow or unreachable Walrus publisher.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     needs_operator: bool,
     size: u64,
-    /// Media type declared at upload. If none was declared, it is detected from the file extension, then from the
-    /// content.
+    /// Media type declared at upload. If the upload declared no media type, WCDN detects one from the file extension,
+    /// or failing that from the content.
     #[schema(example = "image/jpeg")]
     content_type: String,
-    /// IPFS CID of the content. Null if the file was uploaded elsewhere, or before CIDs were recorded.
+    /// IPFS content identifier (CID) of the content. Null if the file was not uploaded through WCDN, or was uploaded
+    /// before WCDN recorded CIDs.
     #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]
     cid: Option<String>,
-    /// Blob URL of the version in each region.
+    /// URL that serves this exact version by its blob ID, for each region.
     urls: BTreeMap<String, String>,
     /// Regions that have fetched this version.
     served: Vec<String>,
-    /// Walrus epoch at whose start the storage expires.
+    /// Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends when that
+    /// epoch starts.
     end_epoch: Option<u32>,
     /// Approximate time when the storage expires.
     #[schema(format = DateTime)]
     ends_at: Option<String>,
-    /// Storage cost in FROST (10⁻⁹ WAL). 0 if the content was already on Walrus.
+    /// Storage cost in FROST, the smallest unit of the Walrus token (1 WAL is 10⁹ FROST). The cost is 0 if the content
+    /// was already on Walrus.
     cost_frost: u64,
-    /// The part of `costFrost` that is an estimate, because a publisher may have paid without reporting the cost. Omitted if 0.
+    /// Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN estimates the cost when a
+    /// Walrus publisher may have paid without reporting the amount. Omitted if 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     estimated_cost_frost: Option<u64>,
-    /// Name of the publisher that stored the version.
+    /// Name of the publisher (upload server) that wrote the version to Walrus.
     publisher: Option<String>,
     #[schema(format = DateTime)]
     uploaded_at: Option<String>,
@@ -123,8 +135,8 @@ impl FilePage {
 pub(in crate::rest) struct ChangedFile {
     #[serde(flatten)]
     pub(in crate::rest) file: File,
-    /// The change that updates the file's named URL on the edges. Null if the URL is unaffected, or if edges will be
-    /// notified later.
+    /// The change that tells edges about the updated file. Null if the update does not affect the file's URL, or if
+    /// notifying the edges was postponed.
     change: Option<Change>,
 }
 
@@ -140,7 +152,7 @@ pub(in crate::rest) struct FilePatch {
     #[serde(default, with = "given")]
     #[schema(example = json!(["summer"]))]
     tags: Option<Option<Vec<String>>>,
-    /// Metadata entries to set. Omitted entries are unchanged, and null removes an entry.
+    /// Metadata entries to set. Metadata keys that you omit stay unchanged, and a key set to null is removed.
     #[serde(default, with = "given")]
     metadata: Option<Option<BTreeMap<String, Option<String>>>>,
 }
@@ -166,8 +178,8 @@ pub(in crate::rest) struct FileList {
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct FileResults {
     results: Vec<FileResult>,
-    /// The change that updates the files' named URLs on the edges. Null if the URLs are unaffected, or if edges will be
-    /// notified later.
+    /// The change that tells edges about the updated files. Null if the operation does not affect any file's URL, or if
+    /// notifying the edges was postponed.
     change: Option<Change>,
 }
 
@@ -177,7 +189,8 @@ pub(in crate::rest) struct DeletedFiles {
     results: Vec<FileResult>,
     /// The purge that removes the files from the edges. Null if no file was deleted.
     purge: Option<Change>,
-    /// True if the operation continues in the background. Its receipt stays pending until it has finished.
+    /// True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
+    /// finishes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     running: bool,
@@ -186,7 +199,7 @@ pub(in crate::rest) struct DeletedFiles {
 /// The result of a bulk operation for one file.
 #[derive(Debug, Serialize, ToSchema)]
 struct FileResult {
-    /// The file as specified in the request.
+    /// The file ID or "vault/name" that the request used for this file.
     file: String,
     id: Option<String>,
     /// The error for this file. Null on success.

@@ -6,7 +6,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::change::Change;
 
-/// A list with one ID per line, each optionally followed by a reason.
+/// A plain-text list of content to block: one ID per line, optionally followed by a reason.
 #[derive(Debug, ToSchema)]
 #[schema(value_type = String,
     example = "# legal takedowns\nAGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc court order 2026/117\n")]
@@ -17,31 +17,33 @@ pub(in crate::rest) struct Denylist(String);
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Imported {
-    /// The changes that the import created. Empty if nothing changed. The last change's receipt covers all of them.
+    /// The changes that the import sent to the edges. Empty if nothing changed. To confirm that edges have applied the
+    /// whole import, check the receipt of the last change.
     changes: Vec<Change>,
-    /// Number of lines in the list.
+    /// Number of lines in the imported denylist.
     lines: u64,
     /// Number of IDs that the import blocked, or would block in a dry run.
     blocked: u64,
     /// Number of IDs that were already blocked.
     already: u64,
-    /// Number of allow rules: lines that exclude an ID from the list.
+    /// Number of allow rules in the denylist, which are lines that exempt an ID from blocking.
     allowed: u64,
-    /// Counts of lines that refer to content that edges do not serve.
+    /// Number of denylist lines that were skipped because edges do not serve that type of content.
     not_served: NotServed,
     /// Number of invalid lines that were skipped.
     damaged: u64,
-    /// Up to 100 of the invalid lines.
+    /// The invalid lines of the denylist, limited to 100.
     damaged_lines: Vec<DamagedLine>,
 }
 
-/// Counts of denylist lines that refer to content that edges do not serve, by type.
+/// Number of denylist lines that were skipped because edges do not serve that type of content, by type.
 #[derive(Debug, Serialize, ToSchema)]
 struct NotServed {
-    /// Number of lines with a path inside an IPFS directory. The control plane cannot resolve these paths.
+    /// Number of denylist lines that name a path inside an IPFS directory. The control plane cannot resolve a path
+    /// inside an IPFS directory to a content ID.
     ipfs: u64,
     ipns: u64,
-    /// Number of lines with a hashed IPFS path.
+    /// Number of denylist lines that contain only the hash of an IPFS path.
     hashed: u64,
 }
 

@@ -6,25 +6,26 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{some, time, word};
 
-/// An import of a Tusky account.
+/// A job that imports the vaults and files of an account at Tusky, a Walrus storage service.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Import {
     #[schema(example = "imp_01jd8m5x2q9v7k3w4r6t8y0z")]
     pub(in crate::rest) id: String,
-    /// Name of the publisher whose URL and API key are used to read the account.
+    /// Name of the `publisher` configuration entry that holds the Tusky account's URL and API key.
     publisher: String,
     /// Prefix added to the names of the imported vaults.
     vault_prefix: String,
-    /// Whether this is a dry run. The counts of a dry run show what a real import would do.
+    /// Whether the import is a dry run, which only counts the files that a real import would add.
     dry_run: bool,
-    /// State of the import: `reading`, `moving`, `done`, `failed` or `stopped`.
+    /// State of the import: `reading` (listing the account's files), `moving` (importing the files), `done`, `failed`
+    /// or `stopped`.
     state: String,
     /// Reason why the import failed or is waiting.
     problem: Option<String>,
     /// Files that were already on Walrus and were added without copying.
     linked: ImportCount,
-    /// Files that were not on Walrus and were copied from the account.
+    /// Files that were not on Walrus yet, so the import copied them from the Tusky account.
     copied: ImportCount,
     /// Files that an earlier import already added.
     known: ImportCount,
@@ -49,36 +50,42 @@ struct ImportCount {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewImport {
-    /// Name of a publisher that is configured as a Tusky endpoint.
+    /// Name of the `publisher` configuration entry that holds the Tusky account's URL and API key.
     #[schema(example = "tusky")]
     publisher: String,
     /// Prefix to add to the names of the imported vaults.
     #[serde(default)]
     vault_prefix: String,
-    /// Report the result without importing anything.
+    /// Preview the import without adding any vaults or files.
     #[serde(default)]
     #[schema(example = true)]
     dry_run: bool,
 }
 
-/// The import result of one file in an account.
+/// The result of importing one file from a Tusky account.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct ImportFile {
-    /// ID of the file in the source account.
+    /// ID of the file in the Tusky account.
     remote_id: String,
     vault: String,
     name: String,
     size: u64,
-    /// Walrus ID of the content. Null if the content is only in the source account.
+    /// Walrus ID of the content. Null if the file is stored only at Tusky, and not on Walrus.
     blob_id: Option<String>,
-    /// Import result: `left` (waiting), `linked`, `copied`, `known` (imported earlier) or `failed`.
+    /// Result of importing the file:
+    ///
+    /// - `left`: the file is waiting to be imported.
+    /// - `linked`: the file was already on Walrus, and was added without copying.
+    /// - `copied`: the file was copied from the Tusky account.
+    /// - `known`: an earlier import already added the file.
+    /// - `failed`: the file could not be imported.
     result: String,
     /// Reason why the file could not be imported.
     problem: Option<String>,
 }
 
-/// Files that are already on Walrus, to add to a vault.
+/// A request to add files to a vault when their content is already stored on Walrus.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct LinkList {
@@ -87,7 +94,7 @@ pub(in crate::rest) struct LinkList {
     vault: String,
     /// Up to 100 files to add.
     files: Vec<ListedFile>,
-    /// Report the result without adding any files.
+    /// Preview the import without adding any files.
     #[serde(default)]
     #[schema(example = true)]
     dry_run: bool,
@@ -98,7 +105,7 @@ pub(in crate::rest) struct LinkList {
 struct ListedFile {
     #[schema(example = "2026/cat.jpg")]
     name: String,
-    /// Blob ID or quilt patch ID of the content.
+    /// Walrus ID of the content: a blob ID, or a quilt patch ID for a file that was batched with others.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     blob_id: String,
     #[serde(default)]
@@ -107,7 +114,7 @@ struct ListedFile {
     tags: Vec<String>,
 }
 
-/// The import result of each listed file.
+/// The result of importing each file in the request.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct ListedResults {
     results: Vec<ListedResult>,
@@ -121,8 +128,9 @@ struct ListedResult {
     id: Option<String>,
     /// Size in bytes, as reported by Walrus. Null if the file was not added.
     size: Option<u64>,
-    /// Estimated cost in FROST of the storage purchase that follows an import into a vault with automatic renewal. For
-    /// a file in a quilt, this is the cost of the whole quilt, which is paid once. Omitted if no purchase is needed.
+    /// Estimated cost of the storage that WCDN buys after the import, if the vault renews storage automatically. The
+    /// renewal cost is in FROST (1 WAL is 10⁹ FROST). For a file that shares a blob with other files (a quilt), the
+    /// cost covers the whole blob and is paid only once. Omitted if the import does not require buying storage.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     renewal_cost_frost: Option<u64>,

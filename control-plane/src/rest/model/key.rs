@@ -19,8 +19,9 @@ pub(in crate::rest) struct Key {
     name: String,
     #[schema(example = json!(["cache:purge"]))]
     scopes: Vec<String>,
-    /// Vaults that the key is restricted to. If `vaults` or `owners` is not empty, the key can only access these vaults
-    /// and the vaults of those owners. Vaults are listed by current name, and deleted vaults by ID.
+    /// Vaults that the key is restricted to. A key with `vaults` or `owners` set can only access the listed vaults,
+    /// plus all vaults of the listed owners. The list shows each vault's current name, or its ID if the vault was
+    /// deleted.
     vaults: Vec<String>,
     owners: Vec<String>,
     networks: Vec<String>,
@@ -34,9 +35,9 @@ pub(in crate::rest) struct Key {
     max_bytes: Option<u64>,
     /// Total size of all file versions uploaded with this key, in bytes.
     uploaded_bytes: u64,
-    /// Whether the key can only access vaults that are shared with it, plus those in `vaults` and `owners`.
+    /// Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`.
     member_only: bool,
-    /// Number of days after creation or the last rotation at which rotation is due. Null for no schedule.
+    /// Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule.
     rotate_every_days: Option<u32>,
     /// Whether the key expires if it is not rotated by the due date.
     ends_if_not_rotated: bool,
@@ -48,7 +49,7 @@ pub(in crate::rest) struct Key {
     created_by: Option<String>,
     #[schema(format = DateTime)]
     rotated_at: Option<String>,
-    /// Time until which the previous secret is valid.
+    /// Time when the key's old secret stops working after a rotation.
     #[schema(format = DateTime)]
     previous_until: Option<String>,
     #[schema(format = DateTime)]
@@ -72,17 +73,19 @@ pub(in crate::rest) struct MadeKey {
     pub(in crate::rest) about: Option<Key>,
 }
 
-/// The API key that authenticated the request, and the retention defaults of the server.
+/// The API key that authenticated the request, and the server's default storage duration.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Me {
     pub(in crate::rest) key: Option<Key>,
     /// IP address of the client.
     pub(in crate::rest) address: Option<String>,
-    /// Default retention in Walrus epochs, used if neither the upload nor its vault sets one. Older servers omit it.
+    /// Default storage duration for uploads, in Walrus epochs (storage periods). An upload or a vault can override the
+    /// default duration. Older servers omit this field.
     #[schema(required = false, example = 26)]
     pub(in crate::rest) default_epochs: u32,
-    /// Length of a Walrus epoch in seconds. Omitted if unknown, which is the case outside mainnet and testnet.
+    /// Length of a Walrus epoch (storage period) in seconds. Omitted on networks other than Walrus mainnet and testnet,
+    /// where the epoch length is unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, example = 1_209_600)]
     pub(in crate::rest) epoch_seconds: Option<u64>,
@@ -97,8 +100,8 @@ pub(in crate::rest) struct NewKey {
     /// Scopes to grant, such as "cache:purge". "*" grants all scopes.
     #[schema(example = json!(["cache:purge"]))]
     scopes: Vec<String>,
-    /// IDs or names of the vaults to restrict the key to. If `vaults` or `owners` is not empty, the key can only access
-    /// these vaults and the vaults of those owners. Renaming a vault does not affect access.
+    /// IDs or names of the vaults to restrict the key to. A key with `vaults` or `owners` set can only access the
+    /// listed vaults, plus all vaults of the listed owners. The key keeps its access to a vault that is later renamed.
     #[serde(default)]
     vaults: Vec<String>,
     /// Owners (tenants) whose vaults the key can access.
@@ -120,11 +123,11 @@ pub(in crate::rest) struct NewKey {
     /// Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit.
     #[serde(default)]
     max_bytes: Option<u64>,
-    /// Whether the key can only access vaults that are shared with it, plus those in `vaults` and `owners`.
+    /// Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`.
     #[serde(default)]
     member_only: bool,
-    /// Number of days after creation or the last rotation at which rotation is due. Webhooks are notified in advance.
-    /// Null for no schedule.
+    /// Rotation interval in days, counted from the key's creation or last rotation. Webhooks receive a reminder before
+    /// a rotation is due. Null for no schedule.
     #[serde(default)]
     rotate_every_days: Option<u32>,
     /// Whether the key expires if it is not rotated by the due date. Replaces `expiresAt`.
@@ -166,8 +169,8 @@ pub(in crate::rest) struct KeyPatch {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub(in crate::rest) struct Rotation {
-    /// How long the previous secret stays valid, such as "24h". "0s" invalidates it immediately. Default: the grace
-    /// period in the control plane's configuration.
+    /// How long the key's old secret stays valid, such as "24h". Use "0s" to invalidate the old secret immediately.
+    /// Default: the grace period in the control plane's configuration.
     #[schema(example = "24h")]
     pub(in crate::rest) grace: Option<String>,
     /// Start of the grace period. Default: now.

@@ -14,18 +14,19 @@ use super::{
 };
 use crate::{refusal::Refusal, rest::error::Problem, store::now_ms};
 
-/// The target and lifetime of a new signed URL.
+/// Settings for a new signed URL: the files that it gives access to, and when it expires.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewLink {
-    /// Vault ID or name. A URL created with the vault ID keeps working after the vault is renamed.
+    /// Vault ID or name. Use the vault ID if the signed URL must keep working after the vault is renamed.
     #[schema(example = "example")]
     vault: String,
     /// File name, or a folder name with a trailing "/" to allow all files in that folder. Default: the whole vault.
     #[serde(default)]
     #[schema(example = "2026/cat.jpg")]
     path: String,
-    /// Lifetime of the URL, such as "30m". Defaults to "1h" unless `until` is set.
+    /// Lifetime of the signed URL, such as "30m". If neither `expiresIn` nor `until` is set, the URL expires after one
+    /// hour.
     #[serde(default)]
     #[schema(example = "1h")]
     expires_in: Option<String>,
@@ -41,7 +42,7 @@ pub(in crate::rest) struct NewLink {
     head_only: bool,
 }
 
-/// A signed URL. It is not stored, and is only returned in this response.
+/// A signed URL. The server does not store signed URLs, so save the URL from this response.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Link {
     /// Path of the signed URL, valid on any edge.
@@ -59,7 +60,7 @@ pub(in crate::rest) struct Link {
 pub(in crate::rest) struct LinkSecret {
     /// The 32-byte signing secret, in hexadecimal.
     secret: String,
-    /// Number of the signing key. Each signed URL includes this number.
+    /// Version number of the signing secret. Every signed URL includes the version number of the secret that signed it.
     number: u32,
 }
 
@@ -67,17 +68,19 @@ pub(in crate::rest) struct LinkSecret {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(in crate::rest) struct LinkRotation {
-    /// How long existing signed URLs stay valid, such as "1h". Default: they stop working immediately.
+    /// How long existing signed URLs stay valid, such as "1h". By default, existing signed URLs stop working
+    /// immediately.
     #[schema(example = "1h")]
     grace: Option<String>,
 }
 
-/// The result of rotating a vault's URL signing key.
+/// The result of rotating a vault's URL signing secret.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct RotatedLinks {
-    /// Number of the new signing key.
+    /// Version number of the new signing secret.
     number: u32,
-    /// The change that notifies the edges. Null if edges will be notified later, without a receipt.
+    /// The change that tells edges about the new signing secret. Null if notifying the edges was postponed, in which
+    /// case no receipt is available.
     change: Option<Change>,
 }
 

@@ -22,10 +22,16 @@ pub(in crate::rest) struct Pin {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Standing {
-    /// Pin state: "requested", "filling", "held", "degraded" or "over_budget".
+    /// State of the pin across all nodes:
+    ///
+    /// - `requested`: no node has reported on the pin yet.
+    /// - `filling`: nodes are fetching the blob.
+    /// - `held`: every assigned node has the blob cached.
+    /// - `degraded`: a node has lost its copy of the blob, or cannot fetch the blob.
+    /// - `over_budget`: the blob does not fit in a node's memory reserved for pins.
     #[schema(example = "held")]
     state: String,
-    /// Number of the expected nodes that have the blob cached.
+    /// Number of nodes that have the pinned blob cached, out of the nodes assigned to cache it.
     held: u32,
     /// Number of nodes that should cache the blob: two per region, or one in a single-node region.
     expected: u32,
@@ -33,7 +39,7 @@ struct Standing {
     over_budget: u32,
     /// Number of nodes that failed to fetch the blob.
     failed: u32,
-    /// Reason reported by a node that does not have the blob cached.
+    /// Reason why the pinned blob is not cached, as reported by one of the affected nodes.
     reason: Option<String>,
 }
 
@@ -41,9 +47,9 @@ struct Standing {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Block {
-    /// The ID that edges use for the blocked content.
+    /// ID of the blocked content, in the form that edges use internally.
     id: String,
-    /// CID of the content, if it is IPFS content.
+    /// IPFS content identifier (CID) of the blocked content, if the content is from IPFS.
     #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]
     cid: Option<String>,
     reason: Option<String>,
@@ -74,7 +80,7 @@ pub(in crate::rest) struct NewBlock {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewPreload {
-    /// Up to 10,000 blob IDs or quilt patch IDs.
+    /// Walrus IDs of the content to preload (blob IDs or quilt patch IDs), up to 10,000.
     #[schema(example = json!(["AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc"]))]
     pub(in crate::rest) ids: Vec<String>,
     /// Regions to preload the blobs in. Default: all regions.
@@ -92,7 +98,7 @@ pub(in crate::rest) struct Preload {
     #[schema(format = DateTime)]
     begun_at: Option<String>,
     regions: Vec<PreloadedRegion>,
-    /// Whether every blob has been cached or has failed, in every region.
+    /// Whether the preload has finished in every region, even if some blobs failed to load.
     settled: bool,
     /// Up to 100 of the blobs that failed to load.
     failures: Vec<PreloadFailure>,
@@ -133,11 +139,12 @@ pub(in crate::rest) struct Hook {
     created_by: String,
     #[schema(format = DateTime)]
     used_at: Option<String>,
-    /// IP ranges that can call the hook, inherited from the API key that created it. Empty for any address.
+    /// IP ranges that are allowed to call the hook, copied from the API key that created the hook. Empty for any
+    /// address.
     networks: Vec<String>,
     /// Rate limit in requests per minute, inherited from the API key that created the hook. Null for the default.
     per_minute: Option<u32>,
-    /// Time when the hook expires, together with the API key that created it. Null for no expiry.
+    /// Time when the hook expires, which is when the API key that created the hook expires. Null for no expiry.
     #[schema(format = DateTime)]
     expires_at: Option<String>,
 }
@@ -156,12 +163,12 @@ pub(in crate::rest) struct NewHook {
     pub(in crate::rest) force: bool,
 }
 
-/// A new purge hook. The path and the secret are only returned in this response.
+/// A new purge hook. Save the hook's URL path and signing secret, because they cannot be retrieved later.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct MadeHook {
     pub(in crate::rest) hook: Option<Hook>,
-    /// Path to POST purge requests to.
+    /// URL path of the hook, which accepts purge requests by POST.
     pub(in crate::rest) path: String,
     /// Secret for signing purge requests.
     #[schema(example = "whsec_…")]

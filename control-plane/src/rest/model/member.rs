@@ -31,18 +31,19 @@ pub(in crate::rest) struct Member {
     role: Role,
     #[schema(format = DateTime)]
     until: Option<String>,
-    /// The member's public key, to which the vault's private keys are encrypted. Null if unknown.
+    /// The member's public key, used to share the vault's encryption keys with the member. Null if unknown.
     recipient: Option<String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
     created_by: String,
 }
 
-/// The API key to share a vault with, and its role.
+/// A request to share a vault with an API key in a given role.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewMember {
-    /// ID or name of the member's API key. A caller that is restricted to specific vaults must use the ID.
+    /// ID or name of the member's API key. If your own API key is restricted to specific vaults, identify the member by
+    /// key ID, not by name.
     #[schema(example = "example")]
     key: String,
     /// The member's role: "viewer", "contributor" or "owner".
@@ -52,7 +53,7 @@ pub(in crate::rest) struct NewMember {
     #[serde(default)]
     #[schema(format = DateTime)]
     until: Option<String>,
-    /// The member's public key (age, X25519), if known.
+    /// The member's public key for encrypted vaults, in age (X25519) format, if known.
     #[serde(default)]
     recipient: Option<String>,
 }
@@ -61,12 +62,12 @@ pub(in crate::rest) struct NewMember {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Invitation {
-    /// Invitation ID. Unlike the invitation code, the ID does not grant access.
+    /// Invitation ID. The ID only identifies the invitation: joining the vault requires the secret invitation code.
     id: String,
     /// Role that the invitation grants: "viewer", "contributor" or "owner".
     #[schema(value_type = String, example = "viewer")]
     role: Role,
-    /// Time when the granted membership expires.
+    /// Time when members who join through this invitation lose access to the vault.
     #[schema(format = DateTime)]
     until: Option<String>,
     /// Time when the invitation expires.
@@ -79,7 +80,7 @@ pub(in crate::rest) struct Invitation {
     created_by: String,
 }
 
-/// A new invitation. The code is only returned in this response.
+/// A new invitation. Save the invitation code, because it cannot be retrieved later.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct MadeInvitation {
     code: String,
@@ -93,7 +94,7 @@ pub(in crate::rest) struct NewInvitation {
     /// Role that the invitation grants: "viewer", "contributor" or "owner".
     #[schema(value_type = String, example = "viewer")]
     role: Role,
-    /// Time when the granted membership expires. Null for no expiry.
+    /// Time when members who join through this invitation lose access to the vault. Null for no expiry.
     #[serde(default)]
     #[schema(format = DateTime)]
     until: Option<String>,
@@ -104,8 +105,9 @@ pub(in crate::rest) struct NewInvitation {
     /// Number of API keys that can accept the invitation. Default: 1.
     #[serde(default)]
     uses: Option<u32>,
-    /// For an encrypted vault, the public key (age, X25519) whose private key is shared along with the invitation code.
-    /// Vault keys encrypted to this public key are available until the invitation expires.
+    /// Public key of a key pair created for this invitation, in age (X25519) format. Only encrypted vaults need an
+    /// invitation key pair. Give the invitation's private key to the invitee along with the invitation code. Until the
+    /// invitation expires, the invitee can use that private key to decrypt the vault keys shared with the invitation.
     #[serde(default)]
     recipient: Option<String>,
 }
@@ -114,7 +116,7 @@ pub(in crate::rest) struct NewInvitation {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(in crate::rest) struct Acceptance {
-    /// The new member's public key (age, X25519), for encrypted vaults.
+    /// The new member's public key in age (X25519) format, used to share the keys of an encrypted vault.
     #[schema(example = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudzgtsysamjnxz")]
     recipient: Option<String>,
 }
@@ -132,15 +134,17 @@ pub(in crate::rest) struct Joined {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Secret {
-    /// Number of the key pair, starting at 1.
+    /// Version number of the vault's key pair, starting at 1.
     number: u32,
-    /// Public key that files are encrypted to.
+    /// Public key used to encrypt the vault's files.
     recipient: String,
     /// Public key of the vault's recovery key pair.
     recovery: String,
-    /// Public keys that have an encrypted copy of the private key. Only set for the newest key pair.
+    /// Public keys of the recipients that this private key has been shared with. Only the vault's newest key pair lists
+    /// its recipients.
     sealed_to: Vec<String>,
-    /// The private key, encrypted to the requested public key, as a base64-encoded age file.
+    /// The vault's private key, encrypted with the public key in the request's `recipient` parameter. The encrypted key
+    /// is in the age file format, encoded as base64.
     sealed: Option<String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
@@ -151,7 +155,7 @@ pub(in crate::rest) struct Secret {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct NewSecret {
-    /// Number of the vault's newest existing key pair. 0 if the vault has none.
+    /// Version number of the vault's current key pair, or 0 if the vault has no key pair yet.
     #[schema(example = 1_000_000)]
     after: u32,
     /// Public key of the new key pair.
@@ -160,7 +164,7 @@ pub(in crate::rest) struct NewSecret {
     /// Public key of the vault's recovery key pair.
     #[schema(example = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudzgtsysamjnxz")]
     recovery: String,
-    /// Copies of the private key, encrypted to each authorized recipient and to the recovery key.
+    /// Encrypted copies of the new private key: one for each authorized recipient, and one for the recovery key.
     #[schema(example = json!([]))]
     copies: Vec<SealedCopy>,
 }
@@ -173,15 +177,16 @@ pub(in crate::rest) struct Copies {
     copies: Vec<SealedCopy>,
 }
 
-/// A vault's private key, encrypted to one public key.
+/// A copy of a vault's private key, encrypted for one recipient.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct SealedCopy {
-    /// Number of the key pair. Ignored when adding a new key pair.
+    /// Version number of the key pair that this copy belongs to. The number is ignored in a request that adds a new key
+    /// pair.
     #[serde(default)]
     number: u32,
     recipient: String,
-    /// The encrypted private key, as a base64-encoded age file.
+    /// The encrypted private key, in the age file format and encoded as base64.
     sealed: String,
 }
 

@@ -26,20 +26,25 @@ pub(in crate::rest) struct Node {
     edge_url: String,
     /// Latest event log position that the node has applied.
     applied: Option<String>,
-    /// Node state: "live", "unconfirmed", "fenced" or "lost".
+    /// State of the node:
+    ///
+    /// - `live`: the node has recently confirmed that it has all changes, such as purges.
+    /// - `unconfirmed`: the node may have missed changes, but continues to serve content.
+    /// - `fenced`: the node may have missed changes, and has stopped serving content.
+    /// - `lost`: the node is down or unreachable.
     #[schema(example = "live")]
     state: String,
-    /// Milliseconds since the node last confirmed that it was up to date with the event log.
+    /// Milliseconds since the node last confirmed that it had received all changes, such as purges.
     confirmed_ago_ms: u64,
     /// Whether the node is connected to this control plane.
     has_session: bool,
-    /// Whether the node stops serving when it cannot confirm in time that it is up to date with the event log.
+    /// Whether the node stops serving content when it may have missed a change, such as a purge.
     strict: bool,
-    /// Whether the node is cordoned, so that it receives no new traffic.
+    /// Whether the node is cordoned: taken out of service so that it receives no new traffic.
     cordoned: bool,
-    /// Reason why the node is cordoned. Null if it is not cordoned.
+    /// Reason why the node was taken out of service (cordoned). Null if the node is not cordoned.
     cordon_reason: Option<String>,
-    /// Resource usage of the node. Null if the node has not reported any in the last three seconds.
+    /// Resource usage of the node. Null if the node has not reported its resource usage in the last three seconds.
     load: Option<NodeLoad>,
 }
 
@@ -50,32 +55,35 @@ pub(in crate::rest) struct Status {
     version: String,
     /// Latest position in the event log.
     head: Option<String>,
-    /// Sequence number of the oldest event that can be replayed.
+    /// Sequence number of the oldest event that can still be read from the event log.
     floor_seq: u64,
     nodes_live: u64,
-    /// The list of Walrus storage nodes that is sent to edges. Omitted if no list is sent.
+    /// Status of the list of Walrus storage nodes that edges use to verify blobs. Omitted if the control plane does not
+    /// send a storage node list to edges.
     #[serde(skip_serializing_if = "Option::is_none")]
     committee: Option<Committee>,
-    /// Number of blobs that connected edges have verified against storage node hashes since they started.
+    /// Number of blobs verified by the fast method, which uses hashes from Walrus storage nodes. The count covers all
+    /// connected edges since each edge started.
     checks_by_proof: u64,
-    /// Number of blobs that connected edges have verified by recomputing the blob ID, which is about 100 times slower
-    /// for small blobs.
+    /// Number of blobs that connected edges verified by the slow method, which recomputes the blob ID. For small blobs,
+    /// recomputing the ID is about 100 times slower than using hashes from Walrus storage nodes.
     checks_by_id: u64,
 }
 
-/// The Walrus storage nodes whose hashes edges use to verify blobs.
+/// Status of the list of Walrus storage nodes, which edges query for hashes to verify blobs.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Committee {
-    /// Current Walrus epoch. 0 if unknown.
+    /// Number of the current Walrus epoch (storage period), or 0 if unknown.
     epoch: u32,
-    /// Number of storage nodes that edges can query. 0 if the list has never been loaded.
+    /// Number of Walrus storage nodes that edges can query, or 0 if the storage node list has never been loaded.
     nodes: u64,
-    /// Number of storage nodes that were skipped because their details are invalid.
+    /// Number of Walrus storage nodes left out of the list because their entries are invalid.
     left_out: u64,
-    /// Milliseconds since the storage node list was fetched, or since its file was written.
+    /// Age of the list of Walrus storage nodes, in milliseconds. For a list loaded from a file, the age counts from
+    /// when the file was written.
     age_ms: u64,
-    /// Reason why the last attempt to load the storage node list failed. Empty if it succeeded.
+    /// Reason why the last attempt to load the storage node list failed. Empty if the last attempt succeeded.
     problem: String,
 }
 

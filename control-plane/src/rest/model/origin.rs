@@ -6,18 +6,18 @@ use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
 
 use super::{some, time, word};
 
-/// The origin pool that all edges use.
+/// The origin pool: the list of servers that all edges fetch content from.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Pool {
-    /// Revision of the pool, also used as its ETag. Increases with each update. 0 for the pool in the configuration
-    /// file.
+    /// Revision number of the origin pool, also used as its ETag. The revision number increases with each update.
+    /// Revision 0 means that the origins come from the configuration file.
     pub(in crate::rest) revision: u64,
     origins: Vec<Origin>,
     publishers: Vec<Origin>,
 }
 
-/// A new origin pool for all edges.
+/// A list of origins that replaces the current list on all edges.
 #[derive(Debug, Deserialize, ToSchema)]
 #[schema(example = json!({"origins": [{"name": "aggregator-1", "url": "https://aggregator.example"}]}))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -27,7 +27,7 @@ pub(in crate::rest) struct NewPool {
     publishers: Vec<Origin>,
 }
 
-/// A Walrus aggregator or publisher.
+/// An origin: a server that reads from Walrus (an aggregator) or writes to Walrus (a publisher).
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 struct Origin {
@@ -35,28 +35,31 @@ struct Origin {
     name: String,
     #[schema(example = "https://aggregator.example")]
     url: String,
-    /// Whether edges trust this origin's responses without verifying the content.
+    /// Whether edges accept a "not found" response from this origin without confirming it with a second origin.
     #[serde(default)]
     trusted: bool,
-    /// Relative share of requests among origins of similar speed. 0 means the default of 100.
+    /// Load-balancing weight of the origin, relative to other origins of similar speed. A weight of 0 selects the
+    /// default weight, 100.
     #[serde(default)]
     weight: u32,
-    /// Whether the origin is ejected. An ejected origin is only used when no other origin can serve a request.
+    /// Whether the origin is ejected (taken out of rotation). Edges use an ejected origin only as a last resort, when
+    /// no other origin can serve a request.
     #[serde(default)]
     ejected: bool,
-    /// Reason why the origin is ejected.
+    /// Reason why the origin was taken out of rotation (ejected).
     #[serde(default, skip_serializing_if = "String::is_empty")]
     reason: String,
-    /// Whether the control plane ejected the origin automatically and will restore it when it recovers.
+    /// Whether the origin was taken out of rotation automatically, rather than by an operator. An origin that was
+    /// removed automatically returns to rotation when it recovers.
     #[serde(default)]
     automatic: bool,
-    /// Operator of the origin, if it comes from a public operator list.
+    /// Organization that runs the origin, if the origin was added from a public list of Walrus operators.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     operator: String,
-    /// API version of a Tusky publisher: "tusky-v1" or "tusky-v2".
+    /// API version to use if the origin is the Tusky storage service: "tusky-v1" or "tusky-v2".
     #[serde(default, skip_serializing_if = "String::is_empty")]
     dialect: String,
-    /// URL for downloading Tusky files, if different from `url`.
+    /// URL for downloading files from the Tusky storage service, if different from `url`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     cdn: String,
 }
@@ -85,7 +88,12 @@ struct OriginHealth {
     kind: String,
     name: String,
     url: String,
-    /// Health state: "healthy", "degraded", "unhealthy" or "ejected".
+    /// Health state of the origin:
+    ///
+    /// - `healthy`: the origin is responding normally.
+    /// - `degraded`: the origin is slow, fails intermittently, or fails in some regions.
+    /// - `unhealthy`: the origin is failing.
+    /// - `ejected`: the origin is out of rotation, and is only used as a last resort.
     #[schema(example = "healthy")]
     state: String,
     reason: Option<String>,
@@ -95,13 +103,14 @@ struct OriginHealth {
     score: u32,
     #[schema(format = DateTime)]
     probed_at: Option<String>,
-    /// Median latency of the recent probes that got a response, in microseconds.
+    /// Median response time of the origin in recent health checks, in microseconds. Health checks that got no response
+    /// are not counted.
     p50_us: Option<u64>,
     success_percent: u32,
     #[schema(format = DateTime)]
     lied_at: Option<String>,
     probes: Vec<Probe>,
-    /// Probe results for the last 24 hours in 15-minute intervals, oldest first.
+    /// Health check results for the last 24 hours in 15-minute intervals, oldest first.
     strip: Vec<Cell>,
     regions: Vec<RegionTraffic>,
     changes: Vec<StateChange>,
@@ -113,7 +122,12 @@ struct OriginHealth {
 struct Probe {
     #[schema(format = DateTime)]
     at: Option<String>,
-    /// Probe type: "absent", "read", "verify" or "alive".
+    /// Type of health check:
+    ///
+    /// - `absent`: checks that the origin returns "not found" for a nonexistent blob.
+    /// - `read`: checks that the origin returns the first byte of an existing blob.
+    /// - `verify`: downloads a whole blob and verifies the content against the blob ID.
+    /// - `alive`: checks only that the origin responds.
     asked: String,
     /// Probe result: "ok", or the type of failure.
     result: String,
@@ -121,7 +135,7 @@ struct Probe {
     took_us: u64,
 }
 
-/// Probe results for a 15-minute interval.
+/// An origin's health check results for one 15-minute interval.
 #[derive(Debug, Serialize, ToSchema)]
 struct Cell {
     #[schema(format = DateTime)]
@@ -138,7 +152,7 @@ struct RegionTraffic {
     requests: u64,
     /// Number of requests to the origin that failed.
     failures: u64,
-    /// Number of responses whose content failed verification.
+    /// Number of responses from the origin whose content did not match the requested ID.
     lies: u64,
     bytes: u64,
     head_p50_ms: u64,
@@ -178,14 +192,14 @@ pub(in crate::rest) struct NamedProbe {
     probe: Option<Probe>,
 }
 
-/// Options for refreshing the origin pool from a public operator list.
+/// Options for updating the origins from a public list of Walrus operators.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct RefreshRequest {
-    /// URL of the operator list, which the control plane fetches.
+    /// URL from which the control plane downloads the list of Walrus operators.
     #[schema(example = "https://docs.wal.app/operators.json")]
     pub(in crate::rest) url: String,
-    /// Report the differences without updating the origin pool.
+    /// Preview how the list of origins would change, without updating it.
     #[serde(default)]
     #[schema(example = true)]
     pub(in crate::rest) dry_run: bool,
@@ -194,7 +208,7 @@ pub(in crate::rest) struct RefreshRequest {
     pub(in crate::rest) force: bool,
 }
 
-/// The result of refreshing the origin pool from a public operator list.
+/// The result of updating the origins from a public list of Walrus operators.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Refreshed {
     change: Option<super::change::Change>,

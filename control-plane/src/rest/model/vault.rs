@@ -24,29 +24,34 @@ pub(in crate::rest) struct Vault {
     /// Unique name of the vault.
     #[schema(example = "photos")]
     name: String,
-    /// Owner (tenant) of the vault. API keys can be restricted to specific owners.
+    /// Owner (tenant) of the vault. An API key can be restricted to the vaults of specific owners.
     owner: String,
     tags: Vec<String>,
-    /// Number of Walrus epochs to store files for, unless an upload overrides it. Null for the control plane's default.
+    /// Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
+    /// plane's default storage duration.
     epochs: Option<u32>,
-    /// Whether the storage of current file versions is renewed automatically before it expires.
+    /// Whether WCDN automatically renews the Walrus storage for each file's current version before it expires.
     renew: bool,
     /// Quota for the total size of all file versions, in bytes. Null for no limit.
     max_bytes: Option<u64>,
     /// Whether small files are batched into a shared blob (a quilt).
     batch: bool,
-    /// Name of the Tusky endpoint that stores the vault's files. Null if they are stored through Walrus publishers.
+    /// Name of the configured Tusky account, if the vault stores its files through the Tusky storage service. Null if
+    /// the vault stores its files directly on Walrus.
     backend: Option<String>,
     /// Whether clients must encrypt files before uploading them.
     encrypted: bool,
-    /// Access mode for the vault's named URLs (`/cdn/n/`): "public" (anyone), "key" (requires an API key with read
-    /// access, or a signed URL) or "private" (requires a signed URL).
+    /// Who can download the vault's files by name (`/cdn/n/`):
+    ///
+    /// - `public`: anyone can download the files.
+    /// - `key`: downloads require an API key with read access, or a signed URL.
+    /// - `private`: downloads require a signed URL.
     #[schema(example = "public")]
     access: String,
-    /// Number of seconds that browsers can cache a response from a named URL without revalidating it.
+    /// How long browsers can cache a file requested by name before revalidating it, in seconds.
     max_age: u32,
-    /// Whether the vault is served as a website: folders serve their `index.html`, and `_redirects` and `_headers`
-    /// apply.
+    /// Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
+    /// apply the rules in the `_redirects` and `_headers` files.
     site: bool,
     /// Number of files, including those in the trash.
     files: u64,
@@ -67,39 +72,44 @@ pub(in crate::rest) struct NewVault {
     /// Vault name: 1 to 100 printable characters, without "/".
     #[schema(example = "photos")]
     name: String,
-    /// Owner (tenant) of the vault. Default: the name of the API key. A key that is restricted to specific owners must
-    /// use one of them.
+    /// Owner (tenant) of the vault. The owner defaults to the name of the API key that creates the vault. An API key
+    /// that is restricted to specific owners can only create vaults for those owners.
     #[serde(default)]
     owner: Option<String>,
     #[serde(default)]
     tags: Vec<String>,
-    /// Number of Walrus epochs to store files for. Null for the control plane's default.
+    /// Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
+    /// plane's default storage duration.
     #[serde(default)]
     epochs: Option<u32>,
-    /// Whether to renew the storage of current file versions automatically before it expires.
+    /// Whether to automatically renew the Walrus storage for each file's current version before it expires.
     #[serde(default)]
     renew: bool,
     /// Quota for the total size of all file versions, in bytes. Null for no limit.
     #[serde(default)]
     max_bytes: Option<u64>,
-    /// Whether to batch small files into a shared blob (a quilt). Batched files cost much less, but get their IDs
-    /// slightly later.
+    /// Whether to batch small files into a shared blob (a quilt). Batched files cost much less to store, but receive
+    /// their Walrus IDs slightly later than other files.
     #[serde(default)]
     batch: bool,
-    /// Name of a Tusky endpoint to store the files through. Cannot be combined with `epochs`, `renew` or `batch`, which
-    /// Tusky manages.
+    /// Name of a configured Tusky account, to store the vault's files through the Tusky storage service. A vault that
+    /// uses Tusky cannot set `epochs`, `renew` or `batch`, because Tusky manages storage itself.
     #[serde(default)]
     backend: Option<String>,
-    /// Whether the vault only accepts encrypted files. Cannot be changed later. Add encryption keys with `POST
-    /// /vaults/{id}/secrets`.
+    /// Whether the vault only accepts encrypted files. Encryption cannot be turned on or off after the vault is
+    /// created. Add encryption keys with `POST /vaults/{id}/secrets`.
     #[serde(default)]
     encrypted: bool,
-    /// Access mode for the vault's named URLs: "public", "key" or "private". Default: "public".
+    /// Who can download the vault's files by name:
+    ///
+    /// - `public` (default): anyone can download the files.
+    /// - `key`: downloads require an API key with read access, or a signed URL.
+    /// - `private`: downloads require a signed URL.
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "public")]
     access: Option<Access>,
-    /// Number of seconds that browsers can cache a response from a named URL, up to one year. Null to revalidate on
-    /// every request.
+    /// How long browsers can cache a file requested by name, in seconds (up to one year). If `maxAge` is null, browsers
+    /// revalidate the file on every request.
     #[serde(default)]
     max_age: Option<u32>,
     /// Whether to serve the vault as a website.
@@ -127,14 +137,19 @@ pub(in crate::rest) struct VaultPatch {
     max_bytes: Option<Option<u64>>,
     #[serde(default)]
     batch: Option<bool>,
-    /// Name of a Tusky endpoint to store files through, or null for Walrus publishers. Also applies to pending uploads.
+    /// Name of a configured Tusky account to store files through, or null to store files directly on Walrus. A new
+    /// backend also applies to pending uploads.
     #[serde(default, with = "given")]
     backend: Option<Option<String>>,
-    /// Access mode for the vault's named URLs: "public", "key" or "private".
+    /// Who can download the vault's files by name:
+    ///
+    /// - `public`: anyone can download the files.
+    /// - `key`: downloads require an API key with read access, or a signed URL.
+    /// - `private`: downloads require a signed URL.
     #[serde(default)]
     #[schema(value_type = Option<String>)]
     access: Option<Access>,
-    /// Number of seconds that browsers can cache a response from a named URL, up to one year.
+    /// How long browsers can cache a file requested by name, in seconds (up to one year).
     #[serde(default, with = "given")]
     max_age: Option<Option<u32>>,
     #[serde(default)]
@@ -146,17 +161,20 @@ pub(in crate::rest) struct VaultPatch {
 pub(in crate::rest) struct ChangedVault {
     #[serde(flatten)]
     pub(in crate::rest) vault: Vault,
-    /// The change that notifies the edges. Null if edges are unaffected, or will be notified later.
+    /// The change that tells edges about the updated vault. Null if the update does not affect edges, or if notifying
+    /// the edges was postponed.
     change: Option<Change>,
 }
 
-/// The number of deleted files, and the changes that purge them from the edges.
+/// The result of deleting all files in a vault.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Emptied {
     files: u64,
-    /// The changes that purge the files. The receipt of the last change covers all files.
+    /// The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, check
+    /// the receipt of the last purge.
     changes: Vec<Change>,
-    /// True if the operation continues in the background. Its receipt stays pending until it has finished.
+    /// True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
+    /// finishes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     running: bool,

@@ -27,7 +27,7 @@ pub(in crate::rest) struct Webhook {
     /// IDs of the vaults whose events the webhook receives. Empty for all vaults.
     vaults: Vec<String>,
     enabled: bool,
-    /// Reason why the webhook was disabled automatically. Null otherwise.
+    /// Reason why the webhook was disabled automatically, or null if it was not.
     disabled_reason: Option<String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
@@ -46,7 +46,8 @@ pub(in crate::rest) struct Webhook {
 pub(in crate::rest) struct NewWebhook {
     #[schema(example = "cms")]
     name: String,
-    /// URL that receives the events. Must be a public `https` URL, unless `outgoing.allow_private` is configured.
+    /// URL that receives the events. The webhook URL must be a public `https` address, unless the control plane's
+    /// `outgoing.allow_private` setting permits other addresses.
     #[schema(example = "https://cms.example.com/wcdn")]
     url: String,
     /// Event types to receive, such as "file.certified" or "file.*". Default: all types.
@@ -58,16 +59,17 @@ pub(in crate::rest) struct NewWebhook {
     vaults: Vec<String>,
 }
 
-/// A new webhook. The secret is only returned in this response.
+/// A new webhook. Save the webhook's signing secret, because it cannot be retrieved later.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct MadeWebhook {
     pub(in crate::rest) webhook: Option<Webhook>,
-    /// Secret that deliveries are signed with.
+    /// Secret for verifying the signatures of the requests that the webhook receives.
     #[schema(example = "whsec_…")]
     secret: String,
 }
 
-/// Updates to a webhook. Omitted fields are unchanged. Setting a filter to null selects all events or vaults.
+/// Updates to a webhook. Omitted fields are unchanged. Set `events` to null to receive all event types, or `vaults` to
+/// null to receive events for all vaults.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct WebhookPatch {
@@ -88,7 +90,7 @@ pub(in crate::rest) struct WebhookPatch {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(in crate::rest) struct SecretRotation {
-    /// How long deliveries are also signed with the previous secret, such as "1h". Default: 24 hours.
+    /// How long webhook requests are signed with both the old and the new secret, such as "1h". Default: 24 hours.
     #[schema(example = "24h")]
     grace: Option<String>,
 }
@@ -104,7 +106,7 @@ pub(in crate::rest) struct WebhookSecret {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Delivery {
-    /// Delivery ID, sent in the `webhook-id` header. It is the same for every retry.
+    /// Delivery ID, sent in the `webhook-id` header. The delivery ID stays the same across retries.
     #[schema(example = "msg_01jd8m5x2q9v7k3w4r6t8y0z")]
     id: String,
     webhook_id: String,
@@ -116,8 +118,8 @@ pub(in crate::rest) struct Delivery {
     tries: u32,
     #[schema(format = DateTime)]
     created_at: Option<String>,
-    /// Time of the next attempt. Null when the delivery has finished, or while it waits for an earlier delivery about
-    /// the same file or API key.
+    /// Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. Events
+    /// about the same file or API key are delivered in order.
     #[schema(format = DateTime)]
     next_try_at: Option<String>,
     #[schema(format = DateTime)]
@@ -128,7 +130,7 @@ pub(in crate::rest) struct Delivery {
     /// The request body that was sent.
     #[schema(value_type = Object)]
     body: Option<Box<RawValue>>,
-    /// The beginning of the last response body.
+    /// The first part of the response body that the webhook returned on the last attempt.
     answer: Option<String>,
     /// Reason why the last attempt failed.
     problem: Option<String>,
@@ -142,7 +144,8 @@ fn nothing() -> Box<RawValue> {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct NewEvent {
-    /// Event name. Webhooks receive the event with the type "custom.NAME".
+    /// Event name. Webhooks receive the event with the type "custom." followed by the event name, such as
+    /// "custom.sold".
     #[schema(example = "sold")]
     name: String,
     /// Event payload: a JSON object of at most 16 KiB.
