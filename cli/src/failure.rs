@@ -261,7 +261,7 @@ impl Failure {
                     Some("`wcdn status` shows the oldest sequence number that is still retained")
                 }
                 Code::Aborted => Some(
-                    "another client changed it at the same time; fetch the latest version and try again",
+                    "another client made a change at the same time; fetch the latest version and try again",
                 ),
                 _ => None,
             },

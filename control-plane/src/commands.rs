@@ -30,7 +30,7 @@ pub enum CommandError {
     /// There is none, and no other was named.
     #[error(
         "no database found at {}; pass the control plane's configuration with --config, or run the command in \
-         its working directory",
+         the control plane's working directory",
         path.display()
     )]
     NoStore {

@@ -83,7 +83,7 @@ pub(crate) struct Log {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LogError {
     /// More waits already than may.
-    #[error("too many changes are queued for the event log")]
+    #[error("too many changes are waiting to be written to the event log")]
     Full,
     /// The process ends.
     #[error("the event log is closed")]

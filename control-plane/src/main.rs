@@ -201,7 +201,7 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
             }
         }
         Command::Migrate { to, password_file } => {
-            let invalid = |error| Failure::other(io::Error::other(format!("--to {error}")));
+            let invalid = |error| Failure::other(io::Error::other(format!("--to: {error}")));
             let to = to.parse::<settings::StoreUrl>().map_err(invalid)?;
             let migrating = commands::migrate(store, &to, password_file.as_deref());
             let report = interruptible(migrating, &signals).await?;

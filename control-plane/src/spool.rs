@@ -42,7 +42,7 @@ pub(crate) enum SpoolError {
     #[error("another request is now writing to this upload")]
     Superseded,
     /// The system says no.
-    #[error("cannot read or write the upload spool")]
+    #[error("cannot read or write the upload spool (the storage for pending uploads)")]
     File(#[source] io::Error),
     /// The store says no.
     #[error(transparent)]

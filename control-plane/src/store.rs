@@ -144,7 +144,8 @@ pub enum StoreError {
     },
     /// Another process serves from it.
     #[error(
-        "another process is using {}; stop it first, or use PostgreSQL (store.url) to run several control planes",
+        "another process is using {}; stop that process first, or use PostgreSQL (store.url) to run several \
+         control planes",
         path.display()
     )]
     Claimed {
@@ -158,7 +159,9 @@ pub enum StoreError {
         what: &'static str,
     },
     /// The database was brought back, or another server was promoted: it may lack what was acknowledged.
-    #[error("the database was restored or failed over; a new log epoch must be started")]
+    #[error(
+        "the database was restored or failed over, so the control plane must start a new generation of the event log"
+    )]
     Replaced,
     /// Another control plane has taken over what only one may do.
     #[error("another control plane has taken over the {job} job")]

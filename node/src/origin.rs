@@ -107,19 +107,19 @@ pub struct Permit {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Unready {
     /// As many requests as may be are under way.
-    #[error("skipped: at its limit of {0} concurrent requests")]
+    #[error("the origin was skipped because it reached its limit of {0} concurrent requests")]
     Full(usize),
     /// Its budget of requests per second is spent.
-    #[error("skipped: at its limit of requests per second")]
+    #[error("the origin was skipped because it reached its limit of requests per second")]
     Spent,
     /// It said itself how long it is not to be asked.
-    #[error("skipped: it requested a retry after {0:.0?}")]
+    #[error("the origin was skipped because it asked the edge to wait {0:.0?} before retrying")]
     Told(Duration),
     /// It failed or had no room a moment ago.
-    #[error("skipped: it recently failed or was busy")]
+    #[error("the origin was skipped because it recently failed or was busy")]
     Away,
     /// One request tries whether it is well again, and others are to wait for that.
-    #[error("skipped: waiting for a probe request to confirm that it has recovered")]
+    #[error("the origin was skipped until a test request confirms that it has recovered")]
     Probed,
 }
 

@@ -57,7 +57,7 @@ pub enum QuiltServeError {
     #[error(transparent)]
     Fill(#[from] Arc<FillError>),
     /// It has no such file.
-    #[error("file not found in the quilt")]
+    #[error("the file was not found in the quilt (a Walrus bundle of small files)")]
     NoSuchPatch,
     /// The blob is not a quilt, or not where the columns say.
     #[error("not a quilt")]

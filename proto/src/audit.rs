@@ -138,7 +138,9 @@ pub enum BrokenChain {
         seq: u64,
     },
     /// Numbers follow each other, but hashes do not.
-    #[error("audit entry {seq} does not chain to the previous entry: one of them was replaced")]
+    #[error(
+        "audit entry {seq} does not match the previous entry's hash: one of the two was replaced"
+    )]
     Replaced {
         /// Which.
         seq: u64,
@@ -152,7 +154,7 @@ pub enum BrokenChain {
         expected: u64,
     },
     /// It does not begin behind what was forgotten.
-    #[error("audit entry {seq} does not chain to the last pruned entry: one of them was replaced")]
+    #[error("audit entry {seq} does not match the last expired entry's hash: one was replaced")]
     Floor {
         /// The first entry there is.
         seq: u64,
@@ -165,7 +167,7 @@ pub enum BrokenChain {
     },
     /// It ends before what was seen.
     #[error(
-        "the audit log ends at entry {last}, but entry {known} was seen before: it is stale or was truncated"
+        "the audit log is stale or was truncated: it ends at entry {last}, but entry {known} was seen before"
     )]
     Old {
         /// The last entry there is; 0 for none.
@@ -174,7 +176,7 @@ pub enum BrokenChain {
         known: u64,
     },
     /// It ends before or beside its head.
-    #[error("the signed head is entry {head}, but the log ends at {last}: entries were removed")]
+    #[error("entries were removed: the audit log is signed up to entry {head} but ends at {last}")]
     Ends {
         /// The last entry there is; 0 for none.
         last: u64,
@@ -182,7 +184,7 @@ pub enum BrokenChain {
         head: u64,
     },
     /// The head is of another history.
-    #[error("the signed head does not match audit entry {seq}: one of them was replaced")]
+    #[error("the audit log's signature does not match entry {seq}: one of the two was replaced")]
     Head {
         /// The last entry.
         seq: u64,

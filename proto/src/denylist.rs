@@ -111,7 +111,7 @@ pub struct ListedUrl {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DenylistTooLarge {
     /// Ids.
-    #[error("the list has more than {MAX_BLOCKS} IDs, which is the most that can be blocked")]
+    #[error("the blocklist has more than {MAX_BLOCKS} IDs, which is the most that can be blocked")]
     Ids,
     /// Bytes.
     #[error("the list is larger than {} MiB; split it into smaller lists", MAX_BYTES >> 20)]

@@ -75,13 +75,13 @@ pub struct Events {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidEvents {
     /// They are no message of that kind.
-    #[error("cannot decode the frame body")]
+    #[error("cannot decode the body of the batch of events")]
     Encoding(#[from] prost::DecodeError),
     /// There is no event.
-    #[error("a frame must contain at least one event")]
+    #[error("a batch of events must contain at least one event")]
     Empty,
     /// The events would have no numbers.
-    #[error("sequence number {first_seq} with {count} events is out of range")]
+    #[error("a batch of {count} events cannot start at sequence number {first_seq}")]
     Seq {
         /// Of the first event.
         first_seq: u64,
@@ -101,10 +101,10 @@ pub enum InvalidEvents {
     #[error("a digest must be 32 bytes long")]
     Digest,
     /// The key of a name has another length.
-    #[error("a file name key must be 16 bytes long")]
+    #[error("the hash of a file name must be 16 bytes long")]
     NameKey,
     /// A change names nothing, or everything and something.
-    #[error("a change must select either at least one ID or all content")]
+    #[error("a change must apply either to a non-empty list of IDs or to all content")]
     Selector,
 }
 

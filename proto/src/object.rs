@@ -10,7 +10,7 @@ pub struct ObjectId([u8; 32]);
 
 /// A text that is no [`ObjectId`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("an object ID must be 0x followed by 1 to 64 hexadecimal digits")]
+#[error("a Sui object ID must be 0x followed by 1 to 64 hexadecimal digits")]
 pub struct InvalidObjectId;
 
 impl ObjectId {

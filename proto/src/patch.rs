@@ -43,7 +43,9 @@ pub enum InvalidPatchId {
         version: u8,
     },
     /// The columns are no range: a patch begins after the index and holds at least one column.
-    #[error("{start}..{end} is not a valid range of quilt columns")]
+    #[error(
+        "the ID is malformed: it gives an impossible position ({start}..{end}) for the file within its Walrus quilt"
+    )]
     Columns {
         /// First column.
         start: u16,

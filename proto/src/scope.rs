@@ -61,7 +61,7 @@ pub struct Scopes {
 
 /// A text that is no [`Scope`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("is {text:?}, which is not a valid scope; valid scopes are *, {}", list())]
+#[error("{text:?} is not a valid scope; valid scopes are *, {}", list())]
 pub struct InvalidScope {
     text: String,
 }

@@ -13,7 +13,7 @@ pub struct ByteSize(u64);
 
 /// A text that is no [`ByteSize`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} {problem}, such as \"64 MiB\" or \"0.5 GiB\" (B, KiB, MiB, GiB, TiB)")]
+#[error("{text:?} {problem}, such as \"64 MiB\" or \"0.5 GiB\" (units: B, KiB, MiB, GiB, TiB)")]
 pub struct InvalidByteSize {
     text: String,
     problem: &'static str,

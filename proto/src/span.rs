@@ -12,7 +12,7 @@ pub struct Span(Duration);
 
 /// A text that is no [`Span`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} {problem}, such as \"30s\" or \"1h30m\" (ms, s, m, h, d)")]
+#[error("{text:?} {problem}, such as \"30s\" or \"1h30m\" (units: ms, s, m, h, d)")]
 pub struct InvalidSpan {
     text: String,
     problem: &'static str,

@@ -14,11 +14,13 @@ pub(crate) enum FetchError {
         cause: io::Error,
     },
     #[error(
-        "the bytes received for {file} do not match its digest or blob ID and were discarded; an edge, origin \
-         or proxy returned corrupt data; purge the file and try again"
+        "the download of {file} failed its integrity check and was discarded; an edge, origin or proxy \
+         returned corrupt data; purge the file and try again"
     )]
     Mismatch { file: String },
-    #[error("cannot download {file}, because the edges reject its blob URL (content.only)")]
+    #[error(
+        "cannot download {file}, because the edges are configured not to serve it by blob ID (content.only)"
+    )]
     Restricted {
         file: String,
         #[source]
@@ -41,22 +43,26 @@ pub(crate) enum FetchError {
 /// Why a signed URL cannot replace a blob URL that the edges reject.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Restriction {
-    #[error("a file in the trash has no signed URL; restore it with `wcdn files restore`")]
+    #[error(
+        "the file is in the trash and cannot get a signed URL; restore the file with `wcdn files restore`"
+    )]
     Trashed,
     #[error(
-        "verifying this imported file requires its whole quilt, which has no signed URL; fetch quilt patch \
-         {id} from a Walrus aggregator"
+        "this imported file cannot be verified through a signed URL, because verification needs the whole \
+         quilt (the Walrus bundle that holds the file); download {id} from a Walrus aggregator instead"
     )]
     Quilt { id: String },
-    #[error("they serve only pinned content; run `wcdn pin {id}`")]
+    #[error("the edges serve only pinned content; pin the file with `wcdn pin {id}`")]
     Unpinned { id: String },
-    #[error("a website does not serve its rule files by name; fetch {id} from a Walrus aggregator")]
+    #[error(
+        "a website does not serve its _headers and _redirects files; download {id} from a Walrus aggregator instead"
+    )]
     Rules { id: String },
     #[error(
-        "the bytes from its signed URL do not match its digest or blob ID and were discarded; the file was \
-         just replaced, a website rule rewrites its path, or the data is corrupt"
+        "the download from the file's signed URL failed its integrity check and was discarded; possible \
+         causes are a newly replaced file, a website rewrite rule or corrupt data"
     )]
     Mismatch,
-    #[error("its signed URL also failed")]
+    #[error("the download from the file's signed URL also failed")]
     Failed(#[source] io::Error),
 }

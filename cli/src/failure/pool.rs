@@ -21,11 +21,11 @@ pub(crate) enum PoolError {
     },
     #[error("invalid origin URL {url:?}: expected http://host or https://host")]
     Url { url: String },
-    #[error("origin {name} already exists with URL {url}; remove it first")]
+    #[error("origin {name} already exists with URL {url}; remove the existing origin first")]
     Taken { name: OriginName, url: String },
     #[error("origin {name} not found; run `wcdn origins` to list origins")]
     Missing { name: OriginName },
-    #[error("{name} is the only origin, and at least one is required; add another first")]
+    #[error("cannot remove {name}, because it is the only origin; add another origin first")]
     Last { name: OriginName },
 }
 

@@ -5,9 +5,11 @@ use std::{io, path::PathBuf};
 /// What stands between a user and the files of an encrypted vault.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SecrecyError {
-    #[error("cannot locate your identity file: neither HOME nor XDG_CONFIG_HOME is set")]
+    #[error(
+        "cannot locate your identity file (your private encryption key): neither HOME nor XDG_CONFIG_HOME is set"
+    )]
     NoHome,
-    #[error("cannot access the identity file {}", path.display())]
+    #[error("cannot access the identity file {}, which holds your private encryption key", path.display())]
     Identity {
         path: PathBuf,
         #[source]
@@ -16,9 +18,9 @@ pub(crate) enum SecrecyError {
     #[error("{} contains no private key: expected a line that starts with AGE-SECRET-KEY-1", path.display())]
     NoIdentity { path: PathBuf },
     #[error(
-        "vault {vault:?} is encrypted, and its keys have not been shared with you; ask an owner to run `wcdn \
-         members {vault} add KEY --recipient {recipient}`, or run `wcdn vaults recover {vault}` with the \
-         recovery code"
+        "you do not have the encryption keys of vault {vault:?}; ask a vault owner to run `wcdn members \
+         {vault} add KEY --recipient {recipient}`, or run `wcdn vaults recover {vault}` with the recovery \
+         code"
     )]
     Locked { vault: String, recipient: String },
     #[error(
@@ -52,8 +54,8 @@ pub(crate) enum SecrecyError {
     #[error("invalid invitation code; check that you copied all of it")]
     NoInvitation,
     #[error(
-        "invalid --recipient: expected a public key that starts with age1; the member can print theirs with \
-         `wcdn identity`"
+        "invalid --recipient: expected a public key that starts with age1; the member can print their public \
+         key with `wcdn identity`"
     )]
     NoPublicKey,
 }

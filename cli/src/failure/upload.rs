@@ -24,19 +24,20 @@ pub(crate) enum UploadError {
     #[error("invalid pattern in {place}: {problem}")]
     Pattern { place: String, problem: String },
     #[error(
-        "{} has no files to upload, so --delete would empty its destination; check the path, --exclude and .wcdnignore",
+        "{} has no files to upload, so --delete would remove every file at the destination; check the path, \
+         --exclude and .wcdnignore",
         path.display()
     )]
     EmptySource { path: PathBuf },
-    #[error("--delete needs a folder to compare the vault with, such as dist/")]
+    #[error("--delete works only when you upload a folder, such as dist/")]
     NoFolder,
     #[error("the name of {} is not valid UTF-8; rename the file", path.display())]
     NoText { path: PathBuf },
     #[error("uploading standard input requires a file name; set one with --name")]
     NoName,
     #[error(
-        "standard input is empty: the command that feeds it may have failed; to upload an empty file, pass \
-         its path"
+        "standard input is empty, so the piped command may have failed; to upload an empty file, pass the \
+         file's path"
     )]
     EmptyInput,
     #[error("--name applies only to a single file; for several files or a folder, use --prefix")]

@@ -25,7 +25,8 @@ pub(crate) enum VerifyError {
     #[error("line {line} of {file} follows the signature, which must be the last line")]
     AfterHead { file: String, line: u64 },
     #[error(
-        "{file} has no signature line, so entries may be missing from its end; export the log without a filter"
+        "{file} has no signature line, so the audit log export may be incomplete; export the log again \
+         without a filter"
     )]
     NoHead { file: String },
     #[error("{file} was signed at {at}, more than {most} ago; export the log again")]

@@ -86,7 +86,7 @@ async fn what_was_printed_and_edited_is_set_again() {
     let again = shell.run("origins set pool.json").await.failed(1);
     assert_eq!(
         again,
-        "revision 3 was replaced, the present one is 4 (ABORTED); another client changed it at the same time; \
+        "revision 3 was replaced, the present one is 4 (ABORTED); another client made a change at the same time; \
          fetch the latest version and try again"
     );
 }
@@ -132,7 +132,7 @@ async fn a_change_that_came_between_is_not_undone_and_one_of_one_origin_is_made_
     );
     control_plane.state().rivals = usize::MAX;
     let told = shell.run("origins remove b").await.failed(1);
-    assert!(told.contains("(ABORTED); another client changed it at the same time"), "{told}");
+    assert!(told.contains("(ABORTED); another client made a change at the same time"), "{told}");
     assert_eq!(names(&control_plane), ["a", "b"]);
 }
 
@@ -145,8 +145,8 @@ async fn what_makes_no_sense_is_not_sent() {
     let expected = [
         ("add a https://c.example", 1, "origin a already exists with URL https://a.example"),
         ("remove b", 1, "origin b not found; run `wcdn origins` to list origins"),
-        ("remove a", 1, "a is the only origin, and at least one is required; add another first"),
-        ("eject a", 1, "a is the only origin, and at least one is required; add another first"),
+        ("remove a", 1, "cannot remove a, because it is the only origin; add another origin first"),
+        ("eject a", 1, "cannot remove a, because it is the only origin; add another origin first"),
         ("return a --publisher", 1, "origin a not found; run `wcdn origins` to list origins"),
         ("refresh missing.json", 2, "cannot read origins from missing.json: "),
         (

@@ -139,7 +139,7 @@ async fn what_a_program_writes_is_a_file_once_it_has_a_name() {
     let told = shell.pipe("dump", "upload - --vault backups").await.failed(2);
     assert_eq!(told, "uploading standard input requires a file name; set one with --name");
     let told = shell.pipe("", "upload - --vault backups --name db.sql").await.failed(2);
-    assert!(told.starts_with("standard input is empty: "), "{told}");
+    assert!(told.starts_with("standard input is empty, "), "{told}");
     shell.pipe("dump", "upload - --vault backups --name db.sql -q").await.done();
     let state = control_plane.state();
     let shelf = &state.shelf;

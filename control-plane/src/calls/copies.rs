@@ -28,7 +28,8 @@ pub(crate) async fn find(
         }
         Some(Content::Cid(cid)) => {
             let cid = Cid::try_from(&cid[..]);
-            let cid = cid.map_err(|error| Refusal::invalid("cid", error.to_string()))?;
+            let cid =
+                cid.map_err(|error| Refusal::invalid("cid", format!("is invalid: {error}")))?;
             store.in_time(store.copy_of_cid(&cid)).await?
         }
         None => return Err(Refusal::invalid("content", "is missing; specify a blob ID or a CID")),

@@ -130,7 +130,7 @@ fn note(records: &Records, caller: &Caller, action: &str, vault: &Vault) {
 fn linked(text: &str) -> Result<(String, Covers), Refusal> {
     let named = |text: &str| match FileName::parse(text) {
         Ok(name) => Ok(name.to_string()),
-        Err(error) => Err(Refusal::invalid("path", error.to_string())),
+        Err(error) => Err(Refusal::invalid("path", format!("is invalid: {error}"))),
     };
     if text.is_empty() || text == "/" {
         return Ok((String::new(), Covers::Folder(0)));

@@ -88,8 +88,9 @@ pub(crate) async fn refresh(
 ) -> Result<admin::RefreshOriginsResponse, Refusal> {
     let (lists, pools) = (&health.lists, &health.pools);
     let operators = match request.source {
-        Some(Source::Document(document)) => Operators::parse(&document)
-            .map_err(|error| Refusal::invalid("document", with_causes(&error)))?,
+        Some(Source::Document(document)) => Operators::parse(&document).map_err(|error| {
+            Refusal::invalid("document", format!("is invalid: {}", with_causes(&error)))
+        })?,
         Some(Source::Url(url)) => lists.fetch(&url).await?,
         None => return Err(Refusal::invalid("source", "is missing; specify a document or a URL")),
     };

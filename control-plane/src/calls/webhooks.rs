@@ -252,7 +252,8 @@ fn url(sending: &Sending, text: &str) -> Result<Url, Refusal> {
 fn patterns(caller: &Caller, texts: &[String]) -> Result<Vec<Pattern>, Refusal> {
     at_most("events", texts.len())?;
     let pattern = |(n, text): (usize, &String)| {
-        let wrong = |error| Refusal::invalid(format!("events[{n}]"), format!("{error}"));
+        let wrong =
+            |error| Refusal::invalid(format!("events[{n}]"), format!("is invalid: {error}"));
         let pattern: Pattern = text.parse().map_err(wrong)?;
         match pattern.needed().filter(|scope| *scope != Scope::KeysAdmin) {
             Some(scope) => caller.needs(scope).map(|()| pattern),

@@ -49,10 +49,10 @@ pub(super) enum SourceError {
     #[error(transparent)]
     FullNode(#[from] FullNodeError),
     /// Several stand behind one address, and not all are up to date.
-    #[error("the Sui full node returned an older state than it did before")]
+    #[error("the Sui full node returned older data than in a previous response")]
     Behind,
     /// It is of another network.
-    #[error("the Walrus network has {found} shards, but walrus.n_shards is {expected}")]
+    #[error("walrus.n_shards is set to {expected}, but the Walrus network has {found} shards")]
     Shards { found: u16, expected: u16 },
     /// Nobody in it can be asked.
     #[error("invalid storage node committee")]

@@ -47,16 +47,21 @@ pub struct StoreUrl {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidStoreUrl {
     /// Of another scheme.
-    #[error("must start with postgres:// or postgresql://; for SQLite, use store.path")]
+    #[error(
+        "the PostgreSQL URL must start with postgres:// or postgresql://; for SQLite, use store.path"
+    )]
     Scheme,
     /// It says too little.
-    #[error("is missing the {0}; use postgres://user@host/database")]
+    #[error("the PostgreSQL URL is missing the {0}; use postgres://user@host/database")]
     Lacks(&'static str),
     /// It says what is not known.
-    #[error("has an unsupported parameter; the supported ones are {}; for a password, use store.password_file", PARAMETERS.join(", "))]
+    #[error("the PostgreSQL URL has an unsupported parameter; the supported parameters are {}; for a password, use \
+        store.password_file", PARAMETERS.join(", "))]
     Parameter,
     /// A value makes no sense.
-    #[error("is not a valid URL; percent-encode special characters, such as %40 for @")]
+    #[error(
+        "the PostgreSQL URL is malformed; percent-encode special characters, such as %40 for @"
+    )]
     Malformed,
 }
 

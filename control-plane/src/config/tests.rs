@@ -81,7 +81,7 @@ fn every_problem_is_told_with_its_key_value_and_remedy() {
         "cluster.signing_key_file is k, the same as cluster.key_file; use a separate key, because edges \
          have the cluster key and must not be able to sign events",
         "receipts.lost_after is 1s; it must be at least receipts.lease (5s)",
-        "walrus.n_shards is 3; the minimum is 4 shards",
+        "walrus.n_shards is invalid: a Walrus network needs at least 4 shards, not 3",
         "origin lists a twice; names must be unique",
         "health.interval is 0; the duration must be greater than zero",
         "health.eject_after is 0; the minimum is 1",

@@ -62,7 +62,7 @@ pub enum Scanner {
 
 /// A text that names no scanner.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("invalid scanner address {text:?}; use tcp://host:port or unix:/path")]
+#[error("invalid virus scanner address {text:?}; use tcp://host:port or unix:/path")]
 pub struct InvalidScanner {
     text: String,
 }

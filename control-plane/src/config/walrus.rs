@@ -118,7 +118,7 @@ impl WalrusNetwork {
 impl Walrus {
     pub(super) fn check(&self, problems: &mut Problems) {
         if let Err(error) = Encoding::new(self.n_shards) {
-            problems.push("walrus.n_shards", error);
+            problems.push("walrus.n_shards", format!("is invalid: {error}"));
         }
         let has_path = |url: &BaseUrl| !url.to_string().ends_with(url.authority());
         if let Some(url) = self.full_node.as_ref().filter(|url| has_path(url)) {

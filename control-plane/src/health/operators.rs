@@ -23,29 +23,31 @@ pub(crate) struct Lists {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ListError {
     /// There is no such list.
-    #[error("walrus.network is local, and a private network has no public operator list")]
+    #[error("there is no default list of Walrus operators when walrus.network is local")]
     NoNetwork,
     /// It cannot be had.
     #[error("cannot load the operator list")]
     Fetch(#[from] OperatorsError),
     /// It came too slowly.
-    #[error("fetching the operator list timed out after {0:?}")]
+    #[error("fetching the list of Walrus operators timed out after {0:?}")]
     Slow(Duration),
     /// Anybody on the way could change it.
-    #[error("the operator list URL must use https unless health.allow_private is true")]
+    #[error(
+        "the URL of the Walrus operator list must use https unless health.allow_private is true"
+    )]
     Plain,
     /// The file cannot be read.
-    #[error("cannot read the operator list file")]
+    #[error("cannot read the file that lists the Walrus operators")]
     File(#[from] std::io::Error),
     /// It is no list.
     #[error("cannot load the operator list")]
     Invalid(#[from] InvalidOperators),
     /// There is nobody in it.
-    #[error("the operator list has no working {0} aggregator")]
+    #[error("the list of Walrus operators has no working {0} aggregator")]
     Empty(Network),
     /// It would take most of them away.
     #[error(
-        "this would remove {leaving} of {all} origins from the pool; use the force option to confirm"
+        "the new operator list would remove {leaving} of your {all} origins; use the force option to confirm"
     )]
     TooMany {
         /// Origins that would leave.

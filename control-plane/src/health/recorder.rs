@@ -46,7 +46,9 @@ pub(crate) struct Answers {
 enum NoteError {
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("the update repeatedly conflicted with other control planes")]
+    #[error(
+        "cannot update the origin pool, because other control planes kept changing it at the same time"
+    )]
     Busy,
 }
 

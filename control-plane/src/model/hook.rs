@@ -85,15 +85,15 @@ pub(crate) enum NotSigned {
     #[error("the {0} header is missing or is not valid text")]
     Missing(&'static str),
     /// It is too long, or has characters that nobody needs.
-    #[error("webhook-id must have 1 to {MAX_ID} visible characters")]
+    #[error("the webhook-id header must have 1 to {MAX_ID} visible characters")]
     Id,
     /// It is no number.
-    #[error("webhook-timestamp must be Unix time in seconds")]
+    #[error("the webhook-timestamp header must be Unix time in seconds")]
     Timestamp,
     /// It is too far from now.
     #[error(
-        "webhook-timestamp differs from the server's time by {off} s; the maximum is {TOLERANCE} s; check the \
-        sender's clock"
+        "the webhook-timestamp header differs from the server's time by {off} s; the maximum is {TOLERANCE} \
+         s; check the sender's clock"
     )]
     Stale {
         /// Seconds.

@@ -21,7 +21,7 @@ pub(crate) struct LogState {
 
 /// Events that do not follow what is folded.
 #[derive(Debug, thiserror::Error)]
-#[error("the event log jumps to {}:{} after {}:{}", next.epoch, next.seq, after.epoch, after.seq)]
+#[error("events are missing from the event log: position {}:{} is followed by {}:{}", after.epoch, after.seq, next.epoch, next.seq)]
 pub(crate) struct Gap {
     after: Position,
     next: Position,

@@ -10,13 +10,15 @@ impl Refusal {
     pub(crate) fn message(&self) -> String {
         match self {
             Self::NoCall { name } => format!("unknown method {name:?}"),
-            Self::KeyMissing => "an API key is required: send it in \"x-api-key\" or as \"authorization: Bearer …\"; to create \
-                one, run `wcdn-control-plane create-key NAME` with this control plane's configuration"
+            Self::KeyMissing => "an API key is required: send it in \"x-api-key\" or as \"authorization: Bearer …\"; create a key \
+                with `wcdn keys create` or ask the operator for one; if no key exists yet, run \
+                `wcdn-control-plane create-key NAME` with this control plane's configuration"
                 .into(),
             Self::KeyDamaged => "the API key is malformed: characters are missing or changed; copy it again"
                 .into(),
-            Self::KeyUnknown => "the API key is unknown to this control plane; to create one, run `wcdn-control-plane create-key \
-                NAME` with this control plane's configuration"
+            Self::KeyUnknown => "the API key is unknown to this control plane; create a key with `wcdn keys create` or ask the \
+                operator for one; if no key exists yet, run `wcdn-control-plane create-key NAME` with this \
+                control plane's configuration"
                 .into(),
             Self::KeyRevoked { key } => format!("the API key {key:?} was revoked; use another key"),
             Self::KeyExpired { key } => format!("the API key {key:?} has expired; use another key"),
@@ -45,8 +47,8 @@ impl Refusal {
             }
             Self::VaultsOnly { key } => {
                 format!(
-                    "the API key {key:?} is restricted to specific vaults, but this request is not limited to \
-                     those vaults; use an unrestricted key"
+                    "the API key {key:?} is restricted to specific vaults, but this request needs wider \
+                     access; use an unrestricted key"
                 )
             }
             Self::BeyondCaller { what } => {
@@ -79,8 +81,7 @@ impl Refusal {
             }
             Self::NoKey { key } => format!("API key {key:?} not found; specify the key's ID or name"),
             Self::KeyNameTaken { name } => format!(
-                "the API key name {name:?} is taken, and names stay reserved for the audit log after a key is \
-                 revoked; choose another name"
+                "the API key name {name:?} is taken by an active or revoked key; choose another name"
             ),
             Self::KeyEnded { key } => format!("the API key {key:?} was revoked; create a new key"),
             Self::KeyChanged { revision } => {
@@ -88,12 +89,11 @@ impl Refusal {
             }
             Self::KeyTexts { key } => format!(
                 "the API key {key:?} already has the maximum number of valid secrets; wait for an old secret \
-                 to expire, or rotate without a grace period"
+                 to expire, or rotate the key without a grace period"
             ),
             Self::EdgeUnknown => {
-                "edge authentication failed: an edge must send the token derived from the cluster key as \
-                 \"authorization: Bearer …\", or a client certificate; check that cluster.key_file is the \
-                 same on the edge and the control plane"
+                "edge authentication failed: no valid bearer token or client certificate was sent; check that \
+                 cluster.key_file holds the same key on the edge and the control plane"
                     .into()
             }
             Self::Invalid { violations } => summary(violations),
@@ -107,12 +107,13 @@ impl Refusal {
             Self::List { problem } => format!("the origin pool was not updated: {problem}"),
             Self::NoChange { id } => {
                 format!(
-                    "change {id:?} not found; it may be older than the event log's retention, or lost in a \
-                     failover or restore, in which case submit it again"
+                    "change {id:?} not found; it may have expired from the event log; if a database failover \
+                     or restore lost the change, submit it again"
                 )
             }
             Self::LogTruncated { after, oldest } => format!(
-                "the event log no longer has the events after {}:{}; it now starts after {}:{}",
+                "cannot resume the event log from position {}:{}, which is outside the retained history; \
+                 resume from the oldest retained position, {}:{}",
                 after.epoch, after.seq, oldest.epoch, oldest.seq
             ),
             Self::Full { what } => format!("too many {what}; try again later"),
@@ -133,8 +134,8 @@ impl Refusal {
             Self::Pinned { spared } => pinned(spared),
             Self::NotPinned { id } => format!("{id} is not pinned"),
             Self::NoPreload { id } => format!(
-                "preload {id:?} not found; its status is kept for an hour, only on the control plane that \
-                 started it, and is lost on a restart"
+                "preload {id:?} not found; a preload's status is available only from the control plane that \
+                 started it, for an hour or until that control plane restarts"
             ),
             Self::NoNodes { region: Some(region), known } => {
                 let known: Vec<&str> = known.iter().map(Region::as_str).collect();
@@ -160,11 +161,12 @@ impl Refusal {
                 format!("the vault name {name:?} is not reserved; `wcdn vaults reserved` lists the reserved names")
             }
             Self::TooManyReserved { most } => format!(
-                "the limit of {most} reserved vault names per owner is reached; reuse a former name, or have an operator \
-                run `wcdn vaults release`"
+                "this tenant has reached the limit of {most} reserved vault names; reuse one of the tenant's \
+                 former vault names, or have an operator run `wcdn vaults release`"
             ),
             Self::OperatorLimit { most } => format!(
-                "an operator limited this vault to {most} bytes; set a limit from 1 to {most}, or have the operator raise it"
+                "an operator limited this vault to {most} bytes; set a quota from 1 to {most} bytes, or ask \
+                 the operator to raise the limit"
             ),
             Self::VaultNameTaken { name } => {
                 format!(
@@ -179,8 +181,8 @@ impl Refusal {
                 format!("the vault was modified and is now at revision {revision}; fetch it again and retry")
             }
             Self::VaultFull { most } => format!(
-                "the vault's quota of {} for all file versions would be exceeded; delete files, or raise the \
-                 quota",
+                "the vault would exceed its storage quota of {}, which counts all file versions; delete \
+                 files, or raise the quota",
                 ByteSize::new(*most)
             ),
             Self::RoleMissing { vault, role } => format!(
@@ -195,25 +197,25 @@ impl Refusal {
                     .into()
             }
             Self::SecretChanged { latest } => format!(
-                "the vault's encryption keys changed, and the latest is now number {latest}; fetch the keys \
-                 again and retry"
+                "the vault's encryption keys have changed (the latest is key {latest}); fetch the keys again \
+                 and retry"
             ),
             Self::NotEncrypted { vault } => format!(
-                "vault {vault:?} only accepts encrypted files; upload with `wcdn upload`, or use age to \
-                 encrypt the file to the vault's public key"
+                "vault {vault:?} only accepts encrypted files; upload with `wcdn upload`, or encrypt the file \
+                 with the age tool and the vault's public key"
             ),
-            Self::VaultEncrypted => "files cannot be moved into or out of an encrypted vault, because each one has its own keys; \
+            Self::VaultEncrypted => "files cannot be moved into or out of an encrypted vault, because each vault has its own keys; \
                 download the file and upload it to the destination"
                 .into(),
-            Self::QuiltShared => "the file shares a quilt with other private files, and moving it would \
-                expose them; download it and upload it to the destination instead"
+            Self::QuiltShared => "moving this file would expose other private files that are stored in the same Walrus blob (a \
+                quilt); download the file and upload it to the destination instead"
                 .into(),
             Self::NotRetained { name } => {
-                format!("the content of {name:?} is no longer on the control plane; upload the file again")
+                format!("the control plane no longer has the uploaded data of {name:?}; upload the file again")
             }
             Self::KeyFull { most } => format!(
-                "the API key's upload quota of {} for all file versions would be exceeded; delete files, or \
-                 raise the quota",
+                "the API key would exceed its upload quota of {}, which counts all file versions; delete \
+                 files, or raise the quota",
                 ByteSize::new(*most)
             ),
             Self::NoFile { file } => format!(
@@ -232,11 +234,11 @@ impl Refusal {
             Self::NoChannel { channel } => {
                 format!("alert channel {channel:?} not found; `wcdn alerts channels` lists the channels")
             }
-            Self::NoSilence => "the silence does not exist, or has expired".into(),
+            Self::NoSilence => "the alert silence does not exist, or has expired".into(),
             Self::NoNode { node } => format!("node {node:?} not found; `wcdn nodes` lists the nodes"),
             Self::NodeNotLost { node, state } => format!(
-                "node {node:?} is {state} and may still be serving; stop it, or wait until `wcdn nodes` shows it \
-                 as lost"
+                "node {node:?} is {state} and may still be serving traffic; stop the node, or wait until \
+                 `wcdn nodes` shows it as lost"
             ),
             Self::NoVersion { number } => format!("the file has no version {number}"),
             Self::NoFiles => "no stored file matches the filter; nothing was purged".into(),
@@ -250,8 +252,8 @@ impl Refusal {
                 format!("cannot check whether {id} exists on Walrus, because no edge or aggregator responded; try again")
             }
             Self::NoCopy => {
-                "no matching blob ID or CID is known: the content was not uploaded here, or is not stored on \
-                 Walrus as a separate blob"
+                "no matching Walrus blob ID or IPFS CID was found; the content was not uploaded through this \
+                 CDN, or is not stored on Walrus as a separate blob"
                     .into()
             }
             Self::FileTooLarge { most } => {
@@ -278,42 +280,43 @@ impl Refusal {
                     .into()
             }
             Self::SpoolFull => {
-                "the upload spool, or your share of it, is full; wait for pending uploads, retry or \
-                 delete failed ones (`wcdn files retry`), or raise uploads.max_spool"
+                "the queue of pending uploads (the spool) is full, or your share of it is used up; wait for \
+                 uploads to finish, retry (`wcdn files retry`) or delete failed uploads, or raise \
+                 uploads.max_spool"
                     .into()
             }
             Self::NoUpload => "upload not found; start a new upload".into(),
             Self::UploadExpired => "the upload expired after being idle for too long; start a new upload".into(),
-            Self::UploadOffset { offset } => format!("the offset does not match; resume the upload at byte {offset}"),
+            Self::UploadOffset { offset } => format!("the upload offset does not match the number of bytes received; resume the upload at byte {offset}"),
             Self::UploadBusy => "another request is writing to this upload; try again".into(),
             Self::ChecksumDiffers => {
                 "the received data does not match the checksum; send it again".into()
             }
             Self::UploadJoined => "the upload was concatenated from partial uploads and cannot accept more data".into(),
-            Self::UploadBroken => "the upload was interrupted or incomplete; send it again, or resume it if it is resumable"
+            Self::UploadBroken => "the upload was interrupted or incomplete; send the file again, or resume the upload if it is \
+                resumable"
                 .into(),
             Self::Unproven { applied, head } => format!(
-                "the node reports event log position {}:{} without a valid signature, but the log ends at \
-                 {}:{}; check that the node uses the right control plane and that the database has not lost \
-                 data",
+                "the node's unverified event log position ({}:{}) is ahead of the control plane's ({}:{}); \
+                 check that the node uses the right control plane and that the database has not lost data",
                 applied.epoch, applied.seq, head.epoch, head.seq
             ),
             Self::NameTaken { node } => {
                 format!("a newer instance of node {node:?} is already connected; check that no two nodes have the \
                     same name")
             }
-            Self::Superseded => "the node opened a newer session, which replaces this one".into(),
-            Self::EpochRaised => "a new log epoch started; reconnect".into(),
+            Self::Superseded => "this session was closed because the node opened a newer session".into(),
+            Self::EpochRaised => "the control plane started a new log epoch (a new generation of the event log); reconnect".into(),
             Self::AuditRewritten { seq } => format!(
-                "cannot sign the audit log: entry {seq} is missing or differs from the one this control plane \
-                 saw, so the log was rewritten or restored from an incomplete backup; compare a filtered or \
-                 CSV export with your earlier exports; a restarted control plane accepts the log as it is"
+                "cannot sign the audit log, because entry {seq} is missing or has changed; the log was \
+                 rewritten or restored from an incomplete backup; compare a filtered or CSV export with your \
+                 earlier exports; to accept the current log, restart the control plane"
             ),
             Self::AuditBroken { broken } => format!(
                 "cannot sign the audit log: {broken}; compare the log with your earlier exports"
             ),
             Self::AuditForgotten => {
-                "old audit entries reached the end of their retention during the export; run the export again".into()
+                "old audit log entries expired during the export; run the export again".into()
             }
             Self::Deadline => "the request deadline was exceeded".into(),
             Self::Stalled => "the stream was closed because the client stopped reading".into(),
@@ -333,8 +336,8 @@ fn pinned(Spared { some, count }: &Spared) -> String {
     }
     let colon = if some.is_empty() { "" } else { ": " };
     format!(
-        "nothing was purged, because {count} of the blobs are pinned{colon}{}; unpin them, or purge with \
-         force, which keeps the pins and fetches the content again",
+        "nothing was purged, because {count} of the blobs are pinned{colon}{}; unpin them, or purge with the \
+         force option, which keeps the pins and fetches the content again",
         named.join(", ")
     )
 }

@@ -53,7 +53,7 @@ pub enum MigrationError {
     Store(#[from] StoreError),
     /// The source file is missing, or is not a store.
     #[error(
-        "there is no SQLite store at {}; pass the control plane's configuration with --config",
+        "there is no SQLite database at {}; pass the control plane's configuration with --config",
         .0.display()
     )]
     NoSource(PathBuf),
@@ -67,12 +67,12 @@ pub enum MigrationError {
     )]
     NotSqlite(String),
     /// Both the URL and a file contain a password.
-    #[error("the URL contains a password and a password file is also set; use only one")]
+    #[error("the database URL contains a password and a password file is also set; use only one")]
     TwoPasswords,
     /// The target holds data.
     #[error(
-        "{target} is not empty: table {table} has rows; nothing was copied; create an empty database, \
-         and start no control plane on it before the migration"
+        "nothing was copied, because {target} is not empty: table {table} has rows; migrate to a new, empty \
+         database that no control plane has used"
     )]
     TargetNotEmpty {
         /// The URL without its password.
@@ -82,11 +82,12 @@ pub enum MigrationError {
     },
     /// The source has a table or column that this version does not create.
     #[error(
-        "this version cannot copy {0}; run migrate with the newest version that has used the store"
+        "this version of wcdn-control-plane cannot copy {0}; run migrate with the newest version that has \
+         used the SQLite database"
     )]
     UnknownSchema(String),
     /// A value cannot be converted without losing its meaning.
-    #[error("cannot copy {column} of the row with rowid {rowid}: {problem}")]
+    #[error("cannot copy column {column} of SQLite row {rowid}: {problem}")]
     Value {
         /// The table and column.
         column: String,
@@ -97,8 +98,8 @@ pub enum MigrationError {
     },
     /// The bytes of an acknowledged upload are not in the spool directory.
     #[error(
-        "the upload {} has {found} of {expected} bytes; restore the spool directory, or start the control \
-         plane once on SQLite so that it marks lost uploads as failed",
+        "the pending upload {} has only {found} of {expected} bytes; restore the spool directory, or start \
+         the control plane once on SQLite to mark lost uploads as failed",
         path.display()
     )]
     SpoolIncomplete {

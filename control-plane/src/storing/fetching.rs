@@ -28,17 +28,17 @@ pub(super) struct Fetched {
 /// Why a source did not give a blob.
 #[derive(Debug, thiserror::Error)]
 enum FetchError {
-    #[error("the source did not return the blob")]
+    #[error("the origin did not return the blob")]
     Refused(#[from] AggregatorError),
     #[error("the blob download was interrupted")]
     Broken(#[from] BodyError),
-    #[error("the source sent no data for {} s", STALL.as_secs())]
+    #[error("the origin sent no data for {} s", STALL.as_secs())]
     Stalled,
-    #[error("the data does not match the blob ID")]
+    #[error("the downloaded data does not match the blob ID")]
     Other,
-    #[error("the blob has {length} bytes; computing its ID would need too much memory")]
+    #[error("the blob is too large to verify in memory ({length} bytes)")]
     Large { length: u64 },
-    #[error("cannot write the blob to the spool")]
+    #[error("cannot write the downloaded blob to the upload spool")]
     Spool(#[from] SpoolError),
     #[error("cannot verify the blob: {}", .0.message())]
     Unproved(Refusal),

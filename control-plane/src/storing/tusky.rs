@@ -74,9 +74,9 @@ enum RemoteError {
     Tusky(#[from] TuskyError),
     #[error(transparent)]
     Spool(#[from] SpoolError),
-    #[error("the stored data differs from the uploaded data")]
+    #[error("the data that Tusky stored differs from the uploaded data")]
     Other(Verdict),
-    #[error("no vault uses this Tusky endpoint for the file any more")]
+    #[error("the file no longer belongs to a vault that uses this Tusky endpoint")]
     Unwanted,
 }
 
@@ -237,7 +237,8 @@ impl Turn {
             }
             RemoteError::Unwanted => {
                 // If a vault has them at all, it wants them elsewhere, which the next look finds.
-                let problem = "no vault uses this Tusky endpoint for the file any more".to_owned();
+                let problem = "the file no longer belongs to a vault that uses this Tusky endpoint"
+                    .to_owned();
                 let failure =
                     Failure { problem, next: Next::Soon, needs_operator: false, asked: 0 };
                 return self.put_off(&blob.id.blob(), &[blob], &failure).await;

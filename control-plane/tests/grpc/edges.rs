@@ -217,7 +217,7 @@ async fn edges_are_told_of_the_storage_nodes_of_a_file_and_operators_what_is_wro
         }
     };
     assert!(
-        problem.contains("committee.json (walrus.committee_file): is not valid output"),
+        problem.contains("committee.json (walrus.committee_file): the file is not valid output"),
         "{problem}"
     );
 }

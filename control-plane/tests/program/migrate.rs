@@ -20,13 +20,16 @@ async fn an_interrupted_migration_is_repeated_and_no_output_has_the_password() {
         assert!(code == 1 && err.contains(expected), "{code} {err}");
         assert!(!out.contains(PASSWORD) && !err.contains(PASSWORD), "{out} {err}");
     };
-    fails(&["migrate", "--to", &inline], "there is no SQLite store").await;
+    fails(&["migrate", "--to", &inline], "there is no SQLite database").await;
     let mut running = program(home.path()).spawn().unwrap();
     serving(&mut running).await;
     fails(&["migrate", "--to", &inline], "stop the control plane").await;
     stopped(running).await;
-    fails(&["migrate", "--to", &format!("{inline}?x=1")], "--to has an unsupported parameter")
-        .await;
+    fails(
+        &["migrate", "--to", &format!("{inline}?x=1")],
+        "--to: the PostgreSQL URL has an unsupported parameter",
+    )
+    .await;
     fails(&["migrate", "--to", &inline.replace("-42", "-42x")], "authentication failed").await;
     let mut help = program(home.path());
     help.env("WCDN_MIGRATE_TO", &inline).args(["migrate", "--help"]);

@@ -41,7 +41,9 @@ pub enum ConfigError {
         problem: String,
     },
     /// There is no file, and something is needed that has no default.
-    #[error("a required setting has no default and --config was not given: {problem}")]
+    #[error(
+        "a required setting is missing and no configuration file was given with --config: {problem}"
+    )]
     Missing {
         /// The key.
         problem: String,

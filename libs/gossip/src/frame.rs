@@ -54,16 +54,16 @@ pub struct Frame {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidFrame {
     /// They are no frame at all.
-    #[error("cannot decode the frame")]
+    #[error("cannot decode the batch of events")]
     Encoding(#[from] prost::DecodeError),
     /// They are more than a frame may have.
-    #[error("a frame must be at most {MAX_FRAME} bytes long, not {length}")]
+    #[error("a batch of events must be at most {MAX_FRAME} bytes long, not {length}")]
     Length {
         /// Bytes given.
         length: usize,
     },
     /// No key that is believed made the signature.
-    #[error("the frame is not signed by a trusted control plane")]
+    #[error("the batch of events is not signed by a trusted control plane")]
     Signature,
     /// The events make no sense.
     #[error(transparent)]

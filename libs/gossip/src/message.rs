@@ -127,7 +127,7 @@ pub enum InvalidMessage {
         length: usize,
     },
     /// A field that must be there is not, or the kind is not known.
-    #[error("{what} is missing, or the message is from a newer version")]
+    #[error("{what} is missing from the gossip message; the sender may run a newer version")]
     Missing {
         /// Its name.
         what: &'static str,
@@ -139,13 +139,13 @@ pub enum InvalidMessage {
     #[error("invalid sequence number ranges")]
     Ranges,
     /// A note is empty or longer than notes are.
-    #[error("a note must be 1 to {MAX_NOTE} bytes long, not {length}")]
+    #[error("a note in a gossip message must be 1 to {MAX_NOTE} bytes long, not {length}")]
     Note {
         /// Bytes given.
         length: usize,
     },
     /// A frame in it is empty or longer than frames are.
-    #[error("a frame must be 1 to {MAX_FRAME} bytes long, not {length}")]
+    #[error("a batch of events must be 1 to {MAX_FRAME} bytes long, not {length}")]
     Frame {
         /// Bytes given.
         length: usize,

@@ -38,16 +38,19 @@ struct Section {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidCar {
     /// It begins with something else.
-    #[error("the stream does not start with a CAR version 1 header")]
+    #[error("the response does not start with the header of an IPFS archive (CAR version 1)")]
     Header,
     /// A block is larger than blocks are, or there is none where one should be.
-    #[error("the CAR file declares a block that is empty or larger than {} bytes", MAX_BLOCK)]
+    #[error(
+        "the IPFS archive (CAR file) declares a block that is empty or larger than {} bytes",
+        MAX_BLOCK
+    )]
     Length,
     /// A block has no name, or one by which it cannot be verified.
-    #[error("a block in the CAR file has no verifiable CID")]
+    #[error("a block in the IPFS archive (CAR file) has no verifiable CID")]
     Cid(#[from] InvalidCid),
     /// A block is another than it is called.
-    #[error("block {0} in the CAR file does not match its CID")]
+    #[error("the content of block {0} in the IPFS archive (CAR file) does not match its CID")]
     OtherBlock(Cid),
 }
 

@@ -54,7 +54,7 @@ enum Multihash {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidCid {
     /// It is not written as a CID is.
-    #[error("invalid CID; a CID starts with Qm or with a multibase prefix, as in bafy…")]
+    #[error("invalid CID; an IPFS CID starts with Qm or with a multibase prefix, as in bafy…")]
     Text,
     /// It ends too early or too late.
     #[error(

@@ -44,7 +44,7 @@ pub(crate) const MAX_LINKS: usize = 20_000;
 pub enum InvalidNode {
     /// It has more bytes than a block may have.
     #[error(
-        "the block is {bytes} bytes, which exceeds the limit of {}; add the file to IPFS in chunks",
+        "the IPFS block is {bytes} bytes, which exceeds the limit of {}; add the file to IPFS in chunks",
         MAX_BLOCK
     )]
     TooLarge {
@@ -52,20 +52,20 @@ pub enum InvalidNode {
         bytes: usize,
     },
     /// Its codec is another one.
-    #[error("the block is not a file or folder: its codec is {0:#x}, not raw or dag-pb")]
+    #[error("the IPFS block is not a file or folder: its codec is {0:#x}, not raw or dag-pb")]
     Codec(u64),
     /// It is not dag-pb, or what is in it is not UnixFS.
-    #[error("the block is not valid dag-pb with UnixFS data")]
+    #[error("the IPFS block is not a valid file or folder (dag-pb with UnixFS data)")]
     Malformed,
     /// It has more links than are followed.
-    #[error("the block has more than {} links", MAX_LINKS)]
+    #[error("the IPFS block has more than {} links", MAX_LINKS)]
     Links,
     /// One of its links leads nowhere.
-    #[error("the block contains a link with an invalid CID")]
+    #[error("the IPFS block contains a link with an invalid CID")]
     Link(#[from] InvalidCid),
     /// It is something that UnixFS has a number for, and that is not served.
     #[error(
-        "the block has the unsupported UnixFS type {0}; only files, folders and symbolic links are supported"
+        "the IPFS block has the unsupported UnixFS type {0}; only files, folders and symbolic links are supported"
     )]
     Kind(u64),
     /// A file is longer or shorter than its parts.
@@ -73,8 +73,8 @@ pub enum InvalidNode {
     Sizes,
     /// A folder is divided in a way that nobody does.
     #[error(
-        "the sharded folder uses fanout {fanout} and hash {hash:#x}; only fanouts from 8 to 1024 with murmur3 are \
-        supported"
+        "the IPFS folder uses unsupported sharding (fanout {fanout}, hash function {hash:#x}); the fanout \
+         must be 8 to 1024 and the hash function murmur3"
     )]
     Fanout {
         /// Into how many parts.

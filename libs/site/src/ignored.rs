@@ -15,7 +15,7 @@ pub struct Ignored {
 #[allow(missing_docs, reason = "each variant is described by its message")]
 pub enum Reason {
     #[error(
-        "the file has {bytes} bytes and the limit is {}; no rule in it applies",
+        "the file has {bytes} bytes and the limit is {}, so all of its rules are ignored",
         crate::MAX_FILE
     )]
     FileTooLarge { bytes: usize },
@@ -29,7 +29,7 @@ pub enum Reason {
         "unsupported path {0:?}; a path starts with /, has at most one *, and has no host, query or fragment"
     )]
     Path(String),
-    #[error("the rule has no target; write FROM TO [STATUS]")]
+    #[error("the redirect rule has no target; write FROM TO [STATUS]")]
     NoTarget,
     #[error(
         "unsupported target {0:?}; use a path that starts with /, or an http(s) URL with an ASCII (Punycode) host name"
@@ -41,9 +41,9 @@ pub enum Reason {
     Condition(String),
     #[error("proxying to another host is not supported; use a redirect status such as 302")]
     Proxy,
-    #[error("the header does not follow a valid path line")]
+    #[error("the header is not listed under a valid URL path")]
     NoPath,
-    #[error("{0:?} has no colon; write Name: value")]
+    #[error("the header line {0:?} has no colon; write Name: value")]
     NoColon(String),
     #[error("{0:?} is not a valid header name")]
     HeaderName(String),
@@ -57,7 +57,7 @@ pub enum Reason {
     MediaType(String),
     #[error("unsupported Content-Encoding {0:?}; use one of gzip, br, zstd or deflate")]
     Encoding(String),
-    #[error("the headers for this path exceed {limit} bytes, including those of earlier blocks")]
+    #[error("the headers from all rules for this path exceed {limit} bytes in total")]
     HeadersTooLarge { limit: usize },
 }
 

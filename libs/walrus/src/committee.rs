@@ -38,11 +38,11 @@ pub struct Member {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidCommittee {
     /// It is no JSON of that form.
-    #[error("is not valid output of `walrus info committee --json`")]
+    #[error("the file is not valid output of `walrus info committee --json`")]
     Json(#[source] serde_json::Error),
     /// It names no storage node that can be asked.
     #[error(
-        "lists no usable storage node ({left_out} lack a valid key or an address such as \
+        "the Walrus committee lists no usable storage node ({left_out} lack a valid key or an address such as \
          storage.example.com:9185)"
     )]
     Empty {

@@ -77,7 +77,7 @@ pub enum FullNodeError {
         id: ObjectId,
     },
     /// An object is laid out otherwise: the contract has changed, or it is another object.
-    #[error("object {id} does not have the layout expected for a Walrus network")]
+    #[error("Sui object {id} does not have the fields expected for a Walrus network")]
     Layout {
         /// Which.
         id: ObjectId,

@@ -11,7 +11,9 @@ pub struct NetworkKey([u8; Self::LEN]);
 
 /// What is no [`NetworkKey`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a network key must be 33 bytes in base64, and the first byte must be 2 or 3")]
+#[error(
+    "a storage node's public key must be 33 bytes in base64, and the first byte must be 2 or 3"
+)]
 pub struct InvalidNetworkKey;
 
 /// The public key of a certificate (RFC 5480 §2) up to X and Y: on P-256, not compressed.

@@ -42,14 +42,14 @@ struct Lists {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidOperators {
     /// There are too many of them.
-    #[error("is {length} bytes long; the maximum is {MAX_OPERATORS_DOCUMENT}")]
+    #[error("the operator list is {length} bytes long; the maximum is {MAX_OPERATORS_DOCUMENT}")]
     TooLong {
         /// Bytes.
         length: usize,
     },
     /// They have another form.
     #[error(
-        "is not a valid operator list; expected JSON such as {{\"mainnet\": {{\"aggregators\": \
+        "the operator list is malformed; expected JSON such as {{\"mainnet\": {{\"aggregators\": \
          {{\"https://…\": {{\"operator\": \"…\"}}}}}}}}"
     )]
     Form(#[source] serde_json::Error),

@@ -63,7 +63,7 @@ pub struct Patch {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QuiltError {
     /// The blob does not have the length that a quilt's matrix has.
-    #[error("{length} bytes is not a valid size for a quilt")]
+    #[error("a blob of {length} bytes cannot be a quilt (a Walrus bundle of small files)")]
     Shape {
         /// Bytes of the blob.
         length: u64,
@@ -78,7 +78,9 @@ pub enum QuiltError {
         what: &'static str,
     },
     /// The columns are none of this quilt's.
-    #[error("columns {start}..{end} are out of range for a quilt with {columns} columns")]
+    #[error(
+        "the file's position (columns {start}..{end}) is outside the quilt that should contain it ({columns} columns)"
+    )]
     Columns {
         /// First column.
         start: u16,

@@ -31,26 +31,26 @@ pub struct StorageNode {
 #[derive(Debug, thiserror::Error)]
 pub enum StorageNodeError {
     /// No connection, or it broke.
-    #[error("cannot be reached")]
+    #[error("the storage node cannot be reached")]
     Connect {
         /// What happened.
         #[source]
         cause: Unanswered,
     },
     /// 404: it is not here. Others may have it, if the blob is fresh.
-    #[error("did not find the blob")]
+    #[error("the storage node did not find the blob")]
     NotHere,
     /// 451: its operator withholds the blob. Others may not.
-    #[error("blocks the blob")]
+    #[error("the storage node blocks the blob")]
     Withheld,
     /// It answers something else.
-    #[error("returned {status}")]
+    #[error("the storage node returned {status}")]
     Refused {
         /// The status.
         status: StatusCode,
     },
     /// The body broke off, or is not as long as the hashes of a blob, or its columns, are.
-    #[error("sent a response of the wrong size; expected {expected} bytes")]
+    #[error("the storage node sent a response of the wrong size; expected {expected} bytes")]
     Length {
         /// How long it should be.
         expected: usize,
@@ -59,16 +59,16 @@ pub enum StorageNodeError {
     #[error(transparent)]
     Invalid(#[from] InvalidMetadata),
     /// A row is not the blob's.
-    #[error("sent invalid data for row {row} of the blob")]
+    #[error("the storage node sent invalid data for part of the blob (row {row})")]
     OtherRow {
         /// The row.
         row: u16,
     },
     /// It sends no symbols that are the blob's.
-    #[error("sent no valid symbols for the blob")]
+    #[error("the storage node sent no valid recovery data for the blob")]
     NoSymbols,
     /// 400: the shard of the row or column is another node's.
-    #[error("does not store this part of the blob")]
+    #[error("the storage node does not store this part of the blob")]
     Elsewhere,
 }
 

@@ -17,7 +17,8 @@ pub(super) enum AcmeError {
     },
     /// The authority forgot us, as one does that keeps its state in memory.
     #[error(
-        "the certificate authority does not recognize this edge's ACME account; the next attempt creates a new one"
+        "the certificate authority does not recognize this edge's ACME account; the edge will create a new \
+         account on its next attempt"
     )]
     NoAccount,
     /// The authority asked for the token, and did not get it.

@@ -134,7 +134,7 @@ fn every_problem_is_told_with_its_key_value_and_remedy() {
         "fetch.tries is 0; the minimum is 1",
         "fetch.idle_timeout is 0; the duration must be greater than zero",
         "limits.fills_per_client is 128; the maximum is a quarter of fetch.max_fills (100)",
-        "walrus.n_shards is 3; the minimum is 4 shards",
+        "walrus.n_shards is invalid: a Walrus network needs at least 4 shards, not 3",
         "access_log.sample is 1.5; it must be between 0 and 1",
         "origin contains a twice; origin names must be unique",
         "origin a has weight 0; the weight must be between 1 and 1000",

@@ -96,7 +96,7 @@ impl Default for Walrus {
 impl Walrus {
     pub(super) fn check(&self, problems: &mut Problems) {
         if let Err(error) = Encoding::new(self.n_shards) {
-            problems.push("walrus.n_shards", error);
+            problems.push("walrus.n_shards", format!("is invalid: {error}"));
         }
         if let Err(problem) = self.committee() {
             problems.push("walrus.committee_file", problem);
@@ -113,8 +113,8 @@ impl Walrus {
             fs::read(file).map_err(|error| format!("cannot read {}: {error}", file.display()))?;
         let committee = Committee::parse(&text);
         committee.map(Some).map_err(|error| match error.source() {
-            Some(cause) => format!("{} {error}: {cause}", file.display()),
-            None => format!("{} {error}", file.display()),
+            Some(cause) => format!("{}: {error}: {cause}", file.display()),
+            None => format!("{}: {error}", file.display()),
         })
     }
 

@@ -39,7 +39,8 @@ enum Trouble {
     #[error("the control plane sent no data for {0:?}")]
     Silent(Duration),
     #[error(
-        "the snapshot at position {epoch}.{seq} is from an older event log than the one this edge follows"
+        "the control plane's snapshot is out of date: it comes from an earlier generation of the event log \
+         (position {epoch}.{seq})"
     )]
     Old { epoch: u64, seq: u64 },
     #[error("the snapshot {0}")]

@@ -108,7 +108,7 @@ enum Ended {
 
 /// A control plane whose events this node rejects.
 #[derive(Debug, thiserror::Error)]
-#[error("the control plane signs events with the untrusted key {0}")]
+#[error("the control plane signs events with the key {0}, which this edge does not trust")]
 struct UntrustedKey(String);
 
 impl From<Status> for Ended {

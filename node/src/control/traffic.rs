@@ -74,7 +74,7 @@ struct Counted {
 /// Why records were not told.
 #[derive(Debug, thiserror::Error)]
 enum Untold {
-    #[error("timed out waiting for a control plane")]
+    #[error("timed out sending traffic records to a control plane")]
     Silent,
     #[error("the control plane rejected the traffic records")]
     Refused(#[source] Status),

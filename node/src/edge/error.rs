@@ -186,8 +186,8 @@ impl ServeError {
 
     /// Too little is known of what was removed or is withheld.
     pub fn unconfirmed() -> Self {
-        let message = "the edge cannot confirm with its control plane that it has the latest purges and blocks; try \
-             again later";
+        let message = "the edge cannot confirm that it has received the latest purges and blocks from the control plane; \
+            try again later";
         Self::new(Code::Unconfirmed, message)
     }
 
@@ -331,11 +331,12 @@ impl From<Refusal> for ServeError {
         match refusal {
             Refusal::Malformed => Self::new(
                 Code::MalformedRequest,
-                "the request line or headers are malformed or ambiguous HTTP/1.1",
+                "the HTTP/1.1 request line or headers are malformed or ambiguous",
             ),
-            Refusal::TooLarge => {
-                Self::new(Code::HeadTooLarge, "the request headers are too large or too many")
-            }
+            Refusal::TooLarge => Self::new(
+                Code::HeadTooLarge,
+                "the request has too many headers, or its headers are too large",
+            ),
         }
     }
 }
@@ -344,9 +345,10 @@ impl From<QuiltServeError> for ServeError {
     fn from(error: QuiltServeError) -> Self {
         match error {
             QuiltServeError::Fill(error) => Self::from(&*error),
-            QuiltServeError::NoSuchPatch => {
-                Self::new(Code::PatchNotFound, "the file was not found in the quilt")
-            }
+            QuiltServeError::NoSuchPatch => Self::new(
+                Code::PatchNotFound,
+                "the file was not found in the quilt (a Walrus bundle of small files)",
+            ),
             QuiltServeError::NotAQuilt(cause) => {
                 let mut message = "the blob is not a quilt".to_owned();
                 write!(message, ": {cause}").expect("writing to a string succeeds");

@@ -62,7 +62,7 @@ pub enum PathError {
     #[error("unknown path; files are served at /cdn/BLOB_ID and /cdn/n/VAULT/NAME")]
     Unknown,
     /// An aggregator has it, an edge has not.
-    #[error("edges do not support this aggregator API route")]
+    #[error("this route of the Walrus aggregator API is not available on edges")]
     NotOffered,
     /// A blob id is malformed.
     #[error(transparent)]
@@ -169,7 +169,7 @@ pub enum QueryError {
     #[error("{0} must be a whole number of bytes")]
     Number(&'static str),
     /// The range ends beyond all numbers.
-    #[error("the sum of start and length must be less than 2^64")]
+    #[error("the query parameters start and length must add up to less than 2^64")]
     Overflow,
 }
 

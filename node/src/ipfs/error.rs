@@ -11,7 +11,7 @@ use crate::origin::{Origin, Unready, attempt::AttemptError};
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum IpfsError {
     /// Gateways agree that nobody has it.
-    #[error("not found on any IPFS gateway")]
+    #[error("the content was not found on any IPFS gateway")]
     NotFound,
     /// Gateways agree that it is withheld.
     #[error("the IPFS gateways block this content")]
@@ -31,7 +31,7 @@ pub(crate) enum IpfsError {
         why: String,
     },
     /// It takes far more blocks than its bytes are worth.
-    #[error("the file is split into too many small blocks")]
+    #[error("the IPFS file is split into too many small blocks")]
     Scattered,
 }
 

@@ -26,10 +26,10 @@ pub enum AttemptError {
     #[error(transparent)]
     Refused(#[from] AggregatorError),
     /// It did not begin to answer.
-    #[error("did not respond within {0:?}")]
+    #[error("the origin did not respond within {0:?}")]
     Silent(Duration),
     /// It stopped sending.
-    #[error("stalled for {0:?}")]
+    #[error("the origin stalled for {0:?}")]
     Stalled(Duration),
     /// It sends, but hardly.
     #[error(transparent)]
@@ -39,7 +39,7 @@ pub enum AttemptError {
     Broken(#[from] BodyError),
     /// It says that the blob has another length than the bytes so far came with.
     #[error(
-        "reported a blob size of {says} bytes, but the transfer started with a size of {began}"
+        "the origin reported a blob size of {says} bytes, but the transfer started with a size of {began}"
     )]
     OtherLength {
         /// The length said now.
@@ -48,10 +48,10 @@ pub enum AttemptError {
         began: u64,
     },
     /// It says a length that no blob of this network can have.
-    #[error("reported a blob size of {0} bytes, which exceeds the Walrus maximum")]
+    #[error("the origin reported a blob size of {0} bytes, which exceeds the Walrus maximum")]
     ImpossibleLength(u64),
     /// Its bytes are not the blob.
-    #[error("sent data that does not match the blob ID")]
+    #[error("the origin sent data that does not match the blob ID")]
     Lied,
 }
 

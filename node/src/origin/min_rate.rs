@@ -17,7 +17,7 @@ pub struct MinRate {
 
 /// A body that arrives more slowly than it may.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("sent fewer than {least} bytes per second for {window:?}")]
+#[error("the transfer was slower than {least} bytes per second for {window:?}")]
 pub struct Trickle {
     /// The least rate.
     pub least: u64,

@@ -42,7 +42,7 @@ pub enum PeerError {
     #[error("the peer sent a body with an unexpected length")]
     Length,
     /// Its bytes are older than was asked for, or than those of this body that are here.
-    #[error("the peer's copy is out of date")]
+    #[error("the peer edge's cached copy of the blob is out of date")]
     Older,
 }
 

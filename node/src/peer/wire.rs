@@ -69,7 +69,7 @@ pub enum Refusal {
     #[error("the peer rejected the request as malformed")]
     Malformed,
     /// Origins do not have the blob, or withhold it.
-    #[error("the peer's origins did not return the blob: {absence:?}")]
+    #[error("the peer edge could not get the blob from its origins: {absence:?}")]
     Absent {
         /// What they said.
         absence: Absence,
@@ -79,7 +79,7 @@ pub enum Refusal {
         age: Duration,
     },
     /// It knows less of the log than was asked for.
-    #[error("the peer is behind in the event log")]
+    #[error("the peer edge has not yet applied the latest changes from the event log")]
     Behind,
     /// It cannot be held as a whole.
     #[error("the blob is too large to cache in one piece ({total} bytes)")]
@@ -90,7 +90,7 @@ pub enum Refusal {
         token: Position,
     },
     /// The control plane has it withhold the blob.
-    #[error("the blob is blocked on the peer")]
+    #[error("the blob is blocked on the peer edge")]
     Withheld,
     /// No origin served it.
     #[error("the peer could not fetch the blob from any origin")]

@@ -52,15 +52,15 @@ pub enum InvalidLine {
     )]
     Unknown,
     /// It is no content.
-    #[error("this entry refers to content that edges do not serve")]
+    #[error("this entry is an IPNS name or a hashed ID, which edges do not support")]
     Elsewhere,
     /// Its CID is damaged, or nothing can be checked by it.
     #[error(transparent)]
     Cid(#[from] InvalidCid),
     /// Something in a folder of IPFS.
     #[error(
-        "an IPFS path cannot be resolved here; use the file's own CID, which is the last one in its \
-         X-Ipfs-Roots response header"
+        "an IPFS path is not accepted here; use the file's own CID, which is the last CID in the X-Ipfs-Roots \
+         response header"
     )]
     IpfsPath,
     /// Content of IPFS, where a blob is wanted.
@@ -71,7 +71,8 @@ pub enum InvalidLine {
     Ipfs,
     /// A file of a quilt, by its name.
     #[error(
-        "a file in a quilt must be given by its quilt patch ID; look it up at /v1/quilts/ID/patches"
+        "a file inside a quilt (a Walrus bundle of small files) must be specified by its quilt patch ID; look \
+         up the ID at /v1/quilts/ID/patches"
     )]
     FileName,
     /// A file by its name in a vault.
@@ -84,7 +85,7 @@ pub enum InvalidLine {
     Object,
     /// What is said of an item has an id in it.
     #[error(
-        "the text after the first ID contains another ID; write one ID per line, or only IDs on the line"
+        "the line mixes several IDs with other text; write one ID per line, or remove the other text"
     )]
     IdInReason,
     /// The id stands behind something else.
@@ -93,10 +94,10 @@ pub enum InvalidLine {
     )]
     Column,
     /// A quote is open where the line ends.
-    #[error("unclosed quote; a reason must fit on one line")]
+    #[error("the line has an unclosed quote; the reason for a block must fit on one line")]
     Quote,
     /// More is said of an item than is kept.
-    #[error("the reason is {count} characters long; the maximum is {MAX_REASON}")]
+    #[error("the reason for the block is {count} characters long; the maximum is {MAX_REASON}")]
     LongReason {
         /// Characters.
         count: usize,

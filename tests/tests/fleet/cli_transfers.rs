@@ -141,7 +141,7 @@ async fn downloads_are_verified_when_edges_verify_nothing() {
         for place in ["", "-o -", "-o - --range 0-9"] {
             let output = user.run(&format!("download v/{name} {place}")).await;
             let message = String::from_utf8(output.stderr).unwrap();
-            assert!(message.contains("do not match its digest or blob ID"), "{name}: {message}");
+            assert!(message.contains("failed its integrity check"), "{name}: {message}");
             assert_eq!((output.status.code(), output.stdout.len()), (Some(1), 0));
         }
     }

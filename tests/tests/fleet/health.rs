@@ -154,7 +154,7 @@ async fn a_known_blob_is_read_from_everybody_and_who_lacks_it_is_told_apart() {
     for health in operator.health().await {
         // Not its state: on a busy machine it may be slow.
         assert_ne!(
-            health.reason, "did not find the blob",
+            health.reason, "the origin did not find the blob",
             "what nobody has is held against nobody"
         );
     }
@@ -165,7 +165,7 @@ async fn a_known_blob_is_read_from_everybody_and_who_lacks_it_is_told_apart() {
     assert_eq!(results, ["missing", "ok", "ok"]);
     let lacking = operator.health_of("aggregator-3").await;
     assert_eq!(lacking.probes[0].result, "missing");
-    assert_eq!(lacking.reason, "did not find the blob");
+    assert_eq!(lacking.reason, "the origin did not find the blob");
     assert!(lacking.score < 100);
 }
 
@@ -218,6 +218,6 @@ async fn a_list_of_operators_is_fetched_from_where_it_is_published() {
     let fleet = fleet(|topology| topology.control.health.interval = Span::secs(600)).await;
     let source = Source::Url(format!("{}/operators.json", publisher.url()));
     let told = fleet.operator().refresh(source).await.unwrap_err();
-    assert!(told.message().contains("a private network has no public operator list"), "{told}");
+    assert!(told.message().contains("no default list of Walrus operators"), "{told}");
     assert_eq!(publisher.requests(), 1, "the control plane asked there itself");
 }

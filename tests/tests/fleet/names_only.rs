@@ -68,7 +68,7 @@ async fn every_kind_of_vault_is_downloaded_and_exported() {
     user.succeed("purge --all --wait").await;
     for file in ["private/a.bin", "encrypted/a.bin --range 7-9"] {
         let error = error_of(&user, &format!("download {file} -o -")).await;
-        assert!(error.contains("signed URL do not match its digest"), "{error}");
+        assert!(error.contains("signed URL failed its integrity check"), "{error}");
     }
 }
 
@@ -96,8 +96,8 @@ async fn a_file_that_no_signed_url_delivers_has_a_clear_error() {
     assert!(user.run("download v/blob -o -").await.stdout == bytes(1, 9_000));
     for (file, cause) in [
         (field("trashed", "id").as_str(), "wcdn files restore"),
-        ("v/patch", "requires its whole quilt"),
-        ("v/_headers", "does not serve its rule files"),
+        ("v/patch", "needs the whole quilt"),
+        ("v/_headers", "does not serve its _headers and _redirects"),
         ("v/blocked", "/blocked returned 451"),
     ] {
         let error = error_of(&user, &format!("download {file} -o -")).await;
@@ -115,7 +115,7 @@ async fn signed_urls_are_created_only_when_needed() {
         }
         user.succeed("upload up/ --vault v --wait").await;
         if only == Some(Only::Pinned) {
-            assert!(error_of(&user, "download v/a").await.contains("run `wcdn pin "));
+            assert!(error_of(&user, "download v/a").await.contains("with `wcdn pin "));
             continue;
         }
         user.succeed("export --vault v --to out").await;

@@ -194,7 +194,7 @@ async fn no_origin_is_asked_more_at_once_than_it_may_be() {
         assert_eq!(reply.code(), "ORIGINS_BUSY");
         let message = reply.json()["error"]["message"].as_str().unwrap().to_owned();
         assert!(
-            message.contains("aggregator-2: skipped: at its limit of 2 concurrent requests"),
+            message.contains("aggregator-2: the origin was skipped because it reached its limit of 2 concurrent requests"),
             "{message}"
         );
     }

@@ -22,8 +22,7 @@ mod tests {
 
     #[test]
     fn a_warning_names_the_file_the_line_and_the_reason() {
-        let expected =
-            "_headers line 2: ignored: \"X-Frame-Options DENY\" has no colon; write Name: value";
+        let expected = "_headers line 2: ignored: the header line \"X-Frame-Options DENY\" has no colon; write Name: value";
         assert_eq!(warnings("_headers", b"/*\n  X-Frame-Options DENY\n"), [expected]);
         let large = warnings("_redirects", &vec![b'#'; wcdn_site::MAX_FILE + 1]);
         assert!(

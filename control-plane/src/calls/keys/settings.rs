@@ -25,7 +25,8 @@ pub(super) fn parse(given: Option<admin::KeySettings>) -> Result<Settings, Refus
     let given = given.ok_or_else(|| Refusal::invalid("settings", "is missing"))?;
     let mut scopes = Scopes::NONE;
     for (n, name) in given.scopes.iter().enumerate() {
-        let wrong = |error| Refusal::invalid(format!("scopes[{n}]"), format!("{error}"));
+        let wrong =
+            |error| Refusal::invalid(format!("scopes[{n}]"), format!("is invalid: {error}"));
         scopes.add(name).map_err(wrong)?;
     }
     if scopes.is_empty() {

@@ -108,7 +108,7 @@ pub(crate) fn epochs(count: u32) -> Result<u32, Refusal> {
 
 /// The name of a file.
 pub(crate) fn file_name(text: &str) -> Result<FileName, Refusal> {
-    FileName::parse(text).map_err(|error| Refusal::invalid("name", error.to_string()))
+    FileName::parse(text).map_err(|error| Refusal::invalid("name", format!("is invalid: {error}")))
 }
 
 /// A name of somebody.

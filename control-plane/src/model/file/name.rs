@@ -9,17 +9,19 @@ pub(crate) struct FileName(String);
 /// A text that cannot name a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum InvalidFileName {
-    #[error("must not be empty")]
+    #[error("the file name must not be empty")]
     Empty,
-    #[error("is {length} bytes long; the maximum is {MAX_LEN}")]
+    #[error("the file name is {length} bytes long; the maximum is {MAX_LEN}")]
     TooLong { length: usize },
-    #[error("has a path segment of {length} bytes; the maximum is {MAX_PART}")]
+    #[error("the file name has a path segment of {length} bytes; the maximum is {MAX_PART}")]
     PartTooLong { length: usize },
-    #[error("has the path segment {part:?}, which is not allowed because URLs cannot contain it")]
+    #[error("the file name has the path segment {part:?}, which URLs cannot contain")]
     Dots { part: String },
-    #[error("has an empty path segment; remove any leading, trailing or repeated \"/\"")]
+    #[error(
+        "the file name has an empty path segment; remove any leading, trailing or repeated \"/\""
+    )]
     EmptyPart,
-    #[error("contains the control character {character:?}")]
+    #[error("the file name contains the control character {character:?}")]
     Control { character: char },
 }
 
@@ -104,14 +106,14 @@ mod tests {
         let told = |name: &str| FileName::parse(name).unwrap_err().to_string();
         assert_eq!(
             told("a/../b"),
-            "has the path segment \"..\", which is not allowed because URLs cannot contain it"
+            "the file name has the path segment \"..\", which URLs cannot contain"
         );
-        assert_eq!(told("a\nb"), "contains the control character '\\n'");
+        assert_eq!(told("a\nb"), "the file name contains the control character '\\n'");
         assert!(
             told("/a").contains("empty path segment")
                 && told("a//b").contains("empty path segment")
         );
         assert!(told(&"x".repeat(256)).contains("256 bytes"));
-        assert!(told("").contains("must not be empty"));
+        assert!(told("").contains("the file name must not be empty"));
     }
 }

@@ -67,7 +67,7 @@ pub(crate) struct Pattern(String);
 
 /// A text that is no [`Pattern`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("is {text:?}, which is not an event type; valid types are {}, and custom.NAME", known().join(", "))]
+#[error("{text:?} is not an event type; valid types are {}, and custom.NAME", known().join(", "))]
 pub(crate) struct InvalidPattern {
     text: String,
 }
@@ -170,7 +170,10 @@ mod tests {
         for (action, kinds) in TOLD {
             assert!(ACTIONS.contains(&action), "{action}");
             for kind in kinds {
-                assert!(manual.contains(&format!("`{kind}`")), "docs/reference/events.md lacks {kind}");
+                assert!(
+                    manual.contains(&format!("`{kind}`")),
+                    "docs/reference/events.md lacks {kind}"
+                );
             }
         }
         assert!(of_action("key.used").is_empty());

@@ -101,7 +101,7 @@ async fn loose_values_are_converted_or_reported() {
         ('ab', 'a' || char(0) || 'b', x'61ff', 9223372036854775807 + 1), (7, 8, x'6f6b', 'soon')";
     store.run(loose).await;
     let message = error(&source, &target).await;
-    assert!(message.contains("pins.pinned_at_ms of the row with rowid 2"), "{message}");
+    assert!(message.contains("pins.pinned_at_ms of SQLite row 2"), "{message}");
     store.run("UPDATE pins SET pinned_at_ms = '12' WHERE rowid = 2").await;
     store.run("UPDATE audit SET target = char(0)").await;
     assert!(error(&source, &target).await.contains("would break the audit chain"));
@@ -152,7 +152,7 @@ async fn a_source_in_use_a_newer_schema_and_a_target_with_data_are_rejected() {
     assert!(error(&source, &target).await.contains("cannot copy column pins.newer"));
 
     let absent = Backend::Sqlite.fresh().await;
-    assert!(error(&absent, &target).await.contains("there is no SQLite store"));
+    assert!(error(&absent, &target).await.contains("there is no SQLite database"));
     std::fs::write(absent.path(), "").unwrap();
-    assert!(error(&absent, &target).await.contains("there is no SQLite store"));
+    assert!(error(&absent, &target).await.contains("there is no SQLite database"));
 }

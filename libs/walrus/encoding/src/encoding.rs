@@ -13,7 +13,7 @@ pub struct Encoding {
 
 /// A number of shards that makes no code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("is {0}; the minimum is {LEAST_SHARDS} shards")]
+#[error("a Walrus network needs at least {LEAST_SHARDS} shards, not {0}")]
 pub struct InvalidShards(u16);
 
 /// A blob longer than the code can hold.

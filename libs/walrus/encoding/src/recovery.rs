@@ -11,7 +11,9 @@ pub type Row = (u16, Bytes);
 
 /// Fewer rows than the blob has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("cannot recover the blob: {found} rows are available and {needed} are needed")]
+#[error(
+    "cannot rebuild the blob: {needed} erasure-coded pieces are needed, but only {found} are available"
+)]
 pub struct TooFewRows {
     /// Those that are there.
     pub found: usize,

@@ -65,7 +65,7 @@ pub struct SliverHashes {
 
 /// A row that is not the blob's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("row {row} does not match the blob ID")]
+#[error("part of the blob (row {row}) failed verification against the blob ID")]
 pub struct RowMismatch {
     /// The row.
     pub row: u16,

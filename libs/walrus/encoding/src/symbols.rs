@@ -27,7 +27,9 @@ pub struct Symbol {
 
 /// Fewer symbols than the source has columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("cannot recover the row: {found} symbols are available and {needed} are needed")]
+#[error(
+    "cannot rebuild part of the blob: {needed} erasure-coded pieces are needed, but only {found} are available"
+)]
 pub struct TooFewSymbols {
     /// Those that are there.
     pub found: usize,

@@ -19,7 +19,7 @@ use crate::{
 #[derive(Debug, thiserror::Error)]
 pub enum AggregatorError {
     /// No connection, or it broke before a head came.
-    #[error("cannot be reached")]
+    #[error("the origin cannot be reached")]
     Connect {
         /// What happened.
         #[source]
@@ -29,61 +29,63 @@ pub enum AggregatorError {
     #[error(transparent)]
     Unresolved(#[from] Unresolved),
     /// 400: it does not understand the request.
-    #[error("rejected the request: {message}")]
+    #[error("the origin rejected the request: {message}")]
     BadRequest {
         /// Its words.
         message: String,
     },
     /// 403 `BLOB_TOO_LARGE`: larger than this one serves; another may.
-    #[error("rejected the blob as too large")]
+    #[error("the origin rejected the blob as too large")]
     TooLarge,
     /// 404 `BLOB_NOT_FOUND`: not certified, expired, deleted, or not yet seen.
-    #[error("did not find the blob")]
+    #[error("the origin did not find the blob")]
     BlobNotFound,
     /// 404 `QUILT_PATCH_NOT_FOUND`: the quilt has no such file.
-    #[error("did not find the file in the quilt")]
+    #[error("the origin did not find the file in the quilt (a Walrus bundle of small files)")]
     PatchNotFound,
     /// 404 `OBJECT_ID_RESOLUTION_FAILED`: no such Sui object.
-    #[error("did not find the Sui object")]
+    #[error("the origin did not find the Sui object")]
     ObjectNotFound,
     /// 404 without a reason: the path is unknown, so this is no aggregator, or an old one.
-    #[error("does not recognize the API path; check that the URL is that of an aggregator")]
+    #[error(
+        "the origin does not recognize the API path; check that the origin's URL points to a Walrus aggregator"
+    )]
     UnknownPath,
     /// 416, or 400 `INVALID_BYTE_RANGE` from `/byte-range`: the range is outside the blob.
-    #[error("reported that the range is outside the blob")]
+    #[error("the origin reported that the requested byte range is outside the blob")]
     RangeNotSatisfiable,
     /// 429: shedding load.
-    #[error("is rate limiting requests")]
+    #[error("the origin is rate limiting requests")]
     TooManyRequests {
         /// When to come back, if it says so.
         retry_after: Option<Duration>,
     },
     /// 451: withheld for legal reasons.
-    #[error("blocks the blob for legal reasons")]
+    #[error("the origin blocks the blob for legal reasons")]
     Blocked,
     /// 500: an error of its own; also blobs that were encoded inconsistently.
-    #[error("returned an internal error ({reason})")]
+    #[error("the origin returned an internal error ({reason})")]
     Internal {
         /// Its word for it.
         reason: String,
     },
     /// 503 without a reason: it, or a proxy before it, has no room.
-    #[error("is overloaded or unavailable")]
+    #[error("the origin is overloaded or unavailable")]
     Unavailable {
         /// When to come back, if it says so.
         retry_after: Option<Duration>,
     },
     /// 503 `BLOB_UNAVAILABLE`: storage nodes do not give enough of this blob.
-    #[error("cannot retrieve enough of the blob from storage nodes")]
+    #[error("the origin cannot retrieve enough of the blob from Walrus storage nodes")]
     BlobUnavailable,
     /// 502, 504, 520 to 530: a proxy in front of it fails.
-    #[error("is behind a proxy that returned {status}")]
+    #[error("a proxy in front of the origin returned {status}")]
     Gateway {
         /// The status.
         status: StatusCode,
     },
     /// A status that aggregators do not use.
-    #[error("returned {status}")]
+    #[error("the origin returned {status}")]
     Unexpected {
         /// The status.
         status: StatusCode,
@@ -97,28 +99,28 @@ pub enum AggregatorError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidAnswer {
     /// It does not say how long the body is.
-    #[error("did not report the size of the blob")]
+    #[error("the origin did not report the size of the blob")]
     LengthUnknown,
     /// The whole was sent where a range was asked for.
-    #[error("ignored the Range header")]
+    #[error("the origin ignored the Range header")]
     IgnoredRange,
     /// `Content-Range` is missing, malformed, or of another range.
-    #[error("returned a different range than requested ({0:?})")]
+    #[error("the origin returned a different byte range than requested ({0:?})")]
     ContentRange(String),
     /// `Content-Length` and `Content-Range` contradict each other.
-    #[error("returned conflicting Content-Length and Content-Range headers")]
+    #[error("the origin returned conflicting Content-Length and Content-Range headers")]
     Contradiction,
     /// It is a page for people.
-    #[error("returned a web page instead of the blob")]
+    #[error("the origin returned a web page instead of the blob")]
     Page,
     /// The body has fewer or more bytes than announced.
-    #[error("sent a body that does not match its declared length")]
+    #[error("the origin sent a response body that does not match its declared length")]
     Short,
     /// The `ETag` of an object is no blob id.
-    #[error("did not return the object's blob ID in the ETag header")]
+    #[error("the origin did not return the Sui object's blob ID in the ETag header")]
     Etag,
     /// What should be the list of a quilt's files is none.
-    #[error("returned an invalid list of quilt files: {0}")]
+    #[error("the origin returned an invalid file list for the quilt: {0}")]
     List(QuiltError),
 }
 
@@ -137,7 +139,7 @@ pub enum BodyError {
         cause: hyper::Error,
     },
     /// The body ended early.
-    #[error("the body ended after {received} of {length} bytes")]
+    #[error("the response body ended after {received} of {length} bytes")]
     Short {
         /// Bytes that came.
         received: u64,
@@ -145,7 +147,7 @@ pub enum BodyError {
         length: u64,
     },
     /// More came than was announced.
-    #[error("the body is longer than the declared {length} bytes")]
+    #[error("the response body is longer than the declared {length} bytes")]
     Long {
         /// Bytes that were announced.
         length: u64,

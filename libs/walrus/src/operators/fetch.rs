@@ -19,20 +19,20 @@ pub enum OperatorsError {
         url: String,
     },
     /// Nobody answers there.
-    #[error("cannot be reached")]
+    #[error("the server cannot be reached")]
     Connect {
         /// What happened.
         #[source]
         cause: Unanswered,
     },
     /// There is something else. Redirections are not followed.
-    #[error("returned {status}")]
+    #[error("the server returned {status}")]
     Status {
         /// The status.
         status: StatusCode,
     },
     /// The body broke off, or has no end.
-    #[error("is truncated or larger than {MAX_OPERATORS_DOCUMENT} bytes")]
+    #[error("the operator list is truncated or larger than {MAX_OPERATORS_DOCUMENT} bytes")]
     Body,
     /// It is no list.
     #[error(transparent)]

@@ -33,7 +33,7 @@ pub enum PublisherError {
         message: String,
     },
     /// 400 or 401: the token does not permit this.
-    #[error("the publisher rejected the token ({reason})")]
+    #[error("the publisher rejected the authentication token ({reason})")]
     Token {
         /// Its word for it.
         reason: String,

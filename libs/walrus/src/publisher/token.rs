@@ -22,7 +22,9 @@ pub struct TokenSecret {
 
 /// A text that is no [`TokenSecret`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a secret that starts with 0x must continue with an even number of hexadecimal digits")]
+#[error(
+    "a token secret that starts with 0x must continue with an even number of hexadecimal digits"
+)]
 pub struct InvalidTokenSecret;
 
 /// What a token permits.

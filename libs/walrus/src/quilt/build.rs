@@ -34,10 +34,10 @@ pub struct BuiltQuilt {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BuildError {
     /// There are none.
-    #[error("a quilt needs at least one file")]
+    #[error("a quilt (a Walrus bundle of small files) needs at least one file")]
     Empty,
     /// More files than columns.
-    #[error("a quilt holds at most {most} files, not {count}")]
+    #[error("a quilt (a Walrus bundle of small files) holds at most {most} files, not {count}")]
     TooMany {
         /// Files given.
         count: usize,
@@ -59,13 +59,13 @@ pub enum BuildError {
         identifier: String,
     },
     /// Tags of more bytes than their length field can tell.
-    #[error("the tags of {identifier:?} are too long")]
+    #[error("the tags of file {identifier:?} are too long")]
     Tags {
         /// Whose tags.
         identifier: String,
     },
     /// More bytes than the largest quilt holds.
-    #[error("the files are too large for one quilt")]
+    #[error("the files are too large to bundle into one Walrus quilt")]
     TooLarge,
 }
 

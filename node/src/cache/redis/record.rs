@@ -51,13 +51,13 @@ pub struct Attested {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidRecord {
     /// Another version of the format.
-    #[error("unsupported record version {0}")]
+    #[error("the Redis cache entry has the unsupported version {0}")]
     Version(u8),
     /// No record at all.
-    #[error("the record is malformed")]
+    #[error("the Redis cache entry is malformed")]
     Malformed,
     /// The tag is not that of a key of the cluster.
-    #[error("the record was not signed with this cluster's key")]
+    #[error("the Redis cache entry was not signed with this cluster's key")]
     Forged,
 }
 

@@ -112,7 +112,7 @@ fn entries_that_are_missing_at_the_beginning_show_unless_they_were_forgotten() {
     let with = |floor| entries.clone() + &signed_head(last, floor);
     assert_eq!(told_of(&with(Some(link(&text, 2)))), Ok((4, 5)));
     let other = AuditLink { seq: 3, hash: last.hash };
-    assert!(told_of(&with(Some(other))).unwrap_err().contains("last pruned entry"));
+    assert!(told_of(&with(Some(other))).unwrap_err().contains("last expired entry"));
     assert!(told_of(&with(Some(link(&text, 1)))).unwrap_err().contains("instead of 3"));
     // Who signed the former head did not know either.
     assert_eq!(told_of(&with(None)), Ok((4, 5)));

@@ -14,13 +14,15 @@ use crate::Encoding;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidMetadata {
     /// They are not laid out as metadata is.
-    #[error("the metadata is malformed at byte {at}")]
+    #[error("the blob's metadata is malformed at byte {at}")]
     Malformed {
         /// Where they cease to make sense.
         at: usize,
     },
     /// They hold hashes for another number of shards.
-    #[error("the metadata has {found} hash pairs, but the network has {expected} shards")]
+    #[error(
+        "the blob's metadata is for {found} shards, but the Walrus network has {expected} shards"
+    )]
     Shards {
         /// How many they hold.
         found: u64,

@@ -13,7 +13,7 @@ use crate::rope::Rope;
 
 /// A column that is not the blob's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("column {column} does not match the blob ID")]
+#[error("part of the blob (column {column}) failed verification against the blob ID")]
 pub struct ColumnMismatch {
     /// The column.
     pub column: u16,
