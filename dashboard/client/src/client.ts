@@ -90,10 +90,11 @@ export class Client {
    * Uploads a file in one request. With `wait`, it resolves once the file's URLs work; see `waitForFile`.
    *
    * @param name the file's name in the vault, with its folders
+   * @throws {TypeError} if `content` has another type, such as a stream or a promise
    */
   upload(
     vault: string,
-    content: Blob | Uint8Array | string,
+    content: Blob | ArrayBuffer | ArrayBufferView | string,
     name: string,
     options: UploadOptions = {},
   ): Promise<File> {

@@ -31,3 +31,30 @@ it("polls until every region serves the file", async () => {
   const client = new Client({ fetch: async () => Response.json(bodies.shift()) });
   expect((await client.upload("v", "x", "n", { wait: 600 })).served).toEqual(["eu", "us"]);
 });
+
+it("rejects streams, promises and other objects before any request", async () => {
+  let requests = 0;
+  const client = new Client({ fetch: async () => Response.json(requests++) });
+  for (const content of [new ReadableStream(), Promise.resolve("x"), {}, [1], 1, null, undefined]) {
+    const upload = client.upload("v", content as never, "n");
+    await expect(upload).rejects.toThrow(TypeError);
+    await expect(upload).rejects.toThrow("pass a Blob, ArrayBuffer");
+  }
+  expect(requests).toBe(0);
+});
+
+it("uploads the bytes of a buffer or a view", async () => {
+  const sent: string[] = [];
+  const client = new Client({
+    fetch: async (_, request) => {
+      const form = request?.body as FormData;
+      sent.push(await (form.get("file") as Blob).text());
+      return Response.json({ files: [file("received")] });
+    },
+  });
+  const { buffer } = new Uint8Array([97, 98, 99]);
+  for (const content of [buffer, new DataView(buffer, 1), new Uint8Array(buffer, 2)]) {
+    await client.upload("v", content, "n");
+  }
+  expect(sent).toEqual(["abc", "bc", "c"]);
+});

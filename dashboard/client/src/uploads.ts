@@ -31,10 +31,11 @@ const PAUSE_MS = 500;
 export async function upload(
   client: Client,
   vault: string,
-  content: Blob | Uint8Array | string,
+  content: Blob | ArrayBuffer | ArrayBufferView | string,
   name: string,
   { tags = [], epochs, contentType, wait, signal }: UploadOptions,
 ): Promise<File> {
+  checkContent(content);
   const body = new FormData();
   body.append("vault", vault);
   for (const tag of tags) body.append("tag", tag);
@@ -72,6 +73,18 @@ export async function waitForFile(
     if (left <= 0) throw new WaitTimeout(file, cause);
     await sleep(Math.min(pause, left), signal);
   }
+}
+
+/** Rejects values that the `Blob` constructor would turn into text such as "[object Promise]". */
+function checkContent(content: unknown): void {
+  if (typeof content === "string" || content instanceof Blob || ArrayBuffer.isView(content)) return;
+  // Unlike `instanceof`, the tag also matches an ArrayBuffer from another realm.
+  const type = Object.prototype.toString.call(content).slice("[object ".length, -1);
+  if (type === "ArrayBuffer") return;
+  throw new TypeError(
+    `cannot upload content of type ${type}; pass a Blob, ArrayBuffer, typed array, DataView or string ` +
+      "(await a promise, or read a stream into a Blob, first)",
+  );
 }
 
 function isServed(file: File): boolean {

@@ -5,7 +5,7 @@ import os
 import time
 from collections.abc import Iterable
 from contextlib import nullcontext
-from io import SEEK_END, BytesIO
+from io import SEEK_END, BytesIO, TextIOBase
 from typing import BinaryIO
 
 from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
@@ -126,7 +126,12 @@ def opened(source: str | os.PathLike[str] | bytes | BinaryIO) -> nullcontext[Bin
     """Opens the source as a stream. A stream that the caller passed in is left open."""
     if isinstance(source, str | os.PathLike):
         return open(source, "rb")
-    return nullcontext(BytesIO(source) if isinstance(source, bytes) else source)
+    if isinstance(source, bytes | bytearray | memoryview):
+        return BytesIO(source)
+    if isinstance(source, TextIOBase) or not hasattr(source, "read"):
+        kind = type(source).__name__
+        raise TypeError(f"cannot upload a {kind} object; pass a path, bytes or a binary stream")
+    return nullcontext(source)
 
 
 def length_of(stream: BinaryIO) -> int | None:
