@@ -1,5 +1,7 @@
 //! What is told of some alerts at once, before it takes the form of a channel.
 
+use std::collections::HashSet;
+
 use wcdn_proto::pb::admin::v1::{Alert, Severity};
 
 /// A message: at least one item.
@@ -22,13 +24,10 @@ impl Message {
         if let [one] = &self.items[..] {
             return one.line();
         }
-        let begun = self.items.iter().filter(|item| !item.is_over()).count();
-        let over = self.items.len() - begun;
-        match (begun, over) {
-            (0, over) => format!("{over} alerts resolved"),
-            (begun, 0) => format!("{begun} alerts firing"),
-            (begun, over) => format!("alerts: {begun} firing, {over} resolved"),
-        }
+        let (resolved, firing): (Vec<&Item>, Vec<&Item>) =
+            self.items.iter().partition(|item| item.is_over());
+        let groups = [group_title(&firing, "firing"), group_title(&resolved, "resolved")];
+        groups.into_iter().flatten().collect::<Vec<_>>().join("; ")
     }
 
     /// Those that go on first, the most severe of them at the top.
@@ -56,18 +55,36 @@ impl Item {
             return format!("{}: {summary}", self.severity());
         }
         let lasted = self.alert.ended_at_ms.saturating_sub(self.alert.began_at_ms);
-        format!("resolved after {}: {summary}", lasted_for(lasted))
+        format!("resolved after {}; while firing: {summary}", lasted_for(lasted))
     }
 
-    /// With what to do, while it goes on.
+    /// Returns the line, followed by the details.
     pub(crate) fn text(&self) -> String {
-        let mut text = self.line();
+        format!("{}\n{}", self.line(), self.details())
+    }
+
+    /// Returns the rule's name, which a silence needs, and the rule's note while the alert is firing.
+    pub(crate) fn details(&self) -> String {
+        let mut text = format!("Rule: {}", self.alert.rule);
         if !self.is_over() && !self.note.is_empty() {
             text.push('\n');
             text.push_str(&self.note);
         }
         text
     }
+}
+
+/// Counts alerts that are in the same state and names their first few rules. Returns `None` if there are no alerts.
+fn group_title(items: &[&Item], state: &str) -> Option<String> {
+    const MAX_RULES: usize = 3;
+    let mut seen = HashSet::new();
+    let rules = items.iter().map(|item| item.alert.rule.as_str());
+    let mut rules: Vec<&str> = rules.filter(|rule| seen.insert(*rule)).collect();
+    let more = if rules.len() > MAX_RULES { " and others" } else { "" };
+    rules.truncate(MAX_RULES);
+    let (count, rules) = (items.len(), rules.join(", "));
+    let noun = if count == 1 { "alert" } else { "alerts" };
+    (count > 0).then(|| format!("{count} {noun} {state}: {rules}{more}"))
 }
 
 /// As one word.
@@ -126,12 +143,26 @@ mod tests {
     #[test]
     fn what_goes_on_comes_first_and_what_is_over_says_for_how_long_it_was() {
         let mut message = message("error rate: 12 %");
-        assert_eq!(message.title(), "alerts: 1 firing, 1 resolved");
+        assert_eq!(message.title(), "1 alert firing: errors; 1 alert resolved: errors");
         message.items.reverse();
         let message = message.sorted();
-        assert_eq!(message.items[0].text(), "critical: error rate: 12 %\nLook at it.");
-        assert_eq!(message.items[1].text(), "resolved after 5 min: error rate: 12 %");
+        assert_eq!(
+            message.items[0].text(),
+            "critical: error rate: 12 %\nRule: errors\nLook at it."
+        );
+        let resolved = "resolved after 5 min; while firing: error rate: 12 %\nRule: errors";
+        assert_eq!(message.items[1].text(), resolved);
         let one = Message { items: vec![message.items[0].clone()] };
         assert_eq!(one.title(), "critical: error rate: 12 %");
+    }
+
+    #[test]
+    fn a_group_title_names_its_first_rules_once_each() {
+        let mut message = samples::many(5);
+        assert_eq!(message.title(), "5 alerts firing: errors");
+        for (item, rule) in message.items.iter_mut().zip(["b", "a", "b", "c", "d"]) {
+            item.alert.rule = rule.to_owned();
+        }
+        assert_eq!(message.title(), "5 alerts firing: b, a, c and others");
     }
 }

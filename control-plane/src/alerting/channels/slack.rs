@@ -20,7 +20,12 @@ pub(super) fn body(message: &Message) -> Value {
     let mut blocks = vec![json!({"type": "header", "text": plain(&title, MAX_HEADER)})];
     let section = |text: &str, most| json!({"type": "section", "text": plain(text, most)});
     match &message.items[..] {
-        [one] => blocks.push(section(&one.text(), MAX_SECTION)),
+        [one] => {
+            // The body repeats the title only if the header had to cut it.
+            let fits = cut(&title, MAX_HEADER, escaped) == cut(&title, usize::MAX, escaped);
+            let text = if fits { one.details() } else { one.text() };
+            blocks.push(section(&text, MAX_SECTION));
+        }
         all => {
             blocks
                 .extend(all.iter().take(MAX_SECTIONS).map(|item| section(&item.text(), MAX_EACH)));

@@ -69,7 +69,13 @@ impl Gateway {
     /// Builds the request for one number.
     pub(super) fn letter(&self, message: &Message, to: &str) -> Letter {
         let visible = |c: char| (if c.is_control() { ' ' } else { c }).to_string();
-        let text = cut(&format!("WCDN: {}", message.title()), MAX_TEXT, visible);
+        // The title of a group already names its rules.
+        let rule = match &message.items[..] {
+            [one] => format!(" (rule: {})", one.alert.rule),
+            _ => String::new(),
+        };
+        let most = MAX_TEXT.saturating_sub(rule.len());
+        let text = cut(&format!("WCDN: {}", message.title()), most, visible) + &rule;
         Letter {
             url: self.url.clone(),
             headers: self.headers.clone(),

@@ -90,6 +90,32 @@ async fn slack_is_given_blocks_in_which_nothing_is_a_mention() {
     assert!(body.to_string().contains("and 50 more"));
 }
 
+#[test]
+fn slack_repeats_the_title_of_a_single_alert_only_if_the_header_is_cut() {
+    let mut short = message("error rate: 12%");
+    short.items.truncate(1);
+    let body = slack::body(&short);
+    assert_eq!(body["blocks"][0]["text"]["text"], "critical: error rate: 12%");
+    assert_eq!(body["blocks"][1]["text"]["text"], "Rule: errors\nLook at it.");
+    let long = many(1);
+    let body = slack::body(&long);
+    check_slack(&body);
+    assert_eq!(body["blocks"][1]["text"]["text"], long.items[0].text());
+    assert_eq!(slack::body(&many(2))["text"], "2 alerts firing: errors");
+}
+
+#[tokio::test]
+async fn a_shortened_sms_still_names_the_rule() {
+    let mut gateway = Provider::start(200, "queued").await;
+    let form = r#"{"to": "{to}", "text": "{text}"}"#;
+    let settings = [("url", &*gateway.url), ("body", form), ("to", "+15550100")];
+    let way = way(ChannelKind::Sms, &settings).unwrap();
+    send(&way, &many(1)).await.unwrap();
+    let (_, body) = gateway.next();
+    let text = body["text"].as_str().unwrap();
+    assert!(text.ends_with("… (rule: errors)") && text.chars().count() <= 300, "{text}");
+}
+
 #[tokio::test]
 async fn discord_mentions_nobody_and_tells_of_messages_that_it_does_not_save() {
     let mut discord = Provider::start(200, "{}").await;

@@ -81,6 +81,6 @@ json.dump({'names': sorted(mail.keys()), 'to': mail['to'], 'subject': mail['subj
         let mail = round_trip(summary, "Prüfen.");
         assert_eq!(mail["subject"], format!("critical: {summary}"));
         let body: Vec<&str> = mail["body"].as_str().unwrap().lines().collect();
-        assert_eq!(body, [format!("critical: {summary}").as_str(), "Prüfen."]);
+        assert_eq!(body, [format!("critical: {summary}").as_str(), "Rule: errors", "Prüfen."]);
     }
 }
