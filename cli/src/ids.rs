@@ -2,6 +2,7 @@
 
 use std::{collections::HashSet, fmt};
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_proto::{Denylist, InvalidLine, ListedUrl, Removable, VaultUrl};
 
 use crate::{
@@ -62,6 +63,22 @@ pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, Inva
     checked(&args.ids, named_blobs, (&list, &urls), most)
 }
 
+/// Converts a `VAULT/NAME` argument to the file's named URL. Returns `None` for a folder, and for text that looks like an ID or
+/// a URL, so that a mistake in it is still reported as such.
+pub(crate) fn named_url(text: &str) -> Option<String> {
+    const ENCODED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
+    let (vault, name) = text.split_once('/')?;
+    let is_file = !matches!(vault, "" | "." | "..") && !name.is_empty() && !name.ends_with('/');
+    // A name may contain the characters that separate IDs.
+    let word = text.replace(|c: char| c.is_whitespace() || ",;|".contains(c), "_");
+    let is_other = text.contains("://")
+        || text.contains("/cdn/")
+        || Removable::named(vault).is_ok()
+        || !matches!(Removable::named(&word), Err(InvalidLine::Unknown));
+    (is_file && !is_other).then(|| format!("/cdn/n/{}", utf8_percent_encode(text, ENCODED)))
+}
+
 /// All that an argument names.
 fn named(text: &str) -> Result<Vec<Removable>, InvalidLine> {
     match Removable::all_named(text) {
@@ -102,7 +119,10 @@ fn checked(
         }
         match named(text) {
             Ok(all) => ids.extend(all.iter().map(Removable::to_string)),
-            Err(problem) => wrong.push(told(None, text, &problem)),
+            Err(problem) => match named_url(text) {
+                Some(url) => ids.push(url),
+                None => wrong.push(told(None, text, &problem)),
+            },
         }
     }
     ids.extend(list.denied().map(|(content, _)| content.to_string()));
@@ -162,6 +182,36 @@ mod tests {
         assert_eq!(of(&args, "http://a/cdn/l/1~1~f~x/v/c spam", 10).unwrap(), sent);
         let error = of(&["see /cdn/l/1~1~f~SECRET/v/c".into()], "", 10).unwrap_err();
         assert!(error.contains("/cdn/l/REDACTED/v/c"), "{error}");
+    }
+
+    #[test]
+    fn a_vault_and_name_argument_is_sent_as_the_named_url() {
+        for (arg, sent) in [
+            ("demo/hello.txt", "/cdn/n/demo/hello.txt"),
+            ("a.example/img/a b,100%?#.png", "/cdn/n/a.example/img/a%20b%2C100%25%3F%23.png"),
+        ] {
+            assert_eq!(of(&[arg.to_owned()], "", 10).unwrap(), [sent]);
+            assert_eq!(crate::text::parse_id(arg).unwrap(), sent);
+        }
+        assert!(of(&[], "demo/hello.txt", 10).is_err(), "lists accept only IDs and URLs");
+    }
+
+    #[test]
+    fn ids_urls_and_folders_are_not_read_as_vault_and_name() {
+        assert_eq!(of(&[format!("a.example/cdn/{}", id(1))], "", 10), Ok(vec![id(1)]));
+        let in_quilt = format!("{}/a.txt", id(1));
+        for arg in [
+            in_quilt.as_str(),
+            "a.example/cdn/short",
+            "a.example/v1/blobs/short",
+            "https://a.example/a.txt",
+            "/demo/a.txt",
+            "./ids.txt",
+            "demo/",
+            "demo/img/",
+        ] {
+            assert!(of(&[arg.to_owned()], "", 10).is_err(), "{arg}");
+        }
     }
 
     #[test]

@@ -15,7 +15,10 @@ pub(crate) const NOTHING: &str = "-";
 pub(crate) fn parse_id(text: &str) -> Result<String, InvalidLine> {
     match VaultUrl::parse(text) {
         Some(url) => Ok(url.expose().to_owned()),
-        None => Removable::named(text).map(|id| id.to_string()),
+        None => match Removable::named(text) {
+            Ok(id) => Ok(id.to_string()),
+            Err(problem) => crate::ids::named_url(text).ok_or(problem),
+        },
     }
 }
 

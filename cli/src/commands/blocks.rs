@@ -1,7 +1,10 @@
 //! What is blocked.
 
 use serde::Serialize;
-use wcdn_proto::pb::admin::v1::{BlockedId, ListBlocksRequest};
+use wcdn_proto::{
+    ContentId, Scope, Scopes,
+    pb::admin::v1::{BlockedId, ExplainRequest, GetCallerRequest, ListBlocksRequest},
+};
 
 use crate::{
     client::{Admin, Client},
@@ -59,6 +62,41 @@ pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome
         output.remark("no content is blocked")?;
     }
     Ok(Outcome::Done)
+}
+
+/// Returns whether an ID, or the quilt that contains it, is blocked; `false` if the API key cannot find out.
+pub(super) async fn is_blocked(client: &mut Client, id: &str) -> bool {
+    let Ok(content) = id.parse::<ContentId>() else { return false };
+    // A rejected request would be audited as `key.refused`, which can fire an alert.
+    let scopes = global_scopes(client).await.unwrap_or(Scopes::NONE);
+    if !scopes.has(Scope::BlocksRead) {
+        return false;
+    }
+    let blob = content.blob().to_string();
+    let request = ListBlocksRequest { page_size: PAGE, page_token: String::new() };
+    let rpc = async |admin: &mut Admin, request| admin.list_blocks(request).await;
+    let Ok(page) = client.call(WHAT, request, rpc).await else { return false };
+    let is_listed = page.blocks.iter().any(|block| block.id == id || block.id == blob);
+    if is_listed || page.next_page_token.is_empty() || !scopes.has(Scope::CacheRead) {
+        return is_listed;
+    }
+    // A denylist can have millions of entries. `Explain` looks up one, but waits for every node.
+    let request = ExplainRequest { id: id.to_owned() };
+    let rpc = async |admin: &mut Admin, request| admin.explain(request).await;
+    client.call("explain", request, rpc).await.is_ok_and(|found| found.blocked)
+}
+
+/// Returns the API key's scopes; `None` if the key is limited to some vaults, or the request fails.
+async fn global_scopes(client: &mut Client) -> Option<Scopes> {
+    let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
+    let caller = client.call("the API key", GetCallerRequest {}, rpc).await.ok()?;
+    let settings = caller.key?.settings?;
+    let mut scopes = Scopes::NONE;
+    for scope in &settings.scopes {
+        scopes.add(scope).ok()?;
+    }
+    let is_global = settings.vaults.is_empty() && settings.owners.is_empty();
+    (is_global && !settings.member_only()).then_some(scopes)
 }
 
 async fn all(client: &mut Client) -> Result<Vec<BlockedId>, Failure> {

@@ -10,7 +10,7 @@ use wcdn_proto::pb::admin::v1::{
     UpdateFileResponse, UseVersionRequest, Version,
 };
 
-use super::moved;
+use super::{blocks, moved};
 use crate::{
     args::{Destination, FilesArgs, FilesCommand, FilesListArgs, WaitArgs},
     client::{Admin, Client},
@@ -40,8 +40,8 @@ pub(super) async fn run(
         C::List { list: args } => list(client, output, args).await,
         C::Show { file } => {
             let file = get(client, file).await?;
-            let signed = signed_url(client, output, &file).await;
-            print::one(output, file, None, signed)?;
+            let extras = extras(client, output, &file).await;
+            print::one(output, file, None, &extras)?;
             Ok(Outcome::Done)
         }
         C::Versions { file } => {
@@ -64,8 +64,8 @@ pub(super) async fn run(
         C::Tag { file, add, remove } => {
             let told = tag(client, file, &add, &remove).await?;
             let file = client.present(FILE, told.file, "no file")?;
-            let signed = signed_url(client, output, &file).await;
-            print::one(output, file, None, signed)?;
+            let extras = extras(client, output, &file).await;
+            print::one(output, file, None, &extras)?;
             Ok(Outcome::Done)
         }
         C::Trash { files, wait } => many::trash(client, output, files, &wait).await,
@@ -136,9 +136,14 @@ async fn update(
     client.call(FILE, question, rpc).await
 }
 
-/// Signs a URL only if the output has a place for it.
-async fn signed_url(client: &mut Client, output: &Output, file: &File) -> Option<String> {
-    if output.is_json() || output.is_quiet() { None } else { signed::for_file(client, file).await }
+/// Signs a URL and checks for a block, but only if the output has a place for them.
+async fn extras(client: &mut Client, output: &Output, file: &File) -> print::Extras {
+    if output.is_json() || output.is_quiet() {
+        return print::Extras::default();
+    }
+    let id = file.current.as_ref().map_or("", |version| version.content_id.as_str());
+    let is_blocked = blocks::is_blocked(client, id).await;
+    print::Extras { signed: signed::for_file(client, file).await, is_blocked }
 }
 
 /// Shows what a file is by now, and the change by which edges hear of it.
@@ -150,8 +155,8 @@ async fn changed(
     wait: &WaitArgs,
 ) -> Result<Outcome, Failure> {
     let file = client.present(FILE, file, "no file")?;
-    let signed = signed_url(client, output, &file).await;
-    let show = |change: Option<&Change>| print::one(output, file, change, signed);
+    let extras = extras(client, output, &file).await;
+    let show = |change: Option<&Change>| print::one(output, file, change, &extras);
     moved::tell(client, output, change, wait, show).await
 }
 

@@ -8,11 +8,11 @@ use wcdn_proto::{
     Region, Span,
     pb::admin::v1::{
         Change, CreateLinkRequest, CreateLinkResponse, GetFileRequest, GetLinkSecretRequest,
-        ListFilesRequest, RotateLinkKeyRequest,
+        ListFilesRequest, RotateLinkKeyRequest, VaultAccess,
     },
 };
 
-use super::moved;
+use super::{files::signed, moved};
 use crate::{
     args::{LinkArgs, Linked, LinksArgs, LinksCommand, WaitArgs},
     client::{Admin, Client},
@@ -69,7 +69,19 @@ pub(super) async fn make(
             "warning: {vault}/{path} does not exist yet; the signed URL will work once it is uploaded"
         ));
     }
+    if !output.is_json() && !output.is_quiet() && is_public(client, &to.vault).await {
+        let vault = text::quoted(&to.vault);
+        complain(&format!(
+            "warning: vault {vault} is public, so edges ignore this URL's expiry and restrictions; to enforce them, \
+             run `wcdn vaults update {vault} --access private`"
+        ));
+    }
     print(output, link, region.as_ref())
+}
+
+/// Returns whether a vault is public; `false` if the API key cannot read its settings.
+async fn is_public(client: &mut Client, vault: &str) -> bool {
+    signed::vault(client, vault).await.is_ok_and(|vault| vault.access() == VaultAccess::Public)
 }
 
 /// Whether nothing is there now. What cannot be told is nobody's trouble: the link is made.

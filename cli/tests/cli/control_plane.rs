@@ -37,6 +37,7 @@ use wcdn_proto::pb::{
         admin_service_server::{AdminService, AdminServiceServer},
         file_service_server::FileServiceServer,
         key_service_server::KeyServiceServer,
+        link_service_server::LinkServiceServer,
         member_service_server::MemberServiceServer,
         vault_service_server::VaultServiceServer,
     },
@@ -49,6 +50,7 @@ use self::state::State;
 mod files;
 mod imports;
 mod keys;
+mod links;
 mod members;
 mod origins;
 mod pins;
@@ -113,6 +115,7 @@ impl ControlPlane {
                 AdminServiceServer::new(service.clone()).max_decoding_message_size(MAX_MESSAGE),
             )
             .add_service(KeyServiceServer::new(service.clone()))
+            .add_service(LinkServiceServer::new(service.clone()))
             .add_service(VaultServiceServer::new(service.clone()))
             .add_service(MemberServiceServer::new(service.clone()))
             .add_service(

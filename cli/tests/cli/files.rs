@@ -1,7 +1,10 @@
 //! Files: listed, shown, changed, moved out of the way; and purged by what they have in common.
 
 use serde_json::json;
-use wcdn_proto::pb::{admin::v1::File, edge::v1::RedisOutcome};
+use wcdn_proto::pb::{
+    admin::v1::{BlockedId, File, KeySettings},
+    edge::v1::RedisOutcome,
+};
 
 use super::{
     changes::applied,
@@ -70,6 +73,53 @@ async fn a_file_is_shown_with_where_it_is_served_from() {
     let by_name = "\nnamed URL       https://eu.example/cdn/n/photos/cat.png\n";
     assert!(told.contains(by_name), "{told}");
     shell.run("files show fil_7").await.failed(1);
+}
+
+#[tokio::test]
+async fn a_blocked_file_is_not_shown_as_served() {
+    let (control_plane, shell) = control_plane().await;
+    let block = |byte: u8| BlockedId { id: id(byte), ..BlockedId::default() };
+    let line = "\nserved in       0 of 1 region: the content is blocked, so edges return 451\n";
+    let json = shell.run("files show fil_1 --json").await.json();
+    control_plane.state().blocks = vec![block(1)];
+    let key = |scope: &str| KeySettings { scopes: vec![scope.into()], ..KeySettings::default() };
+    control_plane.state().caller = Some(key("files:read"));
+    assert!(!shell.run("files show fil_1").await.done().contains("blocked"));
+    control_plane.state().caller = Some(key("*"));
+    assert!(shell.run("files show fil_1").await.done().contains(line));
+    assert!(!shell.run("files show fil_2").await.done().contains("blocked"));
+    assert_eq!(shell.run("files show fil_1 --json").await.json(), json);
+    // The block is not on the first page.
+    control_plane.state().blocks = vec![block(8), block(9), block(1)];
+    assert!(shell.run("files show fil_1").await.done().contains(line));
+}
+
+#[tokio::test]
+async fn a_private_file_explains_what_a_block_does_to_its_blob_urls() {
+    let (_control_plane, shell) = control_plane().await;
+    shell.run("vaults create photos --access private -q").await.done();
+    let shown = shell.run("files show fil_1").await.done();
+    assert!(shown.contains("`wcdn block` stops them on your edges only\n"), "{shown}");
+}
+
+#[tokio::test]
+async fn a_signed_url_for_a_public_vault_comes_with_a_warning() {
+    let (control_plane, shell) = control_plane().await;
+    control_plane.state().signs_urls = true;
+    // The vault's settings cannot be read yet.
+    let stdout = shell.run("link photos/cat.png").await.done();
+    shell.run("vaults create photos -q").await.done();
+    let ran = shell.run("link photos/cat.png").await;
+    assert_eq!((ran.code, &ran.stdout), (Some(0), &stdout));
+    assert!(ran.stderr.starts_with("wcdn: warning: vault photos is public, so"), "{ran:?}");
+    for line in [
+        "link photos/cat.png -q",
+        "link photos/cat.png --json",
+        "vaults update photos --access private --json",
+        "link photos/cat.png",
+    ] {
+        shell.run(line).await.done();
+    }
 }
 
 #[tokio::test]

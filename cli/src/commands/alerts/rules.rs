@@ -1,6 +1,7 @@
 //! Rules: when something is wrong.
 
 use serde::Serialize;
+use tonic::{Code, Status};
 use wcdn_proto::{
     Span,
     pb::admin::v1::{
@@ -101,7 +102,7 @@ pub(super) async fn set(
     });
     let rule = Some(changed(before, args));
     let rpc = async |admin: &mut Admin, request| admin.alerts.set_rule(request).await;
-    let told = client.call(RULE, SetRuleRequest { rule }, rpc).await?;
+    let told = client.call(RULE, SetRuleRequest { rule }, rpc).await.map_err(with_flag_names)?;
     print(output, vec![client.present(RULE, told.rule, "no rule")?])
 }
 
@@ -111,9 +112,42 @@ pub(super) async fn delete(
     name: String,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.delete_rule(request).await;
-    client.call(RULE, DeleteRuleRequest { name }, rpc).await?;
-    output.remark("alert rule deleted; a built-in rule is reset to its defaults instead")?;
+    client.call(RULE, DeleteRuleRequest { name: name.clone() }, rpc).await?;
+    let remaining = known(client).await.ok().map(|list| list.rules);
+    output.remark(&deletion_result(&name, remaining.as_deref()))?;
     Ok(Outcome::Done)
+}
+
+/// Describes what deleting a rule did, given the remaining rules if the API key can list them.
+fn deletion_result(name: &str, remaining: Option<&[AlertRule]>) -> String {
+    match remaining.map(|rules| rules.iter().any(|rule| rule.name == name && rule.built_in)) {
+        Some(true) => format!("built-in alert rule {name} reset to its defaults"),
+        Some(false) => format!("alert rule {name} deleted"),
+        None => format!("custom settings of alert rule {name} deleted"),
+    }
+}
+
+/// Replaces the API's field names in a validation error with the flags that set them.
+fn with_flag_names(mut failure: Failure) -> Failure {
+    const FLAGS: [(&str, &str); 6] = [
+        ("rule.name ", "the rule name "),
+        ("rule.figure ", "--metric "),
+        ("rule.by ", "--by "),
+        ("rule.bound ", "the threshold (--above or --below) "),
+        ("rule.for_ms ", "--for "),
+        ("rule.note ", "--note "),
+    ];
+    if let Failure::Refused { status, .. } = &mut failure
+        && status.code() == Code::InvalidArgument
+    {
+        let mut message = status.message().to_owned();
+        for (field, flag) in FLAGS {
+            message = message.replace(field, flag);
+        }
+        let details = status.details().to_vec();
+        **status = Status::with_details(Code::InvalidArgument, message, details.into());
+    }
+    failure
 }
 
 async fn known(client: &mut Client) -> Result<ListRulesResponse, Failure> {
@@ -278,5 +312,29 @@ mod tests {
         assert_eq!(when("a --figure nodes_live --below 1"), "nodes_live below 1");
         let line = "a --kind pattern --figure key.refused --above 9 --for 1h";
         assert_eq!(when(line), "9 key.refused events within 1h");
+    }
+
+    #[test]
+    fn a_validation_error_names_flags_and_keeps_its_codes() {
+        use tonic_types::{ErrorDetails, StatusExt as _};
+
+        let mut details = ErrorDetails::with_bad_request_violation("rule.figure", "is unknown");
+        details.set_error_info("INVALID_REQUEST", "wcdn", std::collections::HashMap::new());
+        let message = "rule.for_ms is too long; rule.figure is unknown";
+        let status = Box::new(Status::with_error_details(Code::InvalidArgument, message, details));
+        let failure = Failure::Refused { what: RULE, address: String::new(), status };
+        assert_eq!(
+            with_flag_names(failure).line(),
+            "--for is too long; --metric is unknown (INVALID_ARGUMENT); error code INVALID_REQUEST"
+        );
+    }
+
+    #[test]
+    fn deleting_a_rule_reports_only_what_happened() {
+        let rules = [AlertRule { name: "errors".into(), built_in: true, ..AlertRule::default() }];
+        let result = |name| deletion_result(name, Some(rules.as_slice()));
+        assert_eq!(result("mine"), "alert rule mine deleted");
+        assert_eq!(result("errors"), "built-in alert rule errors reset to its defaults");
+        assert_eq!(deletion_result("mine", None), "custom settings of alert rule mine deleted");
     }
 }

@@ -80,6 +80,14 @@ struct VersionDocument {
     uploaded_by: String,
 }
 
+/// Facts about a file that only the human-readable output shows.
+#[derive(Debug, Default)]
+pub(super) struct Extras {
+    /// A signed URL or how to get one, if the vault is not public.
+    pub(super) signed: Option<String>,
+    pub(super) is_blocked: bool,
+}
+
 /// The list.
 pub(super) fn list(output: &Output, files: Vec<File>, has_more: bool) -> io::Result<Outcome> {
     if output.is_json() {
@@ -146,7 +154,7 @@ pub(super) fn one(
     output: &Output,
     file: File,
     change: Option<&Change>,
-    signed: Option<String>,
+    extras: &Extras,
 ) -> io::Result<()> {
     if output.is_json() {
         let (file, change) = (file.into(), change.map(ChangeDocument::from));
@@ -154,15 +162,19 @@ pub(super) fn one(
     } else if output.is_quiet() {
         output.line(&text::plain(&file.id))
     } else {
-        lines(output, &FileDocument::from(file), signed.as_deref())
+        lines(output, &FileDocument::from(file), extras)
     }
 }
 
-fn lines(output: &Output, file: &FileDocument, signed: Option<&str>) -> io::Result<()> {
+fn lines(output: &Output, file: &FileDocument, extras: &Extras) -> io::Result<()> {
+    let signed = extras.signed.as_deref();
     let time = |time: &Option<String>| time.clone().unwrap_or_default();
     let version = &file.current;
-    let served =
-        format!("{} of {}", version.served.len(), text::count(version.urls.len() as u64, "region"));
+    let regions = text::count(version.urls.len() as u64, "region");
+    let served = match extras.is_blocked {
+        true => format!("0 of {regions}: the content is blocked, so edges return 451"),
+        false => format!("{} of {regions}", version.served.len()),
+    };
     let metadata = file.metadata.iter().map(|(name, value)| format!("{name}={value}"));
     let metadata: Vec<String> = metadata.collect();
     let ends = match version.end_epoch {

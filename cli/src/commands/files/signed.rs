@@ -10,8 +10,7 @@ use crate::{
 };
 
 /// The label of blob-ID URLs.
-pub(in crate::commands) const BLOB_URLS: &str =
-    "public and permanent: anyone can use them, and they cannot be revoked";
+pub(in crate::commands) const BLOB_URLS: &str = "public and permanent on Walrus: anyone can use them; `wcdn block` stops them on your edges only";
 
 pub(in crate::commands) async fn vault(client: &mut Client, vault: &str) -> Result<Vault, Failure> {
     const WHAT: &str = "the vault";

@@ -89,7 +89,9 @@ impl KeyService for Service {
         asked: Request<GetCallerRequest>,
     ) -> Result<Response<GetCallerResponse>, Status> {
         self.admit(&asked)?;
-        let key = ApiKey { id: "ci".to_owned(), name: "ci".to_owned(), ..ApiKey::default() };
+        let settings = self.state().caller.clone();
+        let key =
+            ApiKey { id: "ci".to_owned(), name: "ci".to_owned(), settings, ..ApiKey::default() };
         Ok(Response::new(GetCallerResponse { key: Some(key), address: String::new() }))
     }
 }

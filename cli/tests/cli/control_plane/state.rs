@@ -7,7 +7,7 @@ use wcdn_proto::{
     ContentId,
     pb::{
         admin::v1::{
-            ApiKey, BlockedId, Node, NodeHolding, OriginHealth, PinnedId, PreloadJob,
+            ApiKey, BlockedId, KeySettings, Node, NodeHolding, OriginHealth, PinnedId, PreloadJob,
             ProbeOriginsResponse, RefreshOriginsResponse, Vault, WatchPinsResponse,
         },
         edge::v1::OriginPool,
@@ -50,8 +50,12 @@ pub(crate) struct State {
     pub(crate) probes: Vec<ProbeOriginsResponse>,
     /// What a refresh answers.
     pub(crate) refreshed: RefreshOriginsResponse,
+    /// Whether requests for signed URLs succeed.
+    pub(crate) signs_urls: bool,
     pub(crate) vaults: Vec<Vault>,
     pub(crate) keys: Vec<ApiKey>,
+    /// The settings of the key that calls.
+    pub(crate) caller: Option<KeySettings>,
     pub(crate) shelf: Shelf,
     pub(crate) safe: Safe,
 }
