@@ -42,7 +42,7 @@ export const words = translated({
     },
     offline: (since: string) => `The control plane has been unreachable since ${since}.`,
     offlineDetail:
-      "Edges continue to serve traffic. This page shows the last data received, and you cannot make changes until it reconnects.",
+      "Edges continue to serve traffic. This page shows the last data received. You cannot make changes until the dashboard reconnects.",
     range: "Time range",
     region: "Region",
     allRegions: "All regions",
@@ -59,11 +59,12 @@ export const words = translated({
       title: "Sign in",
       label: "API key",
       hint: "You stay signed in until you sign out or close all dashboard tabs.",
-      offered: "This API key came from the link you opened. Sign in only if you trust the sender.",
+      offered:
+        "This API key came from the link you opened. Sign in only if you trust the person who sent you the link.",
       action: "Sign in",
       none: "No key yet?",
       first:
-        "With Helm, the key is api.key in the wcdn-keys Secret. Otherwise, see the control plane's terminal or its first.key file. To create another, run this on its host:",
+        "If you installed with Helm, your first API key is in the wcdn-keys Secret, under api.key. Without Helm, find the first API key in the control plane's terminal output or its first.key file. To create a new API key, run this command on the control plane's host:",
       refused: "The control plane rejected this API key",
       ofLink: (why: string) => `Could not sign in with the link: ${why}`,
     },

@@ -64,13 +64,13 @@ describe("a rule in words", () => {
 
   it("tells kinds apart", () => {
     expect(told({ ...rule, kind: "anomaly", for: "10m" }, figures)).toBe(
-      "error_rate is above its baseline by 5 deviations for 10m",
+      "error_rate is above its usual value by 5 standard deviations for 10m",
     );
     expect(told({ ...rule, kind: "trend", for: "6h" }, figures)).toBe(
       "error_rate is forecast to exceed 5 % within 6h",
     );
     expect(told({ ...rule, kind: "pattern", figure: "key.refused", for: "10m" }, figures)).toBe(
-      "5 or more key.refused audit entries within 10m",
+      "key.refused appears in the audit log 5 or more times within 10m",
     );
   });
 });

@@ -12,7 +12,7 @@ export const words = translated({
     nothingWas: "No resolved alerts yet.",
     noSuch: "Alert not found",
     noSuchDetail:
-      "The alert is not in the recent history. It may be too old, or the ID in the URL may be incomplete.",
+      "This alert is not in the recent alert history. The alert may be too old, or its ID in the URL may be incomplete.",
     alert: "Alert",
     rule: "Rule",
     began: "Started",
@@ -61,7 +61,8 @@ export const words = translated({
     } as Record<string, string>,
     silences: "Silences",
     theSilences: "silences",
-    noSilences: "No active silences. A silence pauses notifications, such as during maintenance.",
+    noSilences:
+      "No active silences. A silence pauses alert notifications, for example during maintenance.",
     newSilence: "Create silence",
     end: "End silence",
     endSilence: (of: string) => `End silence: ${of}`,
@@ -79,7 +80,7 @@ export const words = translated({
       ],
       [
         "Node cordoning.",
-        "A node that returns errors while its peers are healthy stops receiving traffic for a while.",
+        "A node that returns errors while its peers are healthy stops receiving traffic temporarily.",
       ],
       ["Cache warm-up.", "A node that has just started receives traffic once its cache is warm."],
       [
@@ -93,17 +94,17 @@ export const words = translated({
       below: "is below",
       for: (span: string) => ` for ${span}`,
       unusual: (figure: string, side: string, spreads: string) =>
-        `${figure} ${side} its baseline by ${spreads} deviations`,
+        `${figure} ${side} its usual value by ${spreads} standard deviations`,
       forecast: (figure: string, isBelow: boolean, threshold: string, span: string) =>
         `${figure} is forecast to ${isBelow ? "fall below" : "exceed"} ${threshold} within ${span}`,
       entries: (count: string, action: string, span: string) =>
-        `${count} or more ${action} audit entries within ${span}`,
+        `${action} appears in the audit log ${count} or more times within ${span}`,
     },
     form: {
       ruleTitle: "Create an alert rule",
       channelTitle: "Add a notification channel",
       name: "Name",
-      nameHint: "Use lowercase letters, digits and hyphens.",
+      nameHint: "Names can contain lowercase letters, digits and hyphens.",
       kind: "Rule type",
       kinds: {
         threshold: {
@@ -115,8 +116,8 @@ export const words = translated({
         },
         anomaly: {
           name: "Anomaly",
-          hint: "Fires when a metric differs from its baseline: the same hour in the last four weeks.",
-          bound: "Threshold (deviations from baseline)",
+          hint: "Fires when a metric is unusually high or low, compared with the same hour in the last four weeks.",
+          bound: "Threshold (standard deviations)",
           span: "Pending period",
           spanHint: "How long the condition must hold before the alert fires, such as 30s or 10m.",
         },
@@ -125,14 +126,14 @@ export const words = translated({
           hint: "Fires when the last hour's trend predicts that a metric will cross the threshold.",
           bound: "Threshold",
           span: "Forecast window",
-          spanHint: "How far ahead to predict, such as 6h.",
+          spanHint: "How far ahead to forecast the metric, such as 6h.",
         },
         pattern: {
           name: "Audit log pattern",
           hint: "Fires when an action appears in the audit log too often.",
           bound: "Threshold (entries)",
           span: "Time window",
-          spanHint: "The period in which entries are counted, such as 10m.",
+          spanHint: "The period over which audit log entries are counted, such as 10m.",
         },
       },
       figure: "Metric",
@@ -146,22 +147,23 @@ export const words = translated({
       tell: "Notify",
       tellHint: "If no channel is selected, all channels are notified.",
       note: "Runbook note",
-      noteHint: "Instructions for the responder, shown with the alert.",
+      noteHint: "Instructions for the person who responds to the alert, shown with the alert.",
       enabled: "Enabled",
       save: "Save rule",
       channelKind: "Channel type",
       secret:
-        "Saved secrets appear as “…” and are kept unless you replace them. If you change the URL or server, enter the secrets again.",
+        "Saved secrets appear as “…” and are kept unless you replace them. If you change the channel's URL or SMTP server, enter its secrets again.",
       least: "Notify for",
       saveChannel: "Save channel",
       allRules: "All rules",
       subject: "Subject",
-      subjectHint: "The node, region, origin or channel to silence. Leave empty to match all.",
+      subjectHint:
+        "Silences only alerts about this node, region, origin or channel. Leave empty to match any subject.",
       reason: "Reason",
-      reasonHint: "Shown with the silence and recorded in the audit log.",
+      reasonHint: "The reason is shown with the silence and recorded in the audit log.",
       silence: "Create silence",
       silenceTitle: "Silence alerts",
-      silenceDetail: "Matching alerts still appear on this page, but send no notifications.",
+      silenceDetail: "Silenced alerts still appear on this page, but send no notifications.",
       spans: {
         "30m": "30 minutes",
         "2h": "2 hours",
@@ -185,16 +187,16 @@ export const words = translated({
       authorization: "Authorization header",
     } as Record<string, string>,
     hints: {
-      smtp: "Host and port, such as mail.example.com:587.",
-      tls: "One of starttls, tls or none.",
+      smtp: "The mail server's host and port, such as mail.example.com:587.",
+      tls: "Enter starttls (upgrade to TLS), tls (connect over TLS) or none (no encryption).",
       to: "Separate recipients with commas.",
       headers: "One header per line.",
-      body: "{to} is replaced with the recipient and {text} with the alert message.",
+      body: "In the body, {to} is replaced with the recipient and {text} with the alert message.",
     } as Record<string, string>,
     ask: {
       restoreTitle: (name: string) => `Reset or delete rule ${name}?`,
       restore:
-        "A built-in rule is reset to its default settings. A rule that you created is deleted, and its alerts are resolved.",
+        "If this is a built-in rule, it is reset to its default settings. If you created this rule, it is deleted and its alerts are resolved.",
       restoreAction: "Reset or delete rule",
       deleteTitle: (name: string) => `Delete channel ${name}?`,
       delete: "The channel stops receiving alerts, and its saved secrets are deleted.",

@@ -15,7 +15,7 @@ export const words = translated({
     },
     metric: "Metric",
     from: (before: string) => `from ${before}`,
-    networks: "estimated by network",
+    networks: "estimated from client networks",
     traffic: "traffic data",
     now: "Current period",
     before: "Previous period",
@@ -73,10 +73,12 @@ export const words = translated({
     vaults: (count: number) => plural(count, "# vault", "# vaults"),
     allOwners: "All tenants",
     final: "Usage for this month is final and can be invoiced.",
-    open: (until: string) => `Usage is not final. All edges have reported up to ${until}.`,
+    open: (until: string) =>
+      `This month's usage is not final. All edges have reported their usage up to ${until}.`,
     openUnknown: "Usage for this month is not final.",
     noUsage: "No usage recorded for this month.",
-    storedNote: "Storage is the total at the end of the month, or so far for the current month.",
+    storedNote:
+      "The Storage column shows the total stored at the end of the month. For the current month, it shows the total so far.",
     say: {
       ranges: {
         "15m": "in the last 15 minutes",

@@ -60,10 +60,10 @@ describe("the chain of the audit log", () => {
     const lines = exported(5);
     const changed = lines.with(2, (lines[2] ?? "").replace('"purge"', '"pin"'));
     expect(() => follow(changed)).toThrow("Entry #3 was modified");
-    expect(() => follow(lines.toSpliced(2, 1))).toThrow("Entry #4 follows #2");
-    expect(() => follow(lines.slice(1))).toThrow("The log begins with #2");
-    expect(() => follow(lines.toSpliced(4, 1))).toThrow("The log ends with #4");
-    expect(() => follow(lines.slice(0, 5))).toThrow("no signature at the end");
+    expect(() => follow(lines.toSpliced(2, 1))).toThrow("Entry #4 comes directly after entry #2");
+    expect(() => follow(lines.slice(1))).toThrow("The log begins at entry #2");
+    expect(() => follow(lines.toSpliced(4, 1))).toThrow("The log ends at entry #4");
+    expect(() => follow(lines.slice(0, 5))).toThrow("final signature is missing");
     expect(() => follow(["<html>"])).toThrow("Line 1 is not a valid audit entry");
   });
 });

@@ -25,7 +25,7 @@ describe("the sentence of the audit log", () => {
     expect(auditSaid({ ...all, entries }, NOW)).toEqual({
       tone: "ok",
       sentence: "Latest entry #1,842, 2 minutes ago",
-      detail: "The hash chain has no gaps in the loaded entries (#1,840 to #1,842).",
+      detail: "Entries #1,840 to #1,842 are loaded, and their hash chain has no gaps.",
     });
     expect(auditSaid({ ...all, entries, verified: 1_842 }, NOW).detail).toBe(
       "Verified up to entry #1,842.",
@@ -34,7 +34,7 @@ describe("the sentence of the audit log", () => {
 
   it("says first that an entry is gone or another one", () => {
     expect(auditSaid({ ...all, entries: [entry(9), entry(7)] }).sentence).toContain(
-      "#9 follows #7",
+      "#9 comes directly after entry #7",
     );
     const replaced = [entry(9), entry(8, { hash: "other" })];
     expect(auditSaid({ ...all, entries: replaced }).tone).toBe("bad");

@@ -36,7 +36,8 @@ export const words = translated({
       keyHint: "API key name or ID",
       action: "Action",
       actionHint: "e.g. key.rotate",
-      actionHelp: "An action such as purge, or a prefix that ends in a dot, such as “key.”",
+      actionHelp:
+        "Enter an action name, such as purge. To match a group of actions, enter a prefix that ends in a dot, such as “key.”",
       target: "Target ID",
       targetHint: "ID or node name",
       class: "Category",
@@ -97,9 +98,9 @@ export const words = translated({
       read: (entries: number) => `${plural(entries, "# entry", "# entries")} checked…`,
       whole: (seq: number) => `Verified up to entry ${number(seq)}`,
       wholeDetail: (first: number, at: string) =>
-        `No entry since ${number(first)} was modified, removed or reordered. The log was signed on ${at}.`,
+        `No entry since ${number(first)} was modified, removed or reordered. The audit log was signed on ${at}.`,
       signature:
-        "The browser does not verify the signature. To verify it offline, export the log as JSON Lines and run:",
+        "Your browser does not verify the audit log's signature. To verify the signature offline, export the log as JSON Lines and run:",
       broken: "Verification failed",
       failed: "Could not download the audit log",
     },
@@ -107,20 +108,21 @@ export const words = translated({
       changed: (seq: number) =>
         `Entry ${number(seq)} was modified: its hash does not match its content`,
       gap: (after: number, seq: number) =>
-        `Entry ${number(seq)} follows ${number(after)}: entries were removed or reordered`,
+        `Entry ${number(seq)} comes directly after entry ${number(after)}: entries were removed or reordered`,
       replaced: (seq: number) =>
-        `Entry ${number(seq)} does not link to the previous entry's hash: one of the two was replaced`,
-      begins: (seq: number) => `The log begins with ${number(seq)}: earlier entries were removed`,
+        `Entry ${number(seq)} does not link to the previous entry's hash: one of the two entries was replaced`,
+      begins: (seq: number) =>
+        `The log begins at entry ${number(seq)}: earlier entries were removed`,
       ends: (seq: number) =>
-        `The log ends with ${number(seq)}, which is not the last entry that was signed`,
-      noHead: "The log has no signature at the end: it was truncated",
+        `The log ends at entry ${number(seq)}, but its signature is for a different last entry`,
+      noHead: "The log was truncated: its final signature is missing",
       line: (line: number) => `Line ${line.toLocaleString("en")} is not a valid audit entry`,
     },
     say: {
       empty: "No entries yet",
       latest: (seq: number, ago: string) => `Latest entry ${number(seq)}${ago && `, ${ago}`}`,
       linked: (first: number, last: number) =>
-        `The hash chain has no gaps in the loaded entries (${number(first)} to ${number(last)}).`,
+        `Entries ${number(first)} to ${number(last)} are loaded, and their hash chain has no gaps.`,
       verified: (seq: number) => `Verified up to entry ${number(seq)}.`,
       none: "No matching entries",
       found: (count: number) => plural(count, "1 matching entry", "# matching entries"),

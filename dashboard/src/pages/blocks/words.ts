@@ -15,23 +15,23 @@ export const words = translated({
     search: "Search by ID or reason",
     nothingSo: "No blocks match your search",
     nothingYet:
-      "The search covers only the rows loaded so far. Clear it and scroll down to load more.",
+      "The search covers only the rows loaded so far. Clear the search and scroll down to load more rows.",
     none: "No blocked IDs",
     noneDetail:
       "When you block an ID, every edge returns HTTP 451 for it and aborts downloads in progress.",
     unblock: "Unblock",
     unblockSure: "Unblock this ID?",
-    unblockDetail: "Edges will serve this content again, fetching it on the next request.",
+    unblockDetail: "Edges will fetch and serve the unblocked content on the next request.",
     unblocked: "1 ID unblocked",
     notUnblocked: "Could not unblock the ID",
     new: "Block IDs",
     list: "IDs or URLs",
     listHint:
-      "One per line, optionally followed by a reason. You can also paste an IPFS compact denylist (IPIP-383).",
-    file: "Or load the list from a file",
+      "Enter one ID or URL per line, optionally followed by a reason. You can also paste a list in the IPFS compact denylist format (IPIP-383).",
+    file: "Or load the IDs from a file",
     tooLarge: "The file is larger than 8 MiB. Use wcdn blocks import for larger lists.",
     otherwise: "Default reason",
-    otherwiseHint: "Used for lines that have no reason of their own.",
+    otherwiseHint: "This reason is used for each ID that is listed without one.",
     count: "Review blocks",
     cancel: "Cancel",
     back: "Back",
@@ -42,7 +42,7 @@ export const words = translated({
     done: (many: number) => `${ids(many)} blocked`,
     reach: { new: "New IDs", already: "Already blocked", damaged: "Invalid lines" },
     effect:
-      "Every edge will return HTTP 451 for these IDs and abort downloads in progress. You can unblock them later.",
+      "Every edge will return HTTP 451 for these IDs and abort downloads in progress. You can unblock the IDs later.",
     notServed: (many: number) =>
       `${plural(many, "1 line is skipped because it refers", "# lines are skipped because they refer")} to content that edges do not serve.`,
     allowed: (many: number) =>

@@ -32,7 +32,9 @@ describe("the explorer", () => {
     expect(await screen.findByText("talks/talk.webm")).toBeTruthy();
     expect(screen.getByText("not the current version")).toBeTruthy();
     expect(await screen.findByText("in 83 days", { exact: false, selector: "time" })).toBeTruthy();
-    expect(await screen.findByText(/Walrus storage expires on .* \(in 83 days\)\./)).toBeTruthy();
+    expect(
+      await screen.findByText(/This blob's storage on Walrus expires on .* \(in 83 days\)\./),
+    ).toBeTruthy();
   });
 
   it("labels a fully verified copy as verified, not as full memory", async () => {

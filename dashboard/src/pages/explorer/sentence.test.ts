@@ -44,11 +44,11 @@ describe("the sentence of the explorer", () => {
   it("says when a file ends, or that it has", () => {
     const end = (endsAt: string) => say([holding("a", null)], {}, { name: "a.jpg", endsAt });
     expect(end("2027-03-14T00:00:00Z").detail).toContain(
-      "Walrus storage expires on 14 Mar 2027 (in 82 days).",
+      "This blob's storage on Walrus expires on 14 Mar 2027 (in 82 days).",
     );
     expect(end("2026-12-01T00:00:00Z")).toMatchObject({
       tone: "warn",
-      detail: "Walrus storage expired on 1 Dec, so origins no longer have this blob.",
+      detail: "This blob's storage on Walrus expired on 1 Dec, so origins no longer have it.",
     });
   });
 });

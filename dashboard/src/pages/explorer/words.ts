@@ -9,7 +9,7 @@ export const words = translated({
   en: {
     find: "Look up content",
     findHint: "ID, URL, CID or file name",
-    takes: "Accepts blob, quilt patch and file IDs, URLs, CIDs and file names.",
+    takes: "Enter a file name, a URL, an IPFS CID, or the ID of a file, blob or quilt patch.",
     findIt: "Look up",
     open: "Open URL",
     theBlob: "this blob",
@@ -27,7 +27,7 @@ export const words = translated({
     moreFiles: "and more",
     size: "Size and type",
     bytes: "Size",
-    unknownSize: "Unknown until an edge caches the blob",
+    unknownSize: "Size is unknown until an edge caches the blob",
     checked: "Verification",
     levels: {
       full: "Fully verified",
@@ -36,8 +36,10 @@ export const words = translated({
     } as Record<string, string>,
     levelNotes: {
       full: "An edge verified that the content matches its ID.",
-      attested: "Another node verified the content, and these nodes checked its digest.",
-      origin: "Edges trust the origin's response and revalidate it after one minute.",
+      attested:
+        "Another node verified the content, and the nodes that cache it checked that their copy has the same hash.",
+      origin:
+        "Edges serve this content from the origin unverified, and revalidate it after one minute.",
     } as Record<string, string>,
     fetched: "Last fetched",
     pinned: "Pinned",
@@ -76,7 +78,7 @@ export const words = translated({
     pathNote: "tested from this browser, one edge per region",
     untested: "Not tested yet",
     untestedDetail:
-      "The test requests this content from one edge in each region and shows which cache tier served it. On a miss, the edge fetches the content.",
+      "The test requests this content from one edge in each region and shows which cache tier served it. An edge that has no cached copy fetches the content.",
     test: (many: number) => `Test ${regions(many)}`,
     again: "Test again",
     region: "Region",
@@ -90,7 +92,7 @@ export const words = translated({
       "This browser cannot reach the edge, or the edge does not allow cross-origin (CORS) requests.",
     late: "timed out after 10 s",
     answer: "Response from",
-    exposed: "Browsers expose only some response headers. Run the command to see all of them.",
+    exposed: "Browsers expose only some response headers. Run the curl command to see all headers.",
     can: "Actions",
     preload: "Preload",
     preloadAll: "This blob is already cached in every region.",
@@ -99,22 +101,24 @@ export const words = translated({
     preloadFailed: (region: string, why: string) => `${region}: ${why}`,
     notPreloaded: "Could not preload the blob",
     pin: "Pin",
-    pinDetail: "Keeps this blob cached in every region: in Redis and in memory on two nodes.",
+    pinDetail:
+      "Keeps this blob cached in every region, both in Redis and in the memory of two nodes.",
     pinDone: "Blob pinned",
     notPinned: "Could not pin the blob",
     unpin: "Unpin",
-    unpinDetail: "The blob stays cached until nodes evict it to free space.",
+    unpinDetail: "After you unpin the blob, it stays cached until nodes evict it to free space.",
     unpinDone: "Blob unpinned",
     notUnpinned: "Could not unpin the blob",
     undo: "Undo",
     purge: "Purge",
-    purgeNone: "No edge reports a cached copy. A purge also cancels cache fills in progress.",
+    purgeNone:
+      "No edge has reported a cached copy of this blob. A purge also cancels any fetch of the blob in progress.",
     purgeSome: (holding: number, bytes: string, regions: string) =>
       holding === 0
         ? `Removes this blob from Redis in ${regions}.`
         : `Removes this blob from memory on ${nodes(holding)} (${bytes}) and from Redis in ${regions}.`,
-    purgePinned: "The blob is pinned, so every region will fetch it again.",
-    purgePatch: "All other files in the same quilt are purged too.",
+    purgePinned: "The blob is pinned, so every region will fetch it again after the purge.",
+    purgePatch: "This file is stored in a quilt (a batch of files), so the whole batch is purged.",
     purgeSure: "Purge this blob from every edge?",
     purgeIt: "Purge 1 blob",
     purgeBrowsers: "A purge does not clear browser caches.",
@@ -122,15 +126,15 @@ export const words = translated({
     notPurged: "Could not purge the blob",
     block: "Block",
     blockDetail: (all: number) =>
-      `Returns HTTP 451 for this ID on ${nodes(all)} and aborts downloads in progress.`,
+      `Blocking this ID makes ${nodes(all)} return HTTP 451 and abort downloads in progress.`,
     blockSure: "Block this ID for all viewers?",
     blockIt: "Block 1 ID",
-    blockUndo: "You can unblock it later.",
+    blockUndo: "You can unblock the ID later.",
     blockDone: "1 ID blocked",
     notBlocked: "Could not block the ID",
     reason: "Reason",
     unblock: "Unblock",
-    unblockDetail: "Edges will serve this content again, fetching it on the next request.",
+    unblockDetail: "Edges will fetch and serve the unblocked content on the next request.",
     unblockSure: "Unblock this ID?",
     unblockDone: "1 ID unblocked",
     notUnblocked: "Could not unblock the ID",
@@ -144,17 +148,17 @@ export const words = translated({
     openReceipt: "View receipt",
     openAudit: "View in audit log",
     cidNote:
-      "Edges fetch this content from IPFS gateways and verify each block. Run the test below to see whether it is cached.",
+      "Edges fetch this content from IPFS gateways and verify it against its CID. Run the request path test to see whether the content is cached.",
     regionsOf: regions,
     say: {
       start: "Look up a blob or file",
       startDetail:
-        "See which edges cache it and how it was verified, then preload, pin, purge or block it.",
+        "See where a blob is cached and how it was verified. You can also preload, pin, purge or block the blob.",
       thisBlob: "This blob",
       thisPatch: "This quilt patch",
       reading: "Loading…",
       unreadable: "Lookup failed",
-      change: "This ID belongs to a change, such as a purge or block",
+      change: "This is the ID of a purge, block or other change",
       request: "This is a request ID",
       cid: "This is an IPFS CID",
       matches: (many: number, isAll: boolean, sought: string) =>
@@ -163,9 +167,9 @@ export const words = translated({
       notStored: (name: string) => `${name} is not stored on Walrus yet`,
       failed: (name: string) => `${name} could not be stored on Walrus`,
       blocked: (name: string) => `${name} is blocked`,
-      blockedDetail: "Edges return HTTP 451 for this ID.",
+      blockedDetail: "Edges return HTTP 451 for this blocked ID.",
       nowhere: (name: string) => `${name} is not cached on any edge`,
-      nowhereDetail: "An edge will fetch it from an origin on the next request.",
+      nowhereDetail: "An edge will fetch the content from an origin on the next request.",
       filling: (name: string) => `${name} is being fetched by an edge`,
       everywhere: (name: string, all: number) => `${name} is cached in ${all} of ${regions(all)}`,
       some: (name: string, some: number, all: number) =>
@@ -176,9 +180,10 @@ export const words = translated({
         origin: ", not verified",
       } as Record<string, string>,
       pinned: "The blob is pinned.",
-      ends: (when: string, ago: string) => `Walrus storage expires on ${when} (${ago}).`,
+      ends: (when: string, ago: string) =>
+        `This blob's storage on Walrus expires on ${when} (${ago}).`,
       ended: (when: string) =>
-        `Walrus storage expired on ${when}, so origins no longer have this blob.`,
+        `This blob's storage on Walrus expired on ${when}, so origins no longer have it.`,
       silent: (many: number) => `${nodes(many)} did not respond.`,
     },
   },

@@ -141,7 +141,7 @@ describe("the page of files", () => {
   it("retries a failed file", async () => {
     await visit(`/files?vault=releases&id=${stored(8, "", 0).id}`);
     await userEvent.click(await screen.findByRole("button", { name: "Retry" }));
-    await screen.findByText(/is queued for storage again/);
+    await screen.findByText(/Retrying the upload of .+ to Walrus/);
     await waitFor(() => expect(screen.queryByRole("button", { name: "Retry" })).toBeNull());
     expect(screen.queryByText(/public and permanent/)).toBeNull();
   });

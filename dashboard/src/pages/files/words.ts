@@ -15,7 +15,7 @@ export const words = translated({
     newVault: "Create vault…",
     access: "Access",
     accessHint:
-      "Controls who can download files by name. Blob ID URLs are always public, because Walrus is public.",
+      "Controls who can download this vault's files by file name. Anyone who knows a file's blob ID can download it, because Walrus storage is public.",
     accesses: {
       public: "Public",
       key: "API key or signed URL",
@@ -56,7 +56,7 @@ export const words = translated({
     no: "No",
     noVaults: "No vaults yet",
     noVaultsDetail:
-      "A vault is a container for files, like a bucket. It sets who can download them and how long they are stored.",
+      "A vault is a container for files, like a bucket. Each vault sets who can download its files and how long they are stored.",
     search: "Search by file name",
     upload: "Upload files",
     trash: "Trash",
@@ -80,7 +80,7 @@ export const words = translated({
     clearSelection: "Clear selection",
     trashEmpty: "The trash is empty",
     trashEmptyDetail:
-      "Files in the trash are not served by name, and are deleted permanently after 30 days.",
+      "Files in the trash cannot be downloaded by name. They are deleted permanently after 30 days.",
     copyLinks: "Copy URLs",
     copyUrl: (label: string) => `Copy URL: ${label}`,
     move: "Move…",
@@ -97,7 +97,7 @@ export const words = translated({
     deleteTitle: (count: number) => `Permanently delete ${files(count)}?`,
     deleteAction: (count: number) => `Delete ${files(count)}`,
     deleteDetail:
-      "This cannot be undone. Content that no other file uses is purged from every cache. The data stays on Walrus until its storage period expires.",
+      "This cannot be undone. Deleted content is purged from every cache, unless another file has the same content. Deleted data stays on Walrus until its storage period expires.",
     versions: "Versions",
     newest: "Size of current versions",
     moveTitle: (count: number) => `Move ${files(count)}`,
@@ -105,8 +105,9 @@ export const words = translated({
     toVault: "Destination vault",
     toFolder: "Destination folder",
     toFolderHint:
-      "Files are placed directly in this folder, without their subfolders. Leave empty to keep their paths.",
-    moveDetail: "Moving a file changes its named URL. Its blob ID URL stays the same.",
+      "The selected files move directly into this folder, and their subfolders are not kept. Leave empty to keep each file's current path.",
+    moveDetail:
+      "Moving a file changes the URL that contains its name. The URL that contains its blob ID stays the same.",
     open: "Open in Explorer",
     change: "Edit file…",
     changeVault: "Edit vault…",
@@ -114,9 +115,10 @@ export const words = translated({
     changeVaultTitle: (name: string) => `Edit vault ${name}`,
     save: "Save changes",
     saved: (name: string) => `${name} updated`,
-    nameHint: "Use “/” to separate folders. After a rename, the old URL stops working.",
+    nameHint: "Use “/” to separate folders. After you rename a file, its old URL stops working.",
     tagsHint: "Separate tags with commas. You can purge files by tag.",
-    meanwhile: "The file was modified after you opened this dialog. Reopen it and try again.",
+    meanwhile:
+      "The file was modified after you opened this dialog. Reopen the dialog and try again.",
     close: "Close",
     cancel: "Cancel",
     kind: "Content type",
@@ -129,9 +131,10 @@ export const words = translated({
     byName: "By name",
     byId: "By blob ID",
     notPublic: "This vault is not public. To share the file, use a signed URL.",
-    byIdWarning: "The blob ID URL is public and permanent. It needs no key and cannot be revoked.",
+    byIdWarning:
+      "The blob ID URL is public and permanent. A blob ID URL works without an API key and cannot be revoked.",
     retry: "Retry",
-    retried: (name: string) => `${name} is queued for storage again`,
+    retried: (name: string) => `Retrying the upload of ${name} to Walrus`,
     notRetried: "Could not retry the file",
     use: "Make current",
     using: (version: number) => `Version ${version} is now the current version`,
@@ -139,7 +142,7 @@ export const words = translated({
     isCurrent: "Current",
     older: "Show older versions",
     versionsFoot:
-      "The named URL serves the current version. A blob ID URL always serves the same content.",
+      "A URL with the file's name serves the current version. A blob ID URL always serves the same content.",
     link: "Create signed URL…",
     linkTitle: "Create a signed URL",
     linkTo: "Grants access to",
@@ -150,15 +153,16 @@ export const words = translated({
       "An IP address or CIDR range, such as 203.0.113.0/24. Leave empty to allow any address.",
     linkAction: "Create URL",
     linkDetail:
-      "A signed URL works without an API key. To revoke it early, you must revoke all signed URLs of the vault.",
-    linkUntil: (moment: string) => `Valid until ${moment}. Copy it now, because it is not stored.`,
+      "A signed URL works without an API key. To revoke one signed URL before it expires, you must revoke all of the vault's signed URLs.",
+    linkUntil: (moment: string) =>
+      `Valid until ${moment}. Copy the signed URL now, because it cannot be shown again.`,
     makeVault: "Create a vault",
     makeVaultAction: "Create vault",
-    vaultNameHint: "The name is part of each file's URL: /cdn/n/VAULT/FILE.",
+    vaultNameHint: "The vault name is part of each file's URL: /cdn/n/VAULT/FILE.",
     siteLabel: "Host a website (serve index.html for folder URLs)",
     renewLabel: "Renew files automatically before they expire",
     maxLabel: "Storage quota (GiB)",
-    maxHint: "Counts all versions of all files. Leave empty for no quota.",
+    maxHint: "Every version of every file counts toward the quota. Leave empty for no quota.",
     epochsLabel: "Retention (Walrus epochs)",
     encryptedLine: "To create an encrypted vault, use the CLI, which stores the encryption keys:",
     vaultMade: (name: string) => `Vault ${name} created`,
@@ -168,7 +172,7 @@ export const words = translated({
       links: "Revoke all signed URLs…",
       linksTitle: (name: string) => `Revoke all signed URLs for ${name}?`,
       linksDetail:
-        "Each edge rejects the existing signed URLs as soon as it receives this change. You can create new ones afterwards. Named URLs and blob ID URLs are not affected.",
+        "This vault's existing signed URLs stop working as soon as each edge is notified. You can create new signed URLs afterwards. Unsigned URLs, by file name or blob ID, are not affected.",
       linksAction: "Revoke signed URLs",
       linksDone: "All signed URLs revoked",
       linksFailed: "Could not revoke the signed URLs",
@@ -181,7 +185,7 @@ export const words = translated({
       vaultFailed: "Could not delete the vault",
     },
     members: "Members",
-    nobody: "No members. Add an API key to share this vault with it.",
+    nobody: "No members. To share this vault, add an API key as a member.",
     roles: {
       viewer: "Viewer (read)",
       contributor: "Contributor (read, write)",
@@ -199,11 +203,11 @@ export const words = translated({
     invite: "Create invitation…",
     inviteTitle: "Invitation code",
     inviteDetail:
-      "The code is shown only once and expires in 7 days. To join the vault, the recipient runs this command with their own API key:",
+      "The invitation code is shown only once and expires in 7 days. To join the vault, the recipient runs this command with their own API key:",
     withdraw: "Revoke invitation",
     withdrawn: "Invitation revoked",
     sealed:
-      "To add a member to an encrypted vault, use the CLI, which encrypts the vault's keys for that member:",
+      "To add a member to an encrypted vault, use the CLI, which securely shares the vault's encryption keys:",
     say: {
       none: "No vaults",
       all: (files: string, vaults: number, size: string) =>
@@ -215,7 +219,7 @@ export const words = translated({
       failed: (count: number) => `${files(count)} could not be stored on Walrus`,
       ending: (count: number, days: number) =>
         `${plural(count, "1 file expires", "# files expire")} within ${days} days and auto-renew is off`,
-      sealed: "This vault is encrypted. Only its members can decrypt the files.",
+      sealed: "This vault is encrypted. Only vault members can decrypt the files.",
       trash: "Files in the trash are deleted permanently after 30 days",
     },
   },

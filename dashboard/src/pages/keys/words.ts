@@ -81,16 +81,17 @@ export const words = translated({
       title: "Create an API key",
       name: "Name",
       nameHint:
-        "Identifies the key in the audit log. A name cannot be reused, even after its key is revoked.",
+        "The name identifies the key in the audit log. A name cannot be reused, even after its key is revoked.",
       may: "Scopes",
       mayHint: "You can grant only the scopes that your own key has.",
       everything: "All scopes",
       some: "Selected scopes",
       vaults: "Vaults",
-      vaultsHint: "Restricts the key to these vaults. Leave empty to allow all vaults.",
+      vaultsHint:
+        "The key can access only the vaults that you list. Leave empty to allow all vaults.",
       networks: "Allowed IP ranges",
       networksHint:
-        "Restricts the key to these CIDR ranges, such as 192.0.2.0/24. Leave empty to allow any address.",
+        "The key works only from the IP ranges that you list, such as 192.0.2.0/24. Leave empty to allow any address.",
       ends: "Expires",
       rotate: "Rotation due",
       endsIfNot: "Expire the key if it is not rotated on time",
@@ -103,9 +104,9 @@ export const words = translated({
       },
       limits: "Limits",
       perMinute: "Rate limit (requests per minute)",
-      perMinuteHint: "Leave empty to use the server's default.",
+      perMinuteHint: "Leave empty to use the server's default rate limit.",
       maxFile: "Maximum file size",
-      maxFileHint: "For example, 50 MiB. Leave empty to use the server's limit.",
+      maxFileHint: "For example, 50 MiB. Leave empty to use the server's file size limit.",
       maxBytes: "Total upload quota",
       maxBytesHint: "For example, 20 GiB. Leave empty for no quota.",
       noSize: "Enter a size with a unit, such as 50 MiB.",
@@ -117,7 +118,7 @@ export const words = translated({
     },
     once: {
       title: (name: string) => `Secret for API key ${name}`,
-      why: "The server stores only a hash of the secret, so it cannot be shown again. Save it in your secret manager.",
+      why: "The server stores only a hash of the secret, so the secret cannot be shown again. Save the secret in your secret manager.",
       text: "Secret",
       formerUntil: "The old secret is valid until",
     },
@@ -138,7 +139,7 @@ export const words = translated({
       open: "Rotate key…",
       title: (name: string) => `Rotate API key ${name}?`,
       detail:
-        "The key gets a new secret and keeps its name and scopes. Update your clients during the grace period, while the old secret still works.",
+        "The key gets a new secret and keeps its name and scopes. Switch your clients to the new secret during the grace period, while the old secret still works.",
       grace: "Grace period",
       graces: {
         "": "Server default (normally 1 day)",
@@ -156,8 +157,8 @@ export const words = translated({
       open: "Revoke key…",
       title: (name: string) => `Revoke API key ${name}?`,
       detail:
-        "The key stops working on every control plane and edge. Its purge hooks are deleted and its webhooks are disabled, but keys that it created stay active. This cannot be undone.",
-      own: "You are signed in with this key and will be signed out.",
+        "A revoked key stops working on every control plane and edge. The key's purge hooks are deleted and its webhooks are disabled. Other API keys created with this key stay active. This cannot be undone.",
+      own: "You are signed in with this key, so revoking it signs you out.",
       reach: {
         hooks: "Purge hooks",
         webhooks: "Webhooks",

@@ -10,7 +10,8 @@ export const words = translated({
     theNodes: "nodes",
     regions: "Regions",
     map: "Map",
-    mapOf: (regions: number) => `Map of ${regions} regions. The Regions table has the same data.`,
+    mapOf: (regions: number) =>
+      `Map of ${regions} regions. The Regions table lists the same data as the map.`,
     elsewhere: "Not on the map (unknown location):",
     region: "Region",
     node: "Node",
@@ -42,7 +43,7 @@ export const words = translated({
     allRegions: "Show all regions",
     unknown: (node: string) => `Node ${node} not found`,
     unknownDetail: "The node was removed, or the URL is incomplete.",
-    notNow: "Waiting for load metrics, which live nodes report every second.",
+    notNow: "Waiting for this node's load metrics. Connected nodes report them every second.",
     facts: {
       address: "URL",
       confirmed: "Last seen",
@@ -59,10 +60,10 @@ export const words = translated({
     ask: {
       title: (node: string) => `Cordon ${node}?`,
       detail:
-        "Load balancers will stop sending new traffic to this node. It still serves existing connections, and you can uncordon it at any time.",
+        "Load balancers will stop sending new traffic to this node. The node continues to serve existing connections. To send it traffic again, uncordon it at any time.",
       last: (region: string) => `This is the last node serving traffic in ${region}.`,
       reason: "Reason",
-      reasonHint: "Shown to other operators next to the node's status.",
+      reasonHint: "Other operators see this reason next to the node's status.",
       action: "Cordon node",
     },
     done: {
@@ -76,7 +77,7 @@ export const words = translated({
         `${nodes(count)} serving traffic${regions > 1 ? ` in ${regions} regions` : ""}`,
       some: (serving: number, all: number) => `${serving} of ${nodes(all)} serving traffic`,
       dark: (regions: string) => `No nodes are serving traffic in ${regions}`,
-      darkDetail: "Route traffic to another region until these nodes recover.",
+      darkDetail: "Route traffic to another region until the affected nodes recover.",
       silent: (node: string, since: string) => `, ${node} unreachable for ${since}`,
       silentDetail: (since: string) =>
         `The unreachable node may still serve content that was purged after ${since}.`,

@@ -19,7 +19,7 @@ describe("the sentence of the origins", () => {
     expect(sentence([out, ...others])).toEqual({
       tone: "warn",
       sentence: "8 of 9 origins available, baltic ejected: returned corrupt data",
-      detail: "Edges fetch from the remaining origins.",
+      detail: "Edges fetch content from the origins that are still available.",
     });
   });
 
@@ -75,7 +75,9 @@ describe("a strip in words", () => {
       { good: 1, bad: 2 },
       { good: 0, bad: 0 },
     ];
-    expect(summary([good, bad, unknown])).toBe("probes failed in 1 of 2 15-minute intervals");
+    expect(summary([good, bad, unknown])).toBe(
+      "health probes failed in 1 of 2 intervals (15 minutes each)",
+    );
     expect(summary([good])).toBe("all probes passed");
     expect(summary([unknown])).toBe("no data");
   });

@@ -28,6 +28,6 @@ describe("the sentence of pins", () => {
       tone: "warn",
       sentence: "More than 4 blobs pinned, 2 missing from some nodes",
     });
-    expect(said.detail).toContain("memory limit for pins");
+    expect(said.detail).toContain("memory limit for pinned blobs");
   });
 });

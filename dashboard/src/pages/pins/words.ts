@@ -30,7 +30,8 @@ export const words = translated({
     heldOf: (held: number, expected: number) =>
       `Cached on ${held} of ${plural(expected, "# node", "# nodes")}`,
     none: "No pinned blobs",
-    noneDetail: "A pinned blob stays cached in every region: in Redis and in memory on two nodes.",
+    noneDetail:
+      "A pinned blob stays cached in every region, both in Redis and in the memory of two nodes.",
     noneSo: "No pins have this status",
     one: "Pin details",
     notPinned: "This blob is not pinned",
@@ -46,15 +47,16 @@ export const words = translated({
     undo: "Undo",
     new: "Pin blobs",
     ids: "IDs (one per line)",
-    idsHint: "Blob IDs or quilt patch IDs. A quilt patch ID pins the whole quilt.",
-    noteHint: "Optional. Shown in the list of pins.",
+    idsHint:
+      "Enter the blob IDs or quilt patch IDs to pin. Pinning one file in a quilt (a batch of files) pins the whole batch.",
+    noteHint: "Optional. The note appears in the list of pins.",
     action: "Pin blobs",
     cancel: "Cancel",
     close: "Close",
     failed: (many: number) => `Could not pin ${blobs(many)}`,
     failedOff: (many: number) => `Could not unpin ${blobs(many)}`,
     most: (many: number) =>
-      `You can pin up to ${many} IDs at a time. For more, use wcdn pin --from-file.`,
+      `You can pin up to ${many} IDs at a time. To pin more IDs, use wcdn pin --from-file.`,
     say: {
       unknown: "",
       none: "0 blobs pinned",
@@ -65,8 +67,8 @@ export const words = translated({
       trouble: (many: number, lacking: number, isAtLeast: boolean) =>
         `${pinned(many, isAtLeast)}, ${lacking} missing from some nodes`,
       noRoom:
-        "Some nodes have reached their memory limit for pins. Unpin some blobs or increase cache.pinned_memory.",
-      degraded: "Nodes that have a copy continue to serve these blobs.",
+        "Some nodes have reached their memory limit for pinned blobs. Unpin some blobs, or increase the cache.pinned_memory setting.",
+      degraded: "Pinned blobs are still served by the nodes that have a copy.",
     },
   },
 });

@@ -22,7 +22,7 @@ export const words = translated({
     explore: "Open in Explorer",
     none: "No purges yet",
     noneDetail:
-      "A purge removes content from every edge's cache. Its receipt shows which nodes have applied it.",
+      "A purge removes content from every edge's cache. Each purge has a receipt that shows which nodes have applied it.",
     new: "Purge cache…",
     what: "Target",
     id: "Change ID",
@@ -47,7 +47,7 @@ export const words = translated({
     again: "Recheck",
     until: (most: string) => `0 to ${most}`,
     filesMarked:
-      "The Memory and Redis columns count removed entries. “Clean” means that a recheck after the purge found no copy.",
+      "The Memory and Redis columns show how many cache entries were removed. “Clean” means that a recheck after the purge found no cached copy.",
     download: "Download receipt",
     asked: "Change details",
     change: "Change ID",
@@ -83,17 +83,17 @@ export const words = translated({
       files: "Files",
       all: "Everything",
       idsLabel: "IDs or URLs (one per line)",
-      idsHint: "A quilt patch ID purges the whole quilt.",
+      idsHint: "Purging one file in a quilt (a batch of files) purges the whole batch.",
       vault: "Vault",
       vaultHint: "Vault name or ID.",
       tag: "Tag",
-      tagHint: "Matches files that have this tag, or whose vault has it.",
+      tagHint: "Matches files with this tag, and all files in vaults with this tag.",
       prefix: "Prefix",
       prefixHint: "Matches file names that start with this text.",
       filesNote: "Purges every version of the files that match all of these filters.",
       force: "Also purge pinned blobs (edges will fetch them again)",
       allNote:
-        "This empties the cache in every region. Origins will receive all traffic until the caches refill.",
+        "Purging everything empties the cache in every region. Origins will receive all traffic until the caches refill.",
       count: "Review purge",
       next: "Review purge",
       close: "Cancel",
@@ -107,7 +107,7 @@ export const words = translated({
       reachNodes: "Nodes",
       everyNode: "All",
       consequence:
-        "The next request in each region will be fetched from an origin. A purge does not clear browser caches.",
+        "Each region will fetch purged content from an origin on the next request. A purge does not clear browser caches.",
       committed: "Purge submitted",
       failed: "Could not purge",
       showReceipt: "View receipt",
@@ -117,7 +117,7 @@ export const words = translated({
       latest: "",
       unknown: "Receipt not found",
       unknownDetail:
-        "Receipts are kept for a limited time. The audit log still shows the change and who requested it.",
+        "Purge receipts are kept for a limited time. After a receipt expires, you can find the change and who requested it in the audit log.",
       subject: (kind: string, ids: number) => {
         if (kind === "purge" && ids === 0) return "Everything";
         return kind in DONE ? blobs(ids) : "Change";
@@ -135,7 +135,7 @@ export const words = translated({
         purge: "Nodes that have not responded may still serve the purged content.",
         block: "Nodes that have not responded may still serve the blocked content.",
         fenced:
-          "Fenced nodes have stopped serving cached content, so viewers do not receive old copies.",
+          "Nodes marked “fenced” are out of contact and have stopped serving cached content, so viewers get no outdated copies.",
         other: "Nodes that missed this change apply it when they reconnect.",
         browsers: "A purge does not clear browser caches.",
       },

@@ -31,9 +31,10 @@ export const words = translated({
       committee: "Walrus committee",
       ofCommittee: (epoch: number, nodes: number) => `Epoch ${epoch}, ${nodes} storage nodes`,
       leftOut: (nodes: number) => `, ${nodes} excluded`,
-      noCommittee: "Not loaded. Edges verify blobs by recomputing their IDs.",
+      noCommittee: "Not loaded. Edges verify each blob by recomputing its ID from its content.",
       checks: "Blobs verified",
-      ofChecks: (proofs: string, ids: string) => `${proofs} by hash proof, ${ids} by blob ID`,
+      ofChecks: (proofs: string, ids: string) =>
+        `${proofs} verified against storage node hashes, ${ids} by recomputing the blob ID`,
       docs: "API documentation",
     },
     developers: {
@@ -42,7 +43,8 @@ export const words = translated({
       task: "Example",
       tasks: { nodes: "List nodes", purge: "Purge a blob", upload: "Upload a file" },
       fill: "Insert my API key",
-      filled: "This example contains your API key. Anyone who sees it gets the same access as you.",
+      filled:
+        "This example contains your API key. Anyone who sees your API key gets the same access as you.",
       hide: "Hide my API key",
       variable: "This example reads your API key from the WCDN_API_KEY environment variable.",
       copy: "Copy example",

@@ -72,7 +72,7 @@ describe("an upload", () => {
     const failed = { ...file, status: "failed", nextTryAt: null };
     expect(tell(upload({ state: "sent", file: failed }))).toMatchObject({
       tone: "bad",
-      detail: `${problem}. Automatic retries have stopped. Fix the cause, then retry the file.`,
+      detail: `${problem}. Automatic retries have stopped. Fix the error shown, then retry the upload.`,
     });
   });
 

@@ -10,7 +10,7 @@ export const words = translated({
     vault: "Vault",
     folder: "Folder",
     folderHint: "Folder (optional)",
-    contentsOnly: "Upload a folder's contents without the folder itself",
+    contentsOnly: "Leave the top folder's name out of file paths",
     contentsExample: (path: string) => `Example: dist/index.html is stored as ${path}`,
     chooseVault: "Choose a vault",
     noVaults: "Files are stored in vaults. Create a vault before you upload.",
@@ -28,12 +28,12 @@ export const words = translated({
       `Vault ${vault} is encrypted, and the dashboard cannot encrypt files. Upload with the CLI:`,
     retention: "Retention:",
     renewed: "Files are renewed automatically.",
-    notRenewed: "Auto-renew is off, so files then expire.",
+    notRenewed: "Auto-renew is off, so files expire at the end of the retention period.",
     isPublic: "Walrus is public: anyone who knows a file's blob ID can download it.",
     sensitive: {
       title: "Some files may contain secrets",
       detail: (vault: string) =>
-        `Vault ${vault} is not encrypted. Anyone can read its files on Walrus, and deleting a file does not remove it from there. The files and folders below are skipped unless you select them. Only their names were checked.`,
+        `Vault ${vault} is not encrypted. Anyone can read unencrypted files on Walrus, even after you delete them from the vault. The files and folders below are skipped unless you select them. Only file and folder names were checked, not contents.`,
       reasons: {
         environment: "environment variables",
         versionControl: "version control data",
@@ -64,7 +64,7 @@ export const words = translated({
     state: "Status",
     empty: "No uploads from this tab yet",
     emptyDetail:
-      "Uploads resume after a dropped connection. After a page reload, choose the same files again to resume.",
+      "Uploads resume after a dropped connection. After a page reload, choose the same files again to resume their uploads.",
     noneSo: "No uploads have this status.",
     pause: "Pause",
     pauseAll: "Pause all",
@@ -77,7 +77,7 @@ export const words = translated({
     copyLinks: "Copy all URLs",
     signed: "Signed URL, with an expiry…",
     byName: "By name: always the current version",
-    byNameClosed: "By name: not public, follows the vault's access setting",
+    byNameClosed: "By name: restricted by the vault's access setting",
     byId: "By blob ID: always this version",
     byIdClosed: "By blob ID: public and permanent",
     copied: (links: number) => plural(links, "URL copied", "# URLs copied"),
@@ -89,7 +89,7 @@ export const words = translated({
       paused: (share: string) => `Paused at ${share}`,
       lost: "Choose the file again",
       lostDetail: (share: string) =>
-        `The page was reloaded at ${share}. Choose the same file to resume the upload.`,
+        `The page was reloaded when the upload was at ${share}. Choose the same file to resume the upload.`,
       refused: "Rejected",
       broken: "Connection lost",
       brokenDetail: "The control plane is not responding. Retry to resume the upload.",
@@ -100,7 +100,7 @@ export const words = translated({
       reason: (problem: string, then: string) => `${problem}. ${then}`,
       again: (when: string) => `Next retry ${when}.`,
       againNow: "Retrying now.",
-      givenUp: "Automatic retries have stopped. Fix the cause, then retry the file.",
+      givenUp: "Automatic retries have stopped. Fix the error shown, then retry the upload.",
       failed: "Failed",
       expired: "Expired",
       expiredDetail: "The file's storage period on Walrus has expired.",
@@ -108,7 +108,7 @@ export const words = translated({
         `Served in ${there} of ${plural(all, "1 region", "# regions")}`,
       served: (all: number) => `Served in ${plural(all, "1 region", "# regions")}`,
       fetching: (regions: string) => `Waiting for ${regions}`,
-      nowhere: "Stored, but no region is available to serve it",
+      nowhere: "File stored, but no region is available to serve it",
     },
     say: {
       nothing: "No uploads in progress",
