@@ -87,7 +87,7 @@ pub(crate) enum OriginsCommand {
         name: OriginName,
         /// Base URL of the origin
         url: String,
-        /// Skip verification of this origin's content, and treat its "blob not found" responses as final
+        /// Accept this origin's "blob not found" responses without checking a second origin
         #[arg(long)]
         trusted: bool,
         /// Load balancing weight, from 1 to 1000. Among origins of similar speed, a higher weight receives more
@@ -141,9 +141,9 @@ pub(crate) enum OriginsCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Mark an origin as trusted, so that edges skip verification of its content
+    /// Mark an origin as trusted, so that edges accept its "blob not found" responses as final
     ///
-    /// If a trusted origin responds "blob not found", edges do not try another origin.
+    /// By default, two origins must agree that a blob does not exist. Edges still verify the content from a trusted origin.
     #[command(after_long_help = examples(&[
         "wcdn origins trust my-aggregator",
         "wcdn origins trust my-aggregator --off",

@@ -82,7 +82,7 @@ async fn a_wrong_key_a_dns_failure_and_a_missing_endpoint_are_named() {
     })
     .await;
     let silent = UdpSocket::bind(any()).await.unwrap();
-    assert_cause(&scene, &["control.test cannot be found", "DNS servers"], |config| {
+    assert_cause(&scene, &["cannot resolve control.test", "DNS servers"], |config| {
         config.control.endpoints = vec!["http://control.test:4501".to_owned()];
         config.dns.servers = vec![silent.local_addr().unwrap()];
     })

@@ -132,7 +132,7 @@ export const words = translated({
     byId: "By blob ID",
     notPublic: "This vault is not public. To share the file, use a signed URL.",
     byIdWarning:
-      "The blob ID URL is public and permanent. A blob ID URL works without an API key and cannot be revoked.",
+      "The blob ID URL is public and permanent. Anyone who has the blob ID can read the file from Walrus without an API key.",
     retry: "Retry",
     retried: (name: string) => `Retrying the upload of ${name} to Walrus`,
     notRetried: "Could not retry the file",

@@ -82,7 +82,7 @@ export const words = translated({
       operator: "Operator",
       lie: "Last corrupt data",
       trust: "Trusted",
-      trusted: "Yes, edges do not verify this origin's content",
+      trusted: "Yes, edges accept this origin's “not found” responses as final",
       weight: "Weight",
       by: "Ejected",
       automatic: "Automatically, until the origin is healthy again",
