@@ -209,8 +209,8 @@ async fn a_url_reveals_neither_its_signature_nor_files_beyond_the_callers_access
 #[tokio::test]
 async fn a_vault_larger_than_one_batch_gets_the_same_responses() {
     let stage = stage().await;
-    for part in 0..5 {
-        let names: Vec<String> = (0..50).map(|n| format!("{part}/{n}.txt")).collect();
+    for part in 0..10 {
+        let names: Vec<String> = (0..25).map(|n| format!("{part}/{n}.txt")).collect();
         let files: Vec<(&str, &[u8])> = names.iter().map(|it| (&**it, it.as_bytes())).collect();
         let sent = stage.ask("POST", "/files").body(form(&[("vault", "photos")], &files), FORM);
         assert_eq!(sent.send().await.status, 201);
