@@ -10,15 +10,15 @@ export interface Operations {
   /**
    * List alert channels
    *
-   * Requires the scope `analytics:read`.
+   * Requires an API key with the scope `analytics:read`.
    */
   listChannels: { takes: Nothing; gives: Api.Page<Api.AlertChannel> };
   /**
    * Create or replace an alert channel
    *
-   * Replaces any existing channel with the same name. Secret settings are never returned.
+   * Replaces any existing channel with the same name. Responses never include a channel's secret settings.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   setChannel: { takes: {
     body: Api.AlertChannel;
@@ -26,7 +26,7 @@ export interface Operations {
   /**
    * Delete an alert channel
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   deleteChannel: { takes: {
     /** Alert channel name. */
@@ -37,7 +37,7 @@ export interface Operations {
    *
    * Sends a test notification to the channel and returns the result.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   testChannel: { takes: {
     /** Alert channel name. */
@@ -48,7 +48,7 @@ export interface Operations {
    *
    * Returns all alert rules, and the metrics that rules can watch.
    *
-   * Requires the scope `analytics:read`.
+   * Requires an API key with the scope `analytics:read`.
    */
   listRules: { takes: Nothing; gives: Api.AlertRules };
   /**
@@ -56,7 +56,7 @@ export interface Operations {
    *
    * Replaces any existing rule with the same name.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   setRule: { takes: {
     body: Api.AlertRule;
@@ -66,7 +66,7 @@ export interface Operations {
    *
    * Deleting a modified built-in rule restores its default settings.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   deleteRule: { takes: {
     /** Alert rule name. */
@@ -77,7 +77,7 @@ export interface Operations {
    *
    * Returns alerts, newest first.
    *
-   * Requires the scope `analytics:read`.
+   * Requires an API key with the scope `analytics:read`.
    */
   listAlerts: { takes: {
     /** Pagination cursor: the `next` value of the previous page. */
@@ -90,15 +90,16 @@ export interface Operations {
   /**
    * Stream live traffic (server-sent events)
    *
-   * Sends one "second" event per second. The stream closes under the same conditions as `/live`.
+   * Sends the latest traffic metrics once per second, in an event named "second". The traffic stream closes for the same
+   * reasons as the `/live` event stream, such as a shutdown or a revoked API key.
    *
-   * Requires the scope `analytics:read`.
+   * Requires an API key with the scope `analytics:read`.
    */
   watchTraffic: { takes: Nothing; gives: undefined };
   /**
    * Get a daily traffic report
    *
-   * Requires the scope `analytics:read`.
+   * Requires an API key with the scope `analytics:read`.
    */
   getDailyReport: { takes: {
     /** Day to report, in UTC. Default: yesterday. */
@@ -109,12 +110,12 @@ export interface Operations {
    *
    * Ranks content, files, vaults or another dimension by requests or bytes.
    *
-   * Requires the scope `analytics:read`.
+   * Requires an API key with the scope `analytics:read`.
    */
   listTop: { takes: {
     /**
-     * Dimension to rank: "content", "name" (files requested by name), "vault", "key", "region" or "node". The
-     * dimensions "referrer", "country" and "status" are based on a sample of requests.
+     * Dimension to rank: "content" (blobs), "name" (files requested by name), "vault", "key" (API keys), "region" or
+     * "node". You can also rank by "referrer", "country" or "status", which are measured from a sample of requests.
      */
     kind: "content" | "name" | "vault" | "key" | "region" | "node" | "referrer" | "country" | "status";
     /** Start of the time range, inclusive. Default: one day before `until`. */
@@ -134,10 +135,10 @@ export interface Operations {
   /**
    * Get traffic statistics
    *
-   * Returns requests, cache hits, bytes and latency, as a time series and as totals. Data after `completeUntil` may be
-   * incomplete, because some edges have not reported it yet.
+   * Returns requests, cache hits, bytes and latency, as a time series and as totals. Traffic after the time in the
+   * response's `completeUntil` field may be undercounted, because some edges have not reported it yet.
    *
-   * Requires the scope `analytics:read`.
+   * Requires an API key with the scope `analytics:read`.
    */
   getTraffic: { takes: {
     /** Start of the time range, inclusive. Default: one day before `until`. */
@@ -160,9 +161,10 @@ export interface Operations {
   /**
    * Get monthly usage per vault
    *
-   * The numbers are exact, and suitable for billing, once `completeUntil` is past the end of the month.
+   * A month's usage is final and suitable for billing once the response's `completeUntil` time is after the end of that
+   * month.
    *
-   * Requires the scope `analytics:read`.
+   * Requires an API key with the scope `analytics:read`.
    */
   getUsage: { takes: {
     /** Month to report, such as "2026-12". Default: the current month. */
@@ -177,7 +179,7 @@ export interface Operations {
    *
    * Returns entries, newest first.
    *
-   * Requires the scope `audit:read`.
+   * Requires an API key with the scope `audit:read`.
    */
   listAudit: { takes: {
     /** Pagination cursor: the `next` value of the previous page. */
@@ -188,25 +190,28 @@ export interface Operations {
     from?: string;
     /** End of the time range, exclusive. */
     until?: string;
-    /** Filter by entry class: "authentication", "operation" or "system". */
+    /**
+     * Filter by category: "authentication" (API key checks), "operation" (client requests) or "system" (automatic
+     * actions).
+     */
     class?: string;
-    /** Filter by action, such as "purge". A value with a trailing dot, such as "key.", matches as a prefix. */
+    /** Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.". */
     action?: string;
     /** Filter by outcome: "done", "refused" or "failed". */
     outcome?: string;
     /** Filter by API key ID or name. */
     key?: string;
-    /** Filter by the target of the action, such as a change, an API key or a node. */
+    /** Filter by the resource that the action applied to, such as a purge, an API key or a node. */
     target?: string;
     requestId?: string;
   }; gives: Api.Page<Api.AuditEntry> };
   /**
    * Export the audit log
    *
-   * Returns entries as a file, oldest first. An unfiltered JSON Lines export ends with the signed head of the hash
-   * chain, so `wcdn audit verify` can verify the file.
+   * Returns audit log entries as a file, oldest first. A JSON Lines export without filters ends with a signature, which
+   * `wcdn audit verify` uses to detect tampering.
    *
-   * Requires the scope `audit:read`.
+   * Requires an API key with the scope `audit:read`.
    */
   exportAudit: { takes: {
     /** Export format: "jsonl" or "csv". */
@@ -215,33 +220,37 @@ export interface Operations {
     from?: string;
     /** End of the time range, exclusive. */
     until?: string;
-    /** Filter by entry class: "authentication", "operation" or "system". */
+    /**
+     * Filter by category: "authentication" (API key checks), "operation" (client requests) or "system" (automatic
+     * actions).
+     */
     class?: string;
-    /** Filter by action, such as "purge". A value with a trailing dot, such as "key.", matches as a prefix. */
+    /** Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.". */
     action?: string;
     /** Filter by outcome: "done", "refused" or "failed". */
     outcome?: string;
     /** Filter by API key ID or name. */
     key?: string;
-    /** Filter by the target of the action, such as a change, an API key or a node. */
+    /** Filter by the resource that the action applied to, such as a purge, an API key or a node. */
     target?: string;
     requestId?: string;
   }; gives: undefined };
   /**
    * Test event delivery to all nodes
    *
-   * Writes a no-op event to the event log. The event's receipt shows which nodes received it.
+   * Sends every node a test event that changes nothing. To see which nodes received the test event, pass the response's
+   * `change.id` to `GET /changes/{id}`.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   barrier: { takes: Nothing; gives: Api.Changed };
   /**
    * Get the cache status of a blob
    *
-   * Requires the scope `cache:read`.
+   * Requires an API key with the scope `cache:read`.
    */
   getBlob: { takes: {
-    /** Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
     id: string;
   }; gives: Api.Blob };
   /**
@@ -249,16 +258,16 @@ export interface Operations {
    *
    * Shows whether each node has the blob cached, blocked or pinned.
    *
-   * Requires the scope `cache:read`.
+   * Requires an API key with the scope `cache:read`.
    */
   explain: { takes: {
-    /** Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
     id: string;
   }; gives: Api.Explanation };
   /**
    * List blocked content
    *
-   * Requires the scope `blocks:read`.
+   * Requires an API key with the scope `blocks:read`.
    */
   listBlocks: { takes: {
     /** Pagination cursor: the `next` value of the previous page. */
@@ -269,57 +278,58 @@ export interface Operations {
   /**
    * Import a denylist
    *
-   * Accepts a plain list with one ID or CID per line, or a compact denylist (IPIP-383). Text after an ID is recorded as
-   * the reason. IDs that are already blocked are unchanged, so importing a list twice is safe. Returns 202 with one
-   * change per 10,000 IDs, or 200 if nothing changed.
+   * Accepts a plain-text list with one Walrus ID or IPFS CID per line, or the IPFS compact denylist format (IPIP-383).
+   * Any text after the ID on a line is recorded as the reason for blocking that ID. IDs that are already blocked are
+   * unchanged, so importing a list twice is safe. Returns 202 if the import blocked new IDs, or 200 if nothing changed.
+   * New blocks are sent to the edges in batches, as one change per 10,000 IDs.
    *
-   * Requires the scope `blocks:write`.
+   * Requires an API key with the scope `blocks:write`.
    */
   importBlocks: { takes: {
-    /** Reason to record for entries that have no reason in the list. */
+    /** Default reason for blocking, used for denylist lines that do not give their own. */
     reason?: string;
-    /** Report the result without blocking anything. */
+    /** Preview the import without blocking anything. */
     dryRun?: boolean;
-    /** Skip invalid lines. By default, one invalid line rejects the whole list and nothing is blocked. */
+    /** Skip invalid lines. By default, the import fails and blocks nothing if any line of the denylist is invalid. */
     lenient?: boolean;
     body: Api.Denylist;
   }; gives: Api.Imported };
   /**
    * Unblock content
    *
-   * Requires the scope `blocks:write`.
+   * Requires an API key with the scope `blocks:write`.
    */
   unblock: { takes: {
-    /** Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
     id: string;
-    /** Unique value that makes retries safe. Requests with the same value are applied only once. */
+    /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
   }; gives: Api.Changed };
   /**
    * Block content on every edge
    *
-   * Edges return 451 for the content and abort responses that are in progress.
+   * Edges return HTTP 451 for blocked content, and abort any downloads of it that are in progress.
    *
-   * Requires the scope `blocks:write`.
+   * Requires an API key with the scope `blocks:write`.
    */
   block: { takes: {
-    /** Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
     id: string;
-    /** Unique value that makes retries safe. Requests with the same value are applied only once. */
+    /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
     body?: Api.NewBlock | null;
   }; gives: Api.Changed };
   /**
    * Purge one blob from every edge
    *
-   * Requires the scope `cache:purge`.
+   * Requires an API key with the scope `cache:purge`.
    */
   purgeOne: { takes: {
-    /** Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
     id: string;
     /** Purge the content even if it is pinned. */
     force?: boolean;
-    /** Unique value that makes retries safe. Requests with the same value are applied only once. */
+    /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
   }; gives: Api.Purged };
   /**
@@ -327,21 +337,21 @@ export interface Operations {
    *
    * Shows which nodes have applied a change, such as a purge, block, pin, origin update or API key update.
    *
-   * Requires the scope `cache:read` or `cache:purge` or `blocks:write` or `pins:write` or `origins:write` or `files:write` or `keys:admin` or `nodes:admin`.
+   * Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
    */
   getReceipt: { takes: {
     /** Change ID. */
     id: string;
     /**
-     * Maximum time to wait until no node is pending, such as `2s`. Limited to 25 seconds, and to one second less than
-     * `limits.call_timeout`.
+     * Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
+     * or at one second less than the server's `limits.call_timeout` if that is shorter.
      */
     wait?: string;
   }; gives: Api.Receipt };
   /**
    * Send a custom event to webhooks
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   sendEvent: { takes: {
     body: Api.NewEvent;
@@ -349,10 +359,10 @@ export interface Operations {
   /**
    * Resend a webhook delivery
    *
-   * Queues the delivery again with the same ID, so the receiver can detect duplicates. List the webhook's deliveries to
-   * see the result.
+   * Queues the delivery again with the same ID, so the receiver can detect duplicates. To see whether the resent
+   * delivery succeeded, call `GET /webhooks/{id}/deliveries`.
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   resendDelivery: { takes: {
     /** Delivery ID. */
@@ -361,10 +371,10 @@ export interface Operations {
   /**
    * Check the deployment
    *
-   * Tests nodes, aggregators, storage nodes, publishers, public URLs, clocks and certificates, within 25 seconds.
-   * It changes nothing and spends no money. The status is 200 even when checks fail.
+   * Tests edges, Walrus servers (aggregators, storage nodes and publishers), public URLs, clocks and certificates. The
+   * checks finish within 25 seconds, change nothing and spend no money. The HTTP status is 200 even when checks fail.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   diagnose: { takes: {
     body?: Api.DiagnoseRequest | null;
@@ -372,10 +382,13 @@ export interface Operations {
   /**
    * List events
    *
-   * Requires the scope `events:read`.
+   * Requires an API key with the scope `events:read`.
    */
   listEvents: { takes: {
-    /** Return events after this log position (`epoch:seq`). Default: start at the oldest retained event. */
+    /**
+     * Return events after this position in the event log, in the form `epoch:seq`. By default, the list starts at the
+     * oldest event that is still in the log.
+     */
     after?: string;
     /** Pagination cursor: the `next` value of the previous page. */
     cursor?: string;
@@ -387,7 +400,7 @@ export interface Operations {
    *
    * Returns files sorted by vault and name. To browse a vault folder by folder, set `delimiter`.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   listFiles: { takes: {
     /** Pagination cursor: the `next` value of the previous page. */
@@ -399,16 +412,17 @@ export interface Operations {
     /** Only return files whose names start with this prefix. */
     prefix?: string;
     /**
-     * Set to "/" to list one folder level. Names that contain "/" after `prefix` are grouped into `folders`, and each
-     * folder counts as one item towards `limit`. Requires `vault`. Cannot be combined with `q`, `tag` or `blobId`.
+     * Set to "/" to list one folder level. Subfolders of `prefix` are returned in `folders`, instead of the files that
+     * they contain. Each subfolder counts as one item towards `limit`. `delimiter` requires `vault`, and cannot be
+     * combined with `q`, `tag` or `blobId`.
      */
     delimiter?: string;
     /** Only return files whose names contain this text (case-insensitive). */
     q?: string;
     tag?: string;
     /**
-     * Only return files that have a version with this blob ID or quilt patch ID. A quilt's blob ID matches all files
-     * in that quilt.
+     * Only return files that have a version with this Walrus ID (blob ID or quilt patch ID). The ID of a quilt (a blob
+     * that holds many small files) matches every file in that quilt.
      */
     blobId?: string;
     /** List the files in the trash instead of the active files. */
@@ -417,15 +431,18 @@ export interface Operations {
   /**
    * Upload files
    *
-   * Uploading to an existing file name creates a new version. When the response arrives, each file is saved on the
-   * control plane's disk and has its permanent Walrus ID. If one file is rejected, the files before it are still stored.
+   * Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
+   * control plane's disk and has its permanent Walrus ID. If one file is rejected, the files that came earlier in the
+   * request are still stored.
    *
-   * Requires the scope `files:upload`.
+   * Requires an API key with the scope `files:upload`.
    */
   uploadFiles: { takes: {
     /**
-     * Wait up to this long after the last byte, until the URLs of all files work on every edge or a file fails. Longer durations
-     * are reduced to 25 s, and to one second less than `limits.call_timeout`. The response is 201 in every case.
+     * Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
+     * file cannot be stored. The wait is capped at 25 seconds, or at one second less than the server's
+     * `limits.call_timeout` if that is shorter. The response status is 201 even if the wait times out or a file cannot
+     * be stored.
      */
     wait?: string;
     body: FormData;
@@ -435,7 +452,7 @@ export interface Operations {
    *
    * Deletes all versions of the files. Returns 202 if any file was deleted, and 200 otherwise.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   deleteFiles: { takes: {
     body: Api.FileList;
@@ -445,7 +462,7 @@ export interface Operations {
    *
    * Each file succeeds or fails independently.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   restoreFiles: { takes: {
     body: Api.FileList;
@@ -455,7 +472,7 @@ export interface Operations {
    *
    * Each file succeeds or fails independently.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   trashFiles: { takes: {
     body: Api.FileList;
@@ -463,15 +480,15 @@ export interface Operations {
   /**
    * Delete a file permanently
    *
-   * Deletes all versions of the file. Content that nothing else references is purged from every edge, and the receipt
-   * shows which nodes have applied the purge.
+   * Deletes all versions of the file. The file's content is purged from every edge, unless the same content is still in
+   * use elsewhere. To see which nodes have applied the purge, get its receipt from `GET /purges/{id}`.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   deleteFile: { takes: {
-    /** File ID, or vault/name with each slash encoded as %2F. */
+    /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
-    /** ETag of the file, a list of ETags, or * for any revision. */
+    /** Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch?: string;
   }; gives: Api.Purged };
   /**
@@ -479,29 +496,29 @@ export interface Operations {
    *
    * Returns the file's details, current version and URLs.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   getFile: { takes: {
-    /** File ID, or vault/name with each slash encoded as %2F. */
+    /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
     /**
-     * Maximum time to wait until no node is pending, such as `2s`. Limited to 25 seconds, and to one second less than
-     * `limits.call_timeout`.
+     * Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
+     * or at one second less than the server's `limits.call_timeout` if that is shorter.
      */
     wait?: string;
   }; gives: Api.File };
   /**
    * Update a file
    *
-   * Changes the file's name, vault, tags or metadata. Omitted fields are unchanged (RFC 7396). The receipt of the
-   * returned `change` shows which edges have applied the new name.
+   * Changes the file's name, vault, tags or metadata. Omitted fields are unchanged (RFC 7396). To see which edges have
+   * applied a rename, pass the response's `change.id` to `GET /changes/{id}`.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   updateFile: { takes: {
-    /** File ID, or vault/name with each slash encoded as %2F. */
+    /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
-    /** ETag of the file, a list of ETags, or * for any revision. */
+    /** Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch: string;
     body: Api.FilePatch;
   }; gives: Api.ChangedFile };
@@ -510,17 +527,17 @@ export interface Operations {
    *
    * Rolls the file back, or forward, to one of its existing versions.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   useVersion: { takes: {
-    /** File ID, or vault/name with each slash encoded as %2F. */
+    /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
     body: Api.VersionChoice;
   }; gives: Api.ChangedFile };
   /**
    * Restore a file from the trash
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   restoreFile: { takes: {
     /** File ID. */
@@ -532,7 +549,7 @@ export interface Operations {
    * Queues every failed version of the file again, using the content that the control plane has retained. Normal storage
    * costs apply.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   retryFile: { takes: {
     /** File ID, or vault/name with each slash encoded as %2F. */
@@ -543,10 +560,10 @@ export interface Operations {
    *
    * The file can be restored for 30 days, and is then deleted permanently.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   trashFile: { takes: {
-    /** File ID, or vault/name with each slash encoded as %2F. */
+    /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
   }; gives: Api.ChangedFile };
   /**
@@ -554,10 +571,10 @@ export interface Operations {
    *
    * Returns versions, newest first.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   listVersions: { takes: {
-    /** File ID, or vault/name with each slash encoded as %2F. */
+    /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
     /** Pagination cursor: the `next` value of the previous page. */
     cursor?: string;
@@ -573,17 +590,18 @@ export interface Operations {
   /**
    * List purge hooks
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   listHooks: { takes: Nothing; gives: Api.Page<Api.Hook> };
   /**
    * Create a purge hook
    *
-   * A purge hook is a URL that lets another system purge content without an API key. To purge, `POST` the same body as
-   * for `/invalidate` to the hook's path, with a Standard Webhooks signature. The path and the signing secret are only
-   * returned in this response.
+   * A purge hook is a URL that lets another system purge content without an API key. To trigger a purge, send a `POST`
+   * request to the hook's path with the same JSON body as `POST /invalidate`. Sign each request to the hook as described
+   * in the Standard Webhooks specification. Save the hook's URL path and signing secret, because they cannot be
+   * retrieved later.
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   createHook: { takes: {
     body: Api.NewHook;
@@ -591,7 +609,7 @@ export interface Operations {
   /**
    * Delete a purge hook
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   deleteHook: { takes: {
     /** Purge hook ID or name. */
@@ -600,18 +618,19 @@ export interface Operations {
   /**
    * List account imports
    *
-   * Returns the latest import of each account, newest first.
+   * Returns the latest import of each Tusky account, newest first.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   listImports: { takes: Nothing; gives: Api.Page<Api.Import> };
   /**
    * Start an account import
    *
-   * Imports the account's vaults, folders and files in the background. If an import of the account is already running,
-   * returns that import. Files that were imported earlier are skipped.
+   * Imports the vaults, folders and files of a Tusky account in the background. If the account is already being
+   * imported, the response describes the running import instead of starting a new one. Files that were imported earlier
+   * are skipped.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   beginImport: { takes: {
     body: Api.NewImport;
@@ -619,10 +638,10 @@ export interface Operations {
   /**
    * Import files that are already on Walrus
    *
-   * Adds existing blobs to a vault without copying their content. If a file name already exists, the file gets a new
-   * version.
+   * Adds existing blobs to a vault without copying their content. If the vault already has a file with the same name,
+   * the import adds a new version of that file.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   importFiles: { takes: {
     body: Api.LinkList;
@@ -630,9 +649,9 @@ export interface Operations {
   /**
    * Stop an import
    *
-   * Files that were already imported are kept. A new import resumes where this one stopped.
+   * Files that were already imported are kept. To resume a stopped import, start a new import of the same account.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   stopImport: { takes: {
     /** Import ID. */
@@ -641,7 +660,7 @@ export interface Operations {
   /**
    * Get the progress of an import
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   getImport: { takes: {
     /** Import ID. */
@@ -650,9 +669,9 @@ export interface Operations {
   /**
    * List the files of an import
    *
-   * Returns the import result of each file in the account.
+   * Returns the import result of each file in the Tusky account.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   listImportFiles: { takes: {
     /** Import ID. */
@@ -661,19 +680,23 @@ export interface Operations {
     cursor?: string;
     /** Maximum number of items per page, up to 1,000. Default: 100. */
     limit?: number;
-    /** Filter by import result: "left", "linked", "copied", "known" or "failed". */
+    /**
+     * Filter by import result: "left" (waiting), "linked" (added without copying), "copied", "known" (imported
+     * earlier) or "failed".
+     */
     result?: string;
   }; gives: Api.Page<Api.ImportFile> };
   /**
    * Purge content from every edge
    *
-   * Returns once the purge is written to the event log. The purge's receipt shows which nodes have applied it. A purge
-   * of many files that takes longer than 20 seconds returns `running: true` and continues in the background.
+   * Responds as soon as the purge is recorded, without waiting for edges to apply it. To see which nodes have applied
+   * the purge, get its receipt from `GET /purges/{id}`. If purging many files takes longer than 20 seconds, the response
+   * has `running: true` and the purge continues in the background.
    *
-   * Requires the scope `cache:purge`.
+   * Requires an API key with the scope `cache:purge`.
    */
   purge: { takes: {
-    /** Unique value that makes retries safe. Requests with the same value are applied only once. */
+    /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
     body: Api.Invalidation;
   }; gives: Api.Matched | Api.Purged };
@@ -682,7 +705,7 @@ export interface Operations {
    *
    * Accepting the same invitation again has no effect.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   acceptInvitation: { takes: {
     /** Invitation code. */
@@ -692,7 +715,7 @@ export interface Operations {
   /**
    * List API keys
    *
-   * Requires the scope `keys:admin`.
+   * Requires an API key with the scope `keys:admin`.
    */
   listKeys: { takes: {
     /** Pagination cursor: the `next` value of the previous page. */
@@ -707,7 +730,7 @@ export interface Operations {
    *
    * The key's secret is only returned in this response.
    *
-   * Requires the scope `keys:admin`.
+   * Requires an API key with the scope `keys:admin`.
    */
   createKey: { takes: {
     body: Api.NewKey;
@@ -715,23 +738,24 @@ export interface Operations {
   /**
    * Revoke an API key
    *
-   * Permanently disables the key and its purge hooks on all nodes. API keys that this key created stay valid, and alert
-   * channels whose destination it set stay active. The response lists both.
+   * Permanently disables the key and its purge hooks on all nodes. Revoking a key does not revoke other API keys that it
+   * created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
+   * and alert channels that stay active.
    *
-   * Requires the scope `keys:admin`.
+   * Requires an API key with the scope `keys:admin`.
    */
   revokeKey: { takes: {
     /** API key ID or name. */
     id: string;
     /** Reason for the revocation, recorded in the audit log. */
     reason?: string;
-    /** ETag of the API key, a list of ETags, or * for any revision. */
+    /** Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch?: string;
   }; gives: Api.Revoked };
   /**
    * Get an API key
    *
-   * Requires the scope `keys:admin`.
+   * Requires an API key with the scope `keys:admin`.
    */
   getKey: { takes: {
     /** API key ID or name. */
@@ -744,39 +768,39 @@ export interface Operations {
    *
    * Omitted fields are unchanged (RFC 7396).
    *
-   * Requires the scope `keys:admin`.
+   * Requires an API key with the scope `keys:admin`.
    */
   updateKey: { takes: {
     /** API key ID or name. */
     id: string;
-    /** ETag of the API key, a list of ETags, or * for any revision. */
+    /** Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch: string;
     body: Api.KeyPatch;
   }; gives: Api.Key };
   /**
    * Rotate an API key
    *
-   * Issues a new secret, which is only returned in this response. The previous secret stays valid for a grace period.
+   * Issues a new secret, which is only returned in this response. The key's old secret stays valid for a grace period.
    *
-   * Requires the scope `keys:admin`.
+   * Requires an API key with the scope `keys:admin`.
    */
   rotateKey: { takes: {
     /** API key ID or name. */
     id: string;
-    /** ETag of the API key, a list of ETags, or * for any revision. */
+    /** Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch?: string;
     body?: Api.Rotation | null;
   }; gives: Api.MadeKey };
   /**
    * Create a signed URL
    *
-   * Anyone with the URL can download the file or folder from any edge, without an API key. The URL is not stored, and is
-   * valid until it expires or the vault's signed URLs are revoked.
+   * Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
+   * store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
    *
-   * An API key that cannot revoke signed URLs can only create URLs that expire within 24 hours, and no later than its
-   * own access to the vault.
+   * If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. With
+   * such a key, a signed URL also cannot outlast the key's own access to the vault.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   createLink: { takes: {
     body: Api.NewLink;
@@ -784,41 +808,47 @@ export interface Operations {
   /**
    * Stream events (server-sent events)
    *
-   * Each event's `id` is its log position. Reconnect with `Last-Event-ID` to resume without missing events. The first
-   * event, "begin", gives the starting position. The stream closes when the control plane shuts down, the API key
-   * expires or is revoked, the client stops reading, or a new log epoch starts. A final "end" event gives the reason.
+   * Each event's `id` is its position in the event log. Reconnect with `Last-Event-ID` to resume without missing events.
+   * The stream opens with a "begin" event that gives its starting position in the event log.
    *
-   * Requires the scope `events:read`.
+   * The stream closes if the control plane shuts down, the API key expires or is revoked, or the client stops reading.
+   * The stream also closes if the event log restarts, such as after a database restore or failover. Before the stream
+   * closes, an "end" event gives the reason.
+   *
+   * Requires an API key with the scope `events:read`.
    */
   liveEvents: { takes: {
     /**
-     * Stream events after this log position (`epoch:seq`). Default: only new events. The `Last-Event-ID` header takes
-     * precedence.
+     * Stream events after this position in the event log, in the form `epoch:seq`. Default: only new events. The
+     * `Last-Event-ID` header takes precedence over this parameter.
      */
     after?: string;
-    /** Log position of the last event received. The stream resumes after this position. */
+    /** The `id` of the last event that the client received. The stream resumes with the event that follows the one in `Last-Event-ID`. */
     lastEventId?: string;
   }; gives: undefined };
   /**
    * Get the current API key
    *
-   * Returns the API key that authenticated this request, the default retention and the length of a Walrus epoch.
+   * Returns the API key that authenticated this request. The response also gives the default storage duration and the
+   * length of a Walrus epoch (storage period).
    */
   getCaller: { takes: Nothing; gives: Api.Me };
   /**
    * List nodes
    *
-   * Includes lost (unreachable) nodes. Omits nodes that shut down cleanly or were removed.
+   * The list includes unreachable nodes, in the state "lost". The list omits nodes that shut down cleanly or were
+   * removed.
    *
-   * Requires the scope `nodes:read`.
+   * Requires an API key with the scope `nodes:read`.
    */
   listNodes: { takes: Nothing; gives: Api.Nodes };
   /**
    * Remove a node
    *
-   * Removes a lost or stopped node from the node list, receipts and alerts, until it connects again.
+   * Removes an unreachable or stopped node from the node list, and stops reporting it in receipts and alerts. A removed
+   * node reappears if it connects again.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   forgetNode: { takes: {
     /** Node name. */
@@ -827,10 +857,10 @@ export interface Operations {
   /**
    * Cordon a node
    *
-   * The node reports itself as not ready, so load balancers stop sending it traffic. It keeps serving its current
-   * viewers.
+   * Makes the node fail its readiness check, so that load balancers stop sending it new traffic. A cordoned node
+   * continues to serve viewers that are already connected.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   cordonNode: { takes: {
     /** Node name. */
@@ -840,9 +870,9 @@ export interface Operations {
   /**
    * Uncordon a node
    *
-   * The node receives traffic from load balancers again.
+   * Returns a cordoned node to service, so that load balancers send it traffic again.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   uncordonNode: { takes: {
     /** Node name. */
@@ -854,7 +884,7 @@ export interface Operations {
    *
    * Returns the origins that all edges fetch content from.
    *
-   * Requires the scope `origins:read`.
+   * Requires an API key with the scope `origins:read`.
    */
   getOrigins: { takes: {
     /** ETag from an earlier response. Returns 304 if the origin pool is unchanged. */
@@ -863,17 +893,17 @@ export interface Operations {
   /**
    * Replace the origin pool
    *
-   * Requires the scope `origins:write`.
+   * Requires an API key with the scope `origins:write`.
    */
   setOrigins: { takes: {
-    /** ETag of the origin pool, a list of ETags, or * for any revision. */
+    /** Only apply the request if the origin pool's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch: string;
     body: Api.NewPool;
   }; gives: Api.SetPool };
   /**
    * Get the health of origins and publishers
    *
-   * Requires the scope `origins:read`.
+   * Requires an API key with the scope `origins:read`.
    */
   getOriginHealth: { takes: {
     /** Only return the origin with this name. Default: all origins. */
@@ -882,23 +912,26 @@ export interface Operations {
     kind?: "aggregator" | "publisher";
     /** Only return healthy origins. */
     healthy?: boolean;
-    /** Return only this many origins, highest health score first. 0 returns all origins. */
+    /** Return only this many origins, highest health score first. Use 0 to return all origins. */
     best?: number;
-    /** Omit the probe results, 24-hour history, per-region data and state changes. */
+    /**
+     * Return only a summary of each origin, without health check results, 24-hour history, per-region data or state
+     * changes.
+     */
     brief?: boolean;
   }; gives: Api.OriginsHealth };
   /**
    * Probe origins now
    *
-   * Requires the scope `origins:write`.
+   * Requires an API key with the scope `origins:write`.
    */
   probeOrigins: { takes: {
     body?: Api.ProbeRequest | null;
   }; gives: Api.Probed };
   /**
-   * Refresh the origin pool from the public operator list
+   * Update the origins from a public list of Walrus operators
    *
-   * Requires the scope `origins:write`.
+   * Requires an API key with the scope `origins:write`.
    */
   refreshOrigins: { takes: {
     body: Api.RefreshRequest;
@@ -906,36 +939,39 @@ export interface Operations {
   /**
    * List pins
    *
-   * Requires the scope `pins:read`.
+   * Requires an API key with the scope `pins:read`.
    */
   listPins: { takes: {
     /** Pagination cursor: the `next` value of the previous page. */
     cursor?: string;
     /** Maximum number of items per page, up to 1,000. Default: 100. */
     limit?: number;
-    /** Filter by pin state: "requested", "filling", "held", "degraded" or "over_budget". */
+    /**
+     * Filter by pin state: "requested" (not started), "filling" (being fetched), "held" (cached), "degraded" (copies
+     * missing) or `over_budget` (not enough memory).
+     */
     state?: "" | "requested" | "filling" | "held" | "degraded" | "over_budget";
   }; gives: Api.Page<Api.Pin> };
   /**
    * Unpin a blob
    *
-   * The blob can then be evicted like any other cached content.
+   * An unpinned blob can be evicted from the cache like any other content.
    *
-   * Requires the scope `pins:write`.
+   * Requires an API key with the scope `pins:write`.
    */
   unpin: { takes: {
-    /** Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL. */
+    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
     id: string;
-    /** Unique value that makes retries safe. Requests with the same value are applied only once. */
+    /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
   }; gives: Api.Changed };
   /**
    * Get the status of a pin
    *
-   * Requires the scope `pins:read`.
+   * Requires an API key with the scope `pins:read`.
    */
   getPin: { takes: {
-    /** Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL. */
+    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
     id: string;
   }; gives: Api.Pin };
   /**
@@ -943,22 +979,22 @@ export interface Operations {
    *
    * Keeps the blob cached in every region.
    *
-   * Requires the scope `pins:write`.
+   * Requires an API key with the scope `pins:write`.
    */
   pin: { takes: {
-    /** Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL. */
+    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
     id: string;
-    /** Unique value that makes retries safe. Requests with the same value are applied only once. */
+    /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
     body?: Api.NewPin | null;
   }; gives: Api.Changed };
   /**
    * Preload blobs into the cache
    *
-   * One node in each region fetches the blobs, and the other nodes get them from that node. The preload's status is kept
-   * for an hour, only on the control plane that received the request.
+   * One node in each region fetches the blobs, and the region's other nodes get the blobs from that node. A preload's
+   * progress is available for one hour, and only from the control plane instance that started the preload.
    *
-   * Requires the scope `cache:preload`.
+   * Requires an API key with the scope `cache:preload`.
    */
   preload: { takes: {
     body: Api.NewPreload;
@@ -966,7 +1002,7 @@ export interface Operations {
   /**
    * Get the progress of a preload
    *
-   * Requires the scope `cache:preload` or `cache:read`.
+   * Requires an API key with one of these scopes: `cache:preload`, `cache:read`.
    */
   getPreload: { takes: {
     /** Preload ID. */
@@ -977,14 +1013,14 @@ export interface Operations {
    *
    * Shows which nodes have applied the purge.
    *
-   * Requires the scope `cache:read` or `cache:purge` or `blocks:write` or `pins:write` or `origins:write` or `files:write` or `keys:admin` or `nodes:admin`.
+   * Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
    */
   getPurge: { takes: {
     /** Purge ID. */
     id: string;
     /**
-     * Maximum time to wait until no node is pending, such as `2s`. Limited to 25 seconds, and to one second less than
-     * `limits.call_timeout`.
+     * Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
+     * or at one second less than the server's `limits.call_timeout` if that is shorter.
      */
     wait?: string;
   }; gives: Api.Receipt };
@@ -994,7 +1030,7 @@ export interface Operations {
    * Returns the former names of renamed and deleted vaults, sorted by name. Requires an API key that is not restricted
    * to specific vaults or owners.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   listReservedNames: { takes: {
     /** Pagination cursor: the `next` value of the previous page. */
@@ -1007,10 +1043,10 @@ export interface Operations {
   /**
    * Release a reserved vault name
    *
-   * Any owner can then use the name and serve files at its URLs. Requires an API key that is not restricted to specific
-   * vaults or owners.
+   * After a name is released, any owner can create a vault with that name and serve files at the old vault's URLs.
+   * Requires an API key that is not restricted to specific vaults or owners.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   releaseReservedName: { takes: {
     /** Reserved vault name. */
@@ -1026,15 +1062,15 @@ export interface Operations {
   /**
    * List silences
    *
-   * Requires the scope `analytics:read`.
+   * Requires an API key with the scope `analytics:read`.
    */
   listSilences: { takes: Nothing; gives: Api.Page<Api.Silence> };
   /**
    * Create a silence
    *
-   * Suppresses notifications for matching alerts until the silence expires.
+   * Mutes notifications for matching alerts for a limited time.
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   createSilence: { takes: {
     body: Api.NewSilence;
@@ -1042,7 +1078,7 @@ export interface Operations {
   /**
    * Delete a silence
    *
-   * Requires the scope `nodes:admin`.
+   * Requires an API key with the scope `nodes:admin`.
    */
   deleteSilence: { takes: {
     /** Silence ID. */
@@ -1051,13 +1087,13 @@ export interface Operations {
   /**
    * Get the control plane status
    *
-   * Requires the scope `nodes:read`.
+   * Requires an API key with the scope `nodes:read`.
    */
   getStatus: { takes: Nothing; gives: Api.Status };
   /**
    * Get the progress of a resumable upload
    *
-   * Requires the scope `files:upload`.
+   * Requires an API key with the scope `files:upload`.
    */
   getUpload: { takes: {
     /** Upload ID: the last path segment of the upload's URL. */
@@ -1068,7 +1104,7 @@ export interface Operations {
    *
    * Returns the vaults that the API key can access, sorted by name.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   listVaults: { takes: {
     /** Pagination cursor: the `next` value of the previous page. */
@@ -1083,7 +1119,7 @@ export interface Operations {
   /**
    * Create a vault
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   createVault: { takes: {
     body: Api.NewVault;
@@ -1093,20 +1129,20 @@ export interface Operations {
    *
    * Returns 202 if the vault contained files, and 200 if it was empty.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   deleteVault: { takes: {
     /** Vault ID or name. */
     id: string;
     /** Also delete the vault's files permanently. By default, a vault that contains files cannot be deleted. */
     files?: boolean;
-    /** ETag of the vault, a list of ETags, or * for any revision. */
+    /** Only apply the request if the vault's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch?: string;
   }; gives: Api.Emptied };
   /**
    * Get a vault
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   getVault: { takes: {
     /** Vault ID or name. */
@@ -1115,15 +1151,15 @@ export interface Operations {
   /**
    * Update a vault
    *
-   * Omitted fields are unchanged (RFC 7396). The receipt of the returned `change` shows which edges have applied the
-   * update.
+   * Omitted fields are unchanged (RFC 7396). To see which edges have applied the update, pass the response's `change.id`
+   * to `GET /changes/{id}`.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   updateVault: { takes: {
     /** Vault ID or name. */
     id: string;
-    /** ETag of the vault, a list of ETags, or * for any revision. */
+    /** Only apply the request if the vault's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch: string;
     body: Api.VaultPatch;
   }; gives: Api.ChangedVault };
@@ -1132,7 +1168,7 @@ export interface Operations {
    *
    * Deletes the files permanently. Returns 202 if the vault contained files, and 200 if it was empty.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   emptyVault: { takes: {
     /** Vault ID or name. */
@@ -1141,7 +1177,7 @@ export interface Operations {
   /**
    * Revoke a vault invitation
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   deleteInvitation: { takes: {
     /** Vault ID or name. */
@@ -1152,7 +1188,7 @@ export interface Operations {
   /**
    * List a vault's open invitations
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   listInvitations: { takes: {
     /** Vault ID or name. */
@@ -1161,10 +1197,10 @@ export interface Operations {
   /**
    * Create a vault invitation
    *
-   * An API key that accepts the invitation code becomes a member of the vault. The code is only returned in this
-   * response.
+   * Returns an invitation code, which the holder of an API key can use to join the vault. Save the invitation code,
+   * because it cannot be retrieved later.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   createInvitation: { takes: {
     /** Vault ID or name. */
@@ -1177,7 +1213,7 @@ export interface Operations {
    * Rotates the vault's signing secret. Existing signed URLs stop working immediately, or after an optional grace
    * period.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   rotateLinkKey: { takes: {
     /** Vault ID or name. */
@@ -1187,10 +1223,10 @@ export interface Operations {
   /**
    * Get a vault's URL signing secret
    *
-   * Use the secret to create signed URLs in your own code. Anyone with the secret can sign URLs for every file in the
-   * vault, until the vault's signed URLs are revoked.
+   * Use the secret to create signed URLs in your own code. Anyone with the signing secret can create signed URLs for
+   * every file in the vault, until the secret is rotated.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   getLinkSecret: { takes: {
     /** Vault ID or name. */
@@ -1199,13 +1235,14 @@ export interface Operations {
   /**
    * Remove a vault member
    *
-   * Takes effect immediately, and cancels the invitations that the member created or accepted. The member keeps anything
-   * already downloaded, including the keys of an encrypted vault, so rotate those keys afterwards.
+   * Removes the member's access immediately, and cancels the invitations that the member created or accepted. A removed
+   * member keeps any files and encryption keys that they already downloaded. After removing a member from an encrypted
+   * vault, rotate the vault's encryption keys.
    *
-   * A member of any role can leave by specifying its own API key, which only requires `files:read`. Removing another
-   * member requires `files:write`.
+   * Any member can leave a vault by removing their own API key, which only requires the scope `files:read`. Removing
+   * another member requires the scope `files:write`.
    *
-   * Requires the scope `files:write` or `files:read`.
+   * Requires an API key with one of these scopes: `files:write`, `files:read`.
    */
   removeMember: { takes: {
     /** Vault ID or name. */
@@ -1216,7 +1253,7 @@ export interface Operations {
   /**
    * List vault members
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   listMembers: { takes: {
     /** Vault ID or name. */
@@ -1227,7 +1264,7 @@ export interface Operations {
    *
    * Shares the vault with an API key. If the key is already a member, updates its role.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   setMember: { takes: {
     /** Vault ID or name. */
@@ -1239,7 +1276,7 @@ export interface Operations {
    *
    * Files in the trash are skipped. Normal storage costs apply.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   retryUploads: { takes: {
     /** Vault ID or name. */
@@ -1248,23 +1285,27 @@ export interface Operations {
   /**
    * List a vault's encryption keys
    *
-   * Returns key pairs, newest first. New files are encrypted to the newest key. The list is empty if the vault is not
-   * encrypted. An API key without `files:read` only receives the public keys of the newest entry.
+   * Returns the vault's key pairs, newest first. New files are encrypted with the vault's newest key pair. The list is
+   * empty if the vault is not encrypted. An API key without the scope `files:read` receives only the newest key pair,
+   * and only its public keys.
    *
-   * Requires the scope `files:read` or `files:upload`.
+   * Requires an API key with one of these scopes: `files:read`, `files:upload`.
    */
   listVaultSecrets: { takes: {
     /** Vault ID or name. */
     id: string;
-    /** Return the copies of the private keys that are encrypted to this public key. */
+    /**
+     * Public key of a recipient. The response includes the copies of the vault's private keys that were encrypted for
+     * this recipient.
+     */
     recipient?: string;
   }; gives: Api.Page<Api.Secret> };
   /**
    * Add an encryption key to a vault
    *
-   * Existing files are not re-encrypted, and still use their original keys.
+   * Adding a key does not re-encrypt existing files, which keep the keys that they were encrypted with.
    *
-   * Requires the scope `files:write`.
+   * Requires an API key with the scope `files:write`.
    */
   addVaultSecret: { takes: {
     /** Vault ID or name. */
@@ -1274,10 +1315,11 @@ export interface Operations {
   /**
    * Share a vault's encryption keys
    *
-   * Stores copies of the vault's private keys, each encrypted to a recipient's public key. An owner with `files:write`
-   * can replace existing copies. Other members can only add copies for their own public key.
+   * Stores copies of the vault's private keys, each encrypted with a recipient's public key. A vault owner with the
+   * scope `files:write` can replace existing key copies. All other members can only add key copies that are encrypted
+   * with their own public key.
    *
-   * Requires the scope `files:read`.
+   * Requires an API key with the scope `files:read`.
    */
   sealVaultSecrets: { takes: {
     /** Vault ID or name. */
@@ -1287,16 +1329,16 @@ export interface Operations {
   /**
    * List webhooks
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   listWebhooks: { takes: Nothing; gives: Api.Page<Api.Webhook> };
   /**
    * Create a webhook
    *
-   * Events are sent to the webhook's URL as POST requests with a Standard Webhooks signature. The signing secret is only
-   * returned in this response.
+   * WCDN sends events to the webhook's URL as POST requests, signed according to the Standard Webhooks specification.
+   * Save the webhook's signing secret, because it cannot be retrieved later.
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   createWebhook: { takes: {
     body: Api.NewWebhook;
@@ -1304,7 +1346,7 @@ export interface Operations {
   /**
    * Delete a webhook
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   deleteWebhook: { takes: {
     /** Webhook ID or name. */
@@ -1313,7 +1355,7 @@ export interface Operations {
   /**
    * Get a webhook
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   getWebhook: { takes: {
     /** Webhook ID or name. */
@@ -1324,7 +1366,7 @@ export interface Operations {
    *
    * Omitted fields are unchanged (RFC 7396). Enabling a disabled webhook resumes its pending deliveries.
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   updateWebhook: { takes: {
     /** Webhook ID or name. */
@@ -1336,7 +1378,7 @@ export interface Operations {
    *
    * Returns deliveries, newest first. Deliveries are kept for 30 days.
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   listDeliveries: { takes: {
     /** Webhook ID or name. */
@@ -1354,7 +1396,7 @@ export interface Operations {
    * The new secret is only returned in this response. During a grace period, deliveries are signed with both the old and
    * the new secret.
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   rotateWebhookSecret: { takes: {
     /** Webhook ID or name. */
@@ -1366,7 +1408,7 @@ export interface Operations {
    *
    * Sends a "test" event to the webhook and returns the result.
    *
-   * Requires the scope `hooks:admin`.
+   * Requires an API key with the scope `hooks:admin`.
    */
   testWebhook: { takes: {
     /** Webhook ID or name. */
@@ -1375,18 +1417,23 @@ export interface Operations {
   /**
    * Stream events (WebSocket)
    *
-   * Each event is a text message with the same JSON as `/live`, starting with "begin". Send the API key in a header.
-   * Browsers cannot set WebSocket headers, so they must use `/live` with `fetch`.
+   * Sends each event as a JSON text message, in the same format as the `/live` endpoint. The first message on the
+   * WebSocket is a "begin" event. Send the API key in a header. Browsers cannot set WebSocket headers, so browser
+   * clients must read the `/live` endpoint with `fetch` instead.
    *
-   * The close reason is an error code. The close code is 1001 if the control plane shuts down, 1008 if the API key is no
-   * longer valid, 1013 if the client stops reading, and otherwise 4000 plus the HTTP status of the error.
+   * When the server closes the WebSocket, the close reason contains a WCDN error code. The close code is one of:
    *
-   * Requires the scope `events:read`.
+   * - 1001: the control plane is shutting down.
+   * - 1008: the API key is no longer valid.
+   * - 1013: the client stopped reading messages.
+   * - 4000 plus an HTTP status: another error occurred, such as 4410 for status 410.
+   *
+   * Requires an API key with the scope `events:read`.
    */
   socketEvents: { takes: {
     /**
-     * Stream events after this log position (`epoch:seq`). Default: only new events. The `Last-Event-ID` header takes
-     * precedence.
+     * Stream events after this position in the event log, in the form `epoch:seq`. Default: only new events. The
+     * `Last-Event-ID` header takes precedence over this parameter.
      */
     after?: string;
   }; gives: undefined };

@@ -11,7 +11,7 @@ export interface Page<Item> {
 
 /** Options for accepting an invitation. */
 export type Acceptance = {
-  /** The new member's public key (age, X25519), for encrypted vaults. */
+  /** The new member's public key in age (X25519) format, used to share the keys of an encrypted vault. */
   recipient?: string | null;
 };
 
@@ -25,10 +25,13 @@ export type Alert = {
   /** Alert severity: "notice", "warning" or "critical". */
   severity: string;
   silenced: boolean;
-  /** The resource that the alert is about, such as a node or a region. Null if the alert covers the whole network. */
+  /**
+   * The resource that the alert is about, such as a node or a region. Null if the alert is about the whole
+   * deployment.
+   */
   subject?: string | null;
   summary: string;
-  /** Names of the channels that were notified. */
+  /** Names of the alert channels that were notified of this alert. */
   told: string[];
   value: number;
 };
@@ -41,11 +44,11 @@ export type AlertChannel = {
   /** Minimum severity of the alerts that the channel receives. */
   least?: string;
   name: string;
-  /** Reason why notifications to the channel are failing. Null if they are being delivered. */
+  /** Reason why notifications to the channel are failing. Null if notifications are being delivered. */
   problem?: string | null;
   /**
-   * Settings for the channel type (see `/docs/alerts`). Secrets are returned as "…". Send "…" to keep a stored
-   * secret.
+   * Settings for the channel type (see `/docs/alerts`). Responses show secret settings as the placeholder "…". To
+   * keep a secret setting unchanged in an update, send the placeholder "…" as its value.
    */
   settings: Record<string, string>;
 };
@@ -55,21 +58,35 @@ export type AlertRule = {
   /** Whether the rule fires when the metric is below the threshold (`bound`) instead of above it. */
   below?: boolean;
   bound: number;
-  /** Whether this is an unmodified built-in rule. */
+  /** Whether the rule is built into WCDN and still has its default settings. */
   builtIn?: boolean;
-  /** Dimension to group by, such as "region" or "node". Each group is evaluated separately. Empty for no grouping. */
+  /**
+   * Dimension to group the metric by, such as "region" or "node". The rule is evaluated separately for each group.
+   * Empty for no grouping.
+   */
   by?: string;
   /** Names of the channels to notify. Empty for all channels. */
   channels?: string[];
   enabled?: boolean;
-  /** Metric to watch, from the list that `GET /alert-rules` returns. For a pattern rule, an audit log action. */
+  /**
+   * Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set this
+   * field to the audit log action to count.
+   */
   figure: string;
   /**
-   * How long the condition must hold before the alert fires. For a pattern rule, the time window in which actions
-   * are counted. For a trend rule, how far ahead the metric is projected.
+   * How long the condition must hold before the alert fires. If `kind` is "pattern", this field is the time window
+   * for counting audit log actions. If `kind` is "trend", this field is how far into the future the metric is
+   * projected.
    */
   for?: string | null;
-  /** Rule type: "threshold", "anomaly", "trend" or "pattern". */
+  /**
+   * Rule type, which determines when the alert fires:
+   *
+   * - `threshold`: the metric stays above or below a threshold.
+   * - `anomaly`: the metric deviates from its value at the same hour of previous weeks.
+   * - `trend`: the metric is projected to cross a threshold.
+   * - `pattern`: an action appears in the audit log too often.
+   */
   kind: string;
   name: string;
   /** Advice on how to respond when the alert fires. */
@@ -88,16 +105,19 @@ export type AlertRules = {
 export type AuditEntry = {
   /** The recorded action, such as "purge" or "key.rotate". */
   action: string;
-  /** IP address of the client. Null for actions of the control plane itself. */
+  /** IP address of the client. Null if the control plane performed the action itself, without a client request. */
   address?: string | null;
   at?: string | null;
-  /** Entry class: "authentication", "operation" or "system". */
+  /**
+   * Category of the entry: "authentication" (an API key check), "operation" (a client's request) or "system" (an
+   * automatic action).
+   */
   class: string;
-  /** Number of occurrences that this entry represents. */
+  /** Number of times that the action occurred. Frequently repeated actions are combined into one audit log entry. */
   count: number;
   /** Additional details, such as old and new values or the reason for a rejection. */
   detail: Record<string, unknown>;
-  /** BLAKE3 hash of this entry's other fields, including `previous`. */
+  /** BLAKE3 hash of all other fields of this entry, including the previous entry's hash (`previous`). */
   hash: string;
   keyId?: string | null;
   keyName?: string | null;
@@ -106,7 +126,7 @@ export type AuditEntry = {
   /** Hash of the previous entry. */
   previous: string;
   requestId?: string | null;
-  /** Sequence number of the entry. Numbers start at 1 and have no gaps. */
+  /** Sequence number of the entry. Audit log entries are numbered from 1, without gaps. */
   seq: number;
   /** The resource that the action applied to. */
   target?: string | null;
@@ -117,12 +137,18 @@ export type Blob = {
   blocked: boolean;
   contentType?: string | null;
   id: string;
-  /** Size in bytes, if any node knows it. */
+  /** Size of the blob in bytes, or null if no node has reported a size. */
   length?: number | null;
   pinned: boolean;
   /** Regions where the blob is cached in memory or in Redis. */
   regions: string[];
-  /** Strongest verification level on any node: "full", "attested" or "origin". */
+  /**
+   * The strongest integrity check that any node reports for the blob:
+   *
+   * - `full`: the node itself verified the content against the blob ID.
+   * - `attested`: the node relies on another edge that verified the content.
+   * - `origin`: the content came from an origin and was not verified.
+   */
   verified?: string | null;
 };
 
@@ -130,38 +156,38 @@ export type Blob = {
 export type Block = {
   blockedAt?: string | null;
   by: string;
-  /** CID of the content, if it is IPFS content. */
+  /** IPFS content identifier (CID) of the blocked content, if the content is from IPFS. */
   cid?: string | null;
-  /** The ID that edges use for the blocked content. */
+  /** ID of the blocked content, in the form that edges use internally. */
   id: string;
   reason?: string | null;
 };
 
-/** Probe results for a 15-minute interval. */
+/** An origin's health check results for one 15-minute interval. */
 export type Cell = {
   bad: number;
   from?: string | null;
   good: number;
 };
 
-/** A change recorded in the event log, such as a purge, block or pin. */
+/** A change: an operation that is sent to every edge, such as a purge, block or pin. */
 export type Change = {
   /** Name of the API key that requested the change. */
   by: string;
   committedAt?: string | null;
-  /** Log position of the change's first event. */
+  /** Position in the event log of the first event that this change wrote. */
   first?: string | null;
-  /** Change ID. Use it to get the change's receipt. */
+  /** Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change. */
   id: string;
-  /** Number of IDs in the change. 0 if the change applies to all content. */
+  /** Number of IDs that the change affects, or 0 if the change applies to all content. */
   ids: number;
   /** Type of the change, such as "purge". */
   kind: string;
-  /** Log position of the change's last event. */
+  /** Position in the event log of the last event that this change wrote. */
   last?: string | null;
 };
 
-/** The change that a request created. */
+/** The response to a request that sends a change, such as a block or a pin, to every edge. */
 export type Changed = {
   change: Change;
 };
@@ -185,24 +211,27 @@ export type Check = {
   /** Suggested fix for the operator. Null if the check passed. */
   nextStep?: string | null;
   status: CheckStatus;
-  /** The node, region or origin that was checked; null for the whole deployment. */
+  /** The node, region or origin that was checked, or null if the check applies to the whole deployment. */
   subject?: string | null;
 };
 
 /** The outcome of a check. */
 export type CheckStatus = "pass" | "warn" | "fail";
 
-/** The Walrus storage nodes whose hashes edges use to verify blobs. */
+/** Status of the list of Walrus storage nodes, which edges query for hashes to verify blobs. */
 export type Committee = {
-  /** Milliseconds since the storage node list was fetched, or since its file was written. */
+  /**
+   * Age of the list of Walrus storage nodes, in milliseconds. For a list loaded from a file, the age counts from
+   * when the file was written.
+   */
   ageMs: number;
-  /** Current Walrus epoch. 0 if unknown. */
+  /** Number of the current Walrus epoch (storage period), or 0 if unknown. */
   epoch: number;
-  /** Number of storage nodes that were skipped because their details are invalid. */
+  /** Number of Walrus storage nodes left out of the list because their entries are invalid. */
   leftOut: number;
-  /** Number of storage nodes that edges can query. 0 if the list has never been loaded. */
+  /** Number of Walrus storage nodes that edges can query, or 0 if the storage node list has never been loaded. */
   nodes: number;
-  /** Reason why the last attempt to load the storage node list failed. Empty if it succeeded. */
+  /** Reason why the last attempt to load the storage node list failed. Empty if the last attempt succeeded. */
   problem: string;
 };
 
@@ -211,7 +240,7 @@ export type Copies = {
   copies: SealedCopy[];
 };
 
-/** The reason for cordoning or uncordoning a node. */
+/** The reason for taking a node out of service (cordon) or returning it to service (uncordon). */
 export type CordonReason = {
   reason?: string;
 };
@@ -241,23 +270,26 @@ export type DamagedLine = {
 export type DeletedFiles = {
   purge?: Change | null;
   results: FileResult[];
-  /** True if the operation continues in the background. Its receipt stays pending until it has finished. */
+  /**
+   * True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
+   * finishes.
+   */
   running?: boolean;
 };
 
 /** The delivery of one event to a webhook. */
 export type Delivery = {
-  /** The beginning of the last response body. */
+  /** The first part of the response body that the webhook returned on the last attempt. */
   answer?: string | null;
   /** The request body that was sent. */
   body: Record<string, unknown>;
   createdAt?: string | null;
   event: string;
-  /** Delivery ID, sent in the `webhook-id` header. It is the same for every retry. */
+  /** Delivery ID, sent in the `webhook-id` header. The delivery ID stays the same across retries. */
   id: string;
   /**
-   * Time of the next attempt. Null when the delivery has finished, or while it waits for an earlier delivery about
-   * the same file or API key.
+   * Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. Events
+   * about the same file or API key are delivered in order.
    */
   nextTryAt?: string | null;
   /** Reason why the last attempt failed. */
@@ -272,14 +304,14 @@ export type Delivery = {
   webhookId: string;
 };
 
-/** A list with one ID per line, each optionally followed by a reason. */
+/** A plain-text list of content to block: one ID per line, optionally followed by a reason. */
 export type Denylist = string;
 
 /** Options for the deployment checks. */
 export type DiagnoseRequest = {
   /**
-   * ID of the blob to use for the read check, at most 16 MiB. Defaults to `health.known_blob`, or to the public
-   * network's test blob.
+   * ID of a blob to download as a test, which must be no larger than 16 MiB. The default test blob is the one in the
+   * `health.known_blob` setting, or else a known blob on the public Walrus network.
    */
   blobId?: string;
 };
@@ -287,20 +319,26 @@ export type DiagnoseRequest = {
 /** The results of all checks. */
 export type Diagnosis = {
   checks: Check[];
-  /** Whether no check failed. Warnings do not count as failures. */
+  /** Whether no check failed. Checks that end with a warning do not count as failed. */
   ok: boolean;
 };
 
-/** The number of deleted files, and the changes that purge them from the edges. */
+/** The result of deleting all files in a vault. */
 export type Emptied = {
-  /** The changes that purge the files. The receipt of the last change covers all files. */
+  /**
+   * The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, check
+   * the receipt of the last purge.
+   */
   changes: Change[];
   files: number;
-  /** True if the operation continues in the background. Its receipt stays pending until it has finished. */
+  /**
+   * True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
+   * finishes.
+   */
   running?: boolean;
 };
 
-/** The error details that all WCDN errors share. */
+/** Error details, in the format that all WCDN errors use. */
 export type ErrorBody = {
   /** Stable, machine-readable error code. */
   code: string;
@@ -346,7 +384,7 @@ export type Figures = {
   clientErrors: number;
   /** Number of requests served from an edge's memory cache. */
   memoryHits: number;
-  /** Number of requests whose content was fetched from another node or an origin. */
+  /** Number of cache misses: requests for which the edge fetched the content from another edge or an origin. */
   misses: number;
   /** Bytes fetched from origins. */
   originBytes: number;
@@ -356,12 +394,12 @@ export type Figures = {
   p99Us: number;
   redirects: number;
   redisHits: number;
-  /** Number of requests for which a response was started. */
+  /** Number of requests that edges responded to, including responses that did not finish. */
   requests: number;
   serverErrors: number;
   uploadBytes: number;
   uploads: number;
-  /** Approximate number of distinct client networks. 0 if unknown. */
+  /** Approximate number of viewers, counted as distinct client IP networks, or 0 if unknown. */
   viewers: number;
 };
 
@@ -377,8 +415,9 @@ export type File = Version & {
   /** Time when the file was moved to the trash. */
   trashedAt?: string | null;
   /**
-   * Named URL of the file in each region, subject to the vault's access mode. The URL serves the current version, or
-   * the latest earlier version if the current one is not on Walrus yet. Empty for a file in the trash.
+   * URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
+   * Each URL serves the file's current version. Until a new version is stored on Walrus, the URLs serve the previous
+   * stored version. Empty for a file in the trash.
    */
   urlsByName: Record<string, string>;
   /** Name of the vault that contains the file. */
@@ -396,13 +435,16 @@ export type FileError = {
   message: string;
 };
 
-/** A multipart form with the files to upload. Send all other fields before the first file. */
+/**
+ * A multipart form with the files to upload. Send the `vault`, `tag` and `epochs` fields before the first `file`
+ * field.
+ */
 export type FileForm = {
-  /** Number of Walrus epochs to store the files for. Default: the vault's setting. */
+  /** Storage duration for the files, in Walrus epochs (storage periods). Default: the vault's setting. */
   epochs?: number;
   /** One or more files, each with a filename. Use "/" in the filename to separate folders. */
   file: string;
-  /** Tag to add to the files. Repeat the field for up to 50 tags. */
+  /** Tag to add to the files. Repeat the `tag` field to add up to 50 tags. */
   tag?: string;
   /** ID or name of the destination vault. */
   vault: string;
@@ -416,7 +458,7 @@ export type FileList = {
 
 /** Updates to a file. Omitted fields are unchanged, and null clears a field. */
 export type FilePatch = {
-  /** Metadata entries to set. Omitted entries are unchanged, and null removes an entry. */
+  /** Metadata entries to set. Metadata keys that you omit stay unchanged, and a key set to null is removed. */
   metadata?: Record<string, string | null> | null;
   name?: string | null;
   tags?: string[] | null;
@@ -427,7 +469,7 @@ export type FilePatch = {
 /** The result of a bulk operation for one file. */
 export type FileResult = {
   error?: FileError | null;
-  /** The file as specified in the request. */
+  /** The file ID or "vault/name" that the request used for this file. */
   file: string;
   id?: string | null;
 };
@@ -455,13 +497,19 @@ export type Holding = {
   insertedAt?: string | null;
   length: number;
   pinned: boolean;
-  /** Log position of the latest purge that covers the blob. */
+  /** Position in the event log of the most recent purge that applies to this blob. */
   removed?: string | null;
   /** Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached. */
   tier?: string | null;
-  /** The node's event log position at the time it fetched the content. */
+  /** Position in the event log that the node had reached when it fetched the blob. */
   token?: string | null;
-  /** Verification level of the cached content: "full", "attested" or "origin". */
+  /**
+   * How the node checked the integrity of its cached copy:
+   *
+   * - `full`: the node itself verified the content against the blob ID.
+   * - `attested`: the node relies on another edge that verified the content.
+   * - `origin`: the content came from an origin and was not verified.
+   */
   verified?: string | null;
 };
 
@@ -471,26 +519,29 @@ export type Hook = {
   all: boolean;
   createdAt?: string | null;
   createdBy: string;
-  /** Time when the hook expires, together with the API key that created it. Null for no expiry. */
+  /** Time when the hook expires, which is when the API key that created the hook expires. Null for no expiry. */
   expiresAt?: string | null;
   /** Whether the hook can purge pinned content. */
   force: boolean;
   id: string;
   name: string;
-  /** IP ranges that can call the hook, inherited from the API key that created it. Empty for any address. */
+  /**
+   * IP ranges that are allowed to call the hook, copied from the API key that created the hook. Empty for any
+   * address.
+   */
   networks: string[];
   /** Rate limit in requests per minute, inherited from the API key that created the hook. Null for the default. */
   perMinute?: number | null;
   usedAt?: string | null;
 };
 
-/** An import of a Tusky account. */
+/** A job that imports the vaults and files of an account at Tusky, a Walrus storage service. */
 export type Import = {
   begunAt?: string | null;
   begunBy: string;
-  /** Files that were not on Walrus and were copied from the account. */
+  /** Files that were not on Walrus yet, so the import copied them from the Tusky account. */
   copied: ImportCount;
-  /** Whether this is a dry run. The counts of a dry run show what a real import would do. */
+  /** Whether the import is a dry run, which only counts the files that a real import would add. */
   dryRun: boolean;
   endedAt?: string | null;
   /** Files that could not be imported. */
@@ -504,9 +555,12 @@ export type Import = {
   linked: ImportCount;
   /** Reason why the import failed or is waiting. */
   problem?: string | null;
-  /** Name of the publisher whose URL and API key are used to read the account. */
+  /** Name of the `publisher` configuration entry that holds the Tusky account's URL and API key. */
   publisher: string;
-  /** State of the import: `reading`, `moving`, `done`, `failed` or `stopped`. */
+  /**
+   * State of the import: `reading` (listing the account's files), `moving` (importing the files), `done`, `failed`
+   * or `stopped`.
+   */
   state: string;
   /** Prefix added to the names of the imported vaults. */
   vaultPrefix: string;
@@ -517,16 +571,24 @@ export type ImportCount = {
   files: number;
 };
 
-/** The import result of one file in an account. */
+/** The result of importing one file from a Tusky account. */
 export type ImportFile = {
-  /** Walrus ID of the content. Null if the content is only in the source account. */
+  /** Walrus ID of the content. Null if the file is stored only at Tusky, and not on Walrus. */
   blobId?: string | null;
   name: string;
   /** Reason why the file could not be imported. */
   problem?: string | null;
-  /** ID of the file in the source account. */
+  /** ID of the file in the Tusky account. */
   remoteId: string;
-  /** Import result: `left` (waiting), `linked`, `copied`, `known` (imported earlier) or `failed`. */
+  /**
+   * Result of importing the file:
+   *
+   * - `left`: the file is waiting to be imported.
+   * - `linked`: the file was already on Walrus, and was added without copying.
+   * - `copied`: the file was copied from the Tusky account.
+   * - `known`: an earlier import already added the file.
+   * - `failed`: the file could not be imported.
+   */
   result: string;
   size: number;
   vault: string;
@@ -534,38 +596,43 @@ export type ImportFile = {
 
 /** The result of a denylist import. */
 export type Imported = {
-  /** Number of allow rules: lines that exclude an ID from the list. */
+  /** Number of allow rules in the denylist, which are lines that exempt an ID from blocking. */
   allowed: number;
   /** Number of IDs that were already blocked. */
   already: number;
   /** Number of IDs that the import blocked, or would block in a dry run. */
   blocked: number;
-  /** The changes that the import created. Empty if nothing changed. The last change's receipt covers all of them. */
+  /**
+   * The changes that the import sent to the edges. Empty if nothing changed. To confirm that edges have applied the
+   * whole import, check the receipt of the last change.
+   */
   changes: Change[];
   /** Number of invalid lines that were skipped. */
   damaged: number;
-  /** Up to 100 of the invalid lines. */
+  /** The invalid lines of the denylist, limited to 100. */
   damagedLines: DamagedLine[];
-  /** Number of lines in the list. */
+  /** Number of lines in the imported denylist. */
   lines: number;
-  /** Counts of lines that refer to content that edges do not serve. */
+  /** Number of denylist lines that were skipped because edges do not serve that type of content. */
   notServed: NotServed;
 };
 
 /**
- * Content to purge from every edge. Set `ids`, `all` or file filters. File filters purge all versions of the files
- * that match every filter.
+ * Content to purge from every edge. Select the content with `ids`, with `all`, or with file filters such as `vault`
+ * and `prefix`. If you set several file filters, a file must match all of them. File filters purge every version of
+ * each matching file.
  */
 export type Invalidation = {
   /** Purge all cached content. */
   all?: boolean | null;
   /** Count the matching blobs without purging them. */
   dryRun?: boolean;
-  /** Also purge pinned content. The pins are kept, and edges fetch the content again. */
+  /** Also purge pinned content. Pinned content stays pinned after a purge, so edges fetch it again. */
   force?: boolean;
   /**
-   * Blob IDs, quilt patch IDs, IPFS CIDs, or URLs (including named and signed URLs), 100,000 at most. Purging a patch
-   * purges its whole quilt.
+   * Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. Named URLs
+   * (`/cdn/n/`) and signed URLs are also accepted. Purging one file of a quilt (a blob that holds many small files)
+   * purges all files in that quilt.
    */
   ids?: string[] | null;
   /** Purge files in the vaults of this owner (tenant). */
@@ -586,11 +653,11 @@ export type Invitation = {
   createdBy: string;
   /** Time when the invitation expires. */
   expiresAt?: string | null;
-  /** Invitation ID. Unlike the invitation code, the ID does not grant access. */
+  /** Invitation ID. The ID only identifies the invitation: joining the vault requires the secret invitation code. */
   id: string;
   /** Role that the invitation grants: "viewer", "contributor" or "owner". */
   role: string;
-  /** Time when the granted membership expires. */
+  /** Time when members who join through this invitation lose access to the vault. */
   until?: string | null;
   /** Number of API keys that can still accept the invitation. */
   uses: number;
@@ -616,7 +683,7 @@ export type Key = {
   maxBytes?: number | null;
   /** Maximum size of an uploaded file, in bytes. Null for the control plane's default. */
   maxFile?: number | null;
-  /** Whether the key can only access vaults that are shared with it, plus those in `vaults` and `owners`. */
+  /** Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`. */
   memberOnly: boolean;
   /** Key name, unique among all API keys, including revoked and expired ones. */
   name: string;
@@ -624,12 +691,12 @@ export type Key = {
   owners: string[];
   /** Rate limit in requests per minute. Null for the control plane's default. */
   perMinute?: number | null;
-  /** Time until which the previous secret is valid. */
+  /** Time when the key's old secret stops working after a rotation. */
   previousUntil?: string | null;
   revokedAt?: string | null;
   /** Time when the next rotation is due. */
   rotateAt?: string | null;
-  /** Number of days after creation or the last rotation at which rotation is due. Null for no schedule. */
+  /** Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule. */
   rotateEveryDays?: number | null;
   rotatedAt?: string | null;
   scopes: string[];
@@ -638,8 +705,9 @@ export type Key = {
   usedAt?: string | null;
   usedFrom?: string | null;
   /**
-   * Vaults that the key is restricted to. If `vaults` or `owners` is not empty, the key can only access these vaults
-   * and the vaults of those owners. Vaults are listed by current name, and deleted vaults by ID.
+   * Vaults that the key is restricted to. A key with `vaults` or `owners` set can only access the listed vaults,
+   * plus all vaults of the listed owners. The list shows each vault's current name, or its ID if the vault was
+   * deleted.
    */
   vaults: string[];
 };
@@ -659,7 +727,7 @@ export type KeyPatch = {
   vaults?: string[] | null;
 };
 
-/** A signed URL. It is not stored, and is only returned in this response. */
+/** A signed URL. The server does not store signed URLs, so save the URL from this response. */
 export type Link = {
   /** Path of the signed URL, valid on any edge. */
   path: string;
@@ -669,9 +737,9 @@ export type Link = {
   urls: Record<string, string>;
 };
 
-/** Files that are already on Walrus, to add to a vault. */
+/** A request to add files to a vault when their content is already stored on Walrus. */
 export type LinkList = {
-  /** Report the result without adding any files. */
+  /** Preview the import without adding any files. */
   dryRun?: boolean;
   /** Up to 100 files to add. */
   files: ListedFile[];
@@ -681,20 +749,23 @@ export type LinkList = {
 
 /** Options for revoking a vault's signed URLs. */
 export type LinkRotation = {
-  /** How long existing signed URLs stay valid, such as "1h". Default: they stop working immediately. */
+  /**
+   * How long existing signed URLs stay valid, such as "1h". By default, existing signed URLs stop working
+   * immediately.
+   */
   grace?: string | null;
 };
 
 /** The secret for creating signed URLs in your own code. */
 export type LinkSecret = {
-  /** Number of the signing key. Each signed URL includes this number. */
+  /** Version number of the signing secret. Every signed URL includes the version number of the secret that signed it. */
   number: number;
   /** The 32-byte signing secret, in hexadecimal. */
   secret: string;
 };
 
 export type ListedFile = {
-  /** Blob ID or quilt patch ID of the content. */
+  /** Walrus ID of the content: a blob ID, or a quilt patch ID for a file that was batched with others. */
   blobId: string;
   contentType?: string | null;
   name: string;
@@ -709,15 +780,16 @@ export type ListedResult = {
   name: string;
   problem?: string | null;
   /**
-   * Estimated cost in FROST of the storage purchase that follows an import into a vault with automatic renewal. For
-   * a file in a quilt, this is the cost of the whole quilt, which is paid once. Omitted if no purchase is needed.
+   * Estimated cost of the storage that WCDN buys after the import, if the vault renews storage automatically. The
+   * renewal cost is in FROST (1 WAL is 10⁹ FROST). For a file that shares a blob with other files (a quilt), the
+   * cost covers the whole blob and is paid only once. Omitted if the import does not require buying storage.
    */
   renewalCostFrost?: number;
   /** Size in bytes, as reported by Walrus. Null if the file was not added. */
   size?: number | null;
 };
 
-/** The import result of each listed file. */
+/** The result of importing each file in the request. */
 export type ListedResults = {
   results: ListedResult[];
 };
@@ -728,28 +800,36 @@ export type LogEvent = {
   all: boolean;
   committedAt?: string | null;
   ids: string[];
-  /** ID of the API key, for a "key" event. */
+  /** ID of the API key that changed, if the event type is "key". */
   key?: string | null;
   /**
-   * Event type: "purge", "block", "unblock", "pin", "unpin", "origins", "key", "certified", "names", "barrier" or
-   * "unknown". The first message of a stream has the type "begin".
+   * Type of the event:
+   *
+   * - `purge`, `block`, `unblock`, `pin`, `unpin`: the named operation was applied to content.
+   * - `origins`: the list of origins changed.
+   * - `key`: an API key was created, updated or revoked.
+   * - `certified`: uploaded blobs are now stored on Walrus.
+   * - `names`: file names or vault settings changed.
+   * - `barrier`: the event only tests delivery to the nodes.
+   * - `unknown`: this server does not recognize the event type.
+   * - `begin`: the event is the first message of a stream.
    */
   kind: string;
   position?: string | null;
-  /** Revision of the origin pool, for an "origins" event. */
+  /** New revision number of the origin pool, if the event type is "origins". */
   revision?: number | null;
 };
 
-/** A new purge hook. The path and the secret are only returned in this response. */
+/** A new purge hook. Save the hook's URL path and signing secret, because they cannot be retrieved later. */
 export type MadeHook = {
   hook?: Hook | null;
-  /** Path to POST purge requests to. */
+  /** URL path of the hook, which accepts purge requests by POST. */
   path: string;
   /** Secret for signing purge requests. */
   secret: string;
 };
 
-/** A new invitation. The code is only returned in this response. */
+/** A new invitation. Save the invitation code, because it cannot be retrieved later. */
 export type MadeInvitation = {
   code: string;
   invitation: Invitation;
@@ -763,9 +843,9 @@ export type MadeKey = {
   key: string;
 };
 
-/** A new webhook. The secret is only returned in this response. */
+/** A new webhook. Save the webhook's signing secret, because it cannot be retrieved later. */
 export type MadeWebhook = {
-  /** Secret that deliveries are signed with. */
+  /** Secret for verifying the signatures of the requests that the webhook receives. */
   secret: string;
   webhook?: Webhook | null;
 };
@@ -776,13 +856,19 @@ export type Matched = {
   matched: number;
 };
 
-/** The API key that authenticated the request, and the retention defaults of the server. */
+/** The API key that authenticated the request, and the server's default storage duration. */
 export type Me = {
   /** IP address of the client. */
   address?: string | null;
-  /** Default retention in Walrus epochs, used if neither the upload nor its vault sets one. Older servers omit it. */
+  /**
+   * Default storage duration for uploads, in Walrus epochs (storage periods). An upload or a vault can override the
+   * default duration. Older servers omit this field.
+   */
   defaultEpochs?: number;
-  /** Length of a Walrus epoch in seconds. Omitted if unknown, which is the case outside mainnet and testnet. */
+  /**
+   * Length of a Walrus epoch (storage period) in seconds. Omitted on networks other than Walrus mainnet and testnet,
+   * where the epoch length is unknown.
+   */
   epochSeconds?: number;
   key?: Key | null;
 };
@@ -795,7 +881,7 @@ export type Member = {
   key: string;
   /** ID of the member's API key. */
   keyId: string;
-  /** The member's public key, to which the vault's private keys are encrypted. Null if unknown. */
+  /** The member's public key, used to share the vault's encryption keys with the member. Null if unknown. */
   recipient?: string | null;
   /** The member's role: "viewer", "contributor" or "owner". */
   role: string;
@@ -804,7 +890,10 @@ export type Member = {
 
 /** Usage per vault for one month. */
 export type MonthlyUsage = {
-  /** Time up to which all live edges have reported their traffic. Later usage may be incomplete. */
+  /**
+   * Time up to which the usage data is complete, because every live edge has reported it. Usage after
+   * `completeUntil` may be undercounted.
+   */
   completeUntil?: string | null;
   month: string;
   usages: Usage[];
@@ -827,7 +916,10 @@ export type NewBlock = {
 export type NewEvent = {
   /** Event payload: a JSON object of at most 16 KiB. */
   data?: Record<string, unknown>;
-  /** Event name. Webhooks receive the event with the type "custom.NAME". */
+  /**
+   * Event name. Webhooks receive the event with the type "custom." followed by the event name, such as
+   * "custom.sold".
+   */
   name: string;
   /** ID or name of the vault that the event is about. */
   vault?: string;
@@ -844,9 +936,9 @@ export type NewHook = {
 
 /** Settings for a new account import. */
 export type NewImport = {
-  /** Report the result without importing anything. */
+  /** Preview the import without adding any vaults or files. */
   dryRun?: boolean;
-  /** Name of a publisher that is configured as a Tusky endpoint. */
+  /** Name of the `publisher` configuration entry that holds the Tusky account's URL and API key. */
   publisher: string;
   /** Prefix to add to the names of the imported vaults. */
   vaultPrefix?: string;
@@ -857,13 +949,14 @@ export type NewInvitation = {
   /** Time when the invitation expires. Default: in one week. */
   expiresAt?: string | null;
   /**
-   * For an encrypted vault, the public key (age, X25519) whose private key is shared along with the invitation code.
-   * Vault keys encrypted to this public key are available until the invitation expires.
+   * Public key of a key pair created for this invitation, in age (X25519) format. Only encrypted vaults need an
+   * invitation key pair. Give the invitation's private key to the invitee along with the invitation code. Until the
+   * invitation expires, the invitee can use that private key to decrypt the vault keys shared with the invitation.
    */
   recipient?: string | null;
   /** Role that the invitation grants: "viewer", "contributor" or "owner". */
   role: string;
-  /** Time when the granted membership expires. Null for no expiry. */
+  /** Time when members who join through this invitation lose access to the vault. Null for no expiry. */
   until?: string | null;
   /** Number of API keys that can accept the invitation. Default: 1. */
   uses?: number | null;
@@ -879,7 +972,7 @@ export type NewKey = {
   maxBytes?: number | null;
   /** Maximum size of an uploaded file, in bytes. Null for the control plane's default. */
   maxFile?: number | null;
-  /** Whether the key can only access vaults that are shared with it, plus those in `vaults` and `owners`. */
+  /** Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`. */
   memberOnly?: boolean;
   name: string;
   /** IP ranges that the key can be used from, such as "192.0.2.0/24". Empty for any address. */
@@ -889,22 +982,25 @@ export type NewKey = {
   /** Rate limit in requests per minute. Null for the control plane's default. */
   perMinute?: number | null;
   /**
-   * Number of days after creation or the last rotation at which rotation is due. Webhooks are notified in advance.
-   * Null for no schedule.
+   * Rotation interval in days, counted from the key's creation or last rotation. Webhooks receive a reminder before
+   * a rotation is due. Null for no schedule.
    */
   rotateEveryDays?: number | null;
   /** Scopes to grant, such as "cache:purge". "*" grants all scopes. */
   scopes: string[];
   /**
-   * IDs or names of the vaults to restrict the key to. If `vaults` or `owners` is not empty, the key can only access
-   * these vaults and the vaults of those owners. Renaming a vault does not affect access.
+   * IDs or names of the vaults to restrict the key to. A key with `vaults` or `owners` set can only access the
+   * listed vaults, plus all vaults of the listed owners. The key keeps its access to a vault that is later renamed.
    */
   vaults?: string[];
 };
 
-/** The target and lifetime of a new signed URL. */
+/** Settings for a new signed URL: the files that it gives access to, and when it expires. */
 export type NewLink = {
-  /** Lifetime of the URL, such as "30m". Defaults to "1h" unless `until` is set. */
+  /**
+   * Lifetime of the signed URL, such as "30m". If neither `expiresIn` nor `until` is set, the URL expires after one
+   * hour.
+   */
   expiresIn?: string | null;
   /** Whether the URL only allows HEAD requests, which return the file's headers without its content. */
   headOnly?: boolean;
@@ -914,15 +1010,18 @@ export type NewLink = {
   path?: string;
   /** Time when the URL expires. Cannot be combined with `expiresIn`. */
   until?: string | null;
-  /** Vault ID or name. A URL created with the vault ID keeps working after the vault is renamed. */
+  /** Vault ID or name. Use the vault ID if the signed URL must keep working after the vault is renamed. */
   vault: string;
 };
 
-/** The API key to share a vault with, and its role. */
+/** A request to share a vault with an API key in a given role. */
 export type NewMember = {
-  /** ID or name of the member's API key. A caller that is restricted to specific vaults must use the ID. */
+  /**
+   * ID or name of the member's API key. If your own API key is restricted to specific vaults, identify the member by
+   * key ID, not by name.
+   */
   key: string;
-  /** The member's public key (age, X25519), if known. */
+  /** The member's public key for encrypted vaults, in age (X25519) format, if known. */
   recipient?: string | null;
   /** The member's role: "viewer", "contributor" or "owner". */
   role: string;
@@ -936,7 +1035,7 @@ export type NewPin = {
   note?: string;
 };
 
-/** A new origin pool for all edges. */
+/** A list of origins that replaces the current list on all edges. */
 export type NewPool = {
   origins: Origin[];
   publishers?: Origin[];
@@ -944,7 +1043,7 @@ export type NewPool = {
 
 /** Blobs to load into the cache before viewers request them. */
 export type NewPreload = {
-  /** Up to 10,000 blob IDs or quilt patch IDs. */
+  /** Walrus IDs of the content to preload (blob IDs or quilt patch IDs), up to 10,000. */
   ids: string[];
   /** Regions to preload the blobs in. Default: all regions. */
   regions?: string[];
@@ -952,9 +1051,9 @@ export type NewPreload = {
 
 /** A new encryption key pair for a vault. */
 export type NewSecret = {
-  /** Number of the vault's newest existing key pair. 0 if the vault has none. */
+  /** Version number of the vault's current key pair, or 0 if the vault has no key pair yet. */
   after: number;
-  /** Copies of the private key, encrypted to each authorized recipient and to the recovery key. */
+  /** Encrypted copies of the new private key: one for each authorized recipient, and one for the recovery key. */
   copies: SealedCopy[];
   /** Public key of the new key pair. */
   recipient: string;
@@ -964,12 +1063,12 @@ export type NewSecret = {
 
 /** Settings for a new silence. */
 export type NewSilence = {
-  /** Duration of the silence, such as "2h". */
+  /** How long to mute notifications, such as "2h". */
   for?: string | null;
   reason: string;
-  /** Name of the rule to silence. Default: all rules. */
+  /** Name of the alert rule whose notifications to mute. Default: all rules. */
   rule?: string;
-  /** Resource to silence, such as a node or a region. Default: all resources. */
+  /** Resource whose alerts to mute, such as a node or a region. Default: all resources. */
   subject?: string;
   /** Time when the silence expires. Cannot be combined with `for`. */
   until?: string | null;
@@ -977,28 +1076,37 @@ export type NewSilence = {
 
 /** Settings for a new vault. */
 export type NewVault = {
-  /** Access mode for the vault's named URLs: "public", "key" or "private". Default: "public". */
+  /**
+   * Who can download the vault's files by name:
+   *
+   * - `public` (default): anyone can download the files.
+   * - `key`: downloads require an API key with read access, or a signed URL.
+   * - `private`: downloads require a signed URL.
+   */
   access?: string | null;
   /**
-   * Name of a Tusky endpoint to store the files through. Cannot be combined with `epochs`, `renew` or `batch`, which
-   * Tusky manages.
+   * Name of a configured Tusky account, to store the vault's files through the Tusky storage service. A vault that
+   * uses Tusky cannot set `epochs`, `renew` or `batch`, because Tusky manages storage itself.
    */
   backend?: string | null;
   /**
-   * Whether to batch small files into a shared blob (a quilt). Batched files cost much less, but get their IDs
-   * slightly later.
+   * Whether to batch small files into a shared blob (a quilt). Batched files cost much less to store, but receive
+   * their Walrus IDs slightly later than other files.
    */
   batch?: boolean;
   /**
-   * Whether the vault only accepts encrypted files. Cannot be changed later. Add encryption keys with `POST
-   * /vaults/{id}/secrets`.
+   * Whether the vault only accepts encrypted files. Encryption cannot be turned on or off after the vault is
+   * created. Add encryption keys with `POST /vaults/{id}/secrets`.
    */
   encrypted?: boolean;
-  /** Number of Walrus epochs to store files for. Null for the control plane's default. */
+  /**
+   * Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
+   * plane's default storage duration.
+   */
   epochs?: number | null;
   /**
-   * Number of seconds that browsers can cache a response from a named URL, up to one year. Null to revalidate on
-   * every request.
+   * How long browsers can cache a file requested by name, in seconds (up to one year). If `maxAge` is null, browsers
+   * revalidate the file on every request.
    */
   maxAge?: number | null;
   /** Quota for the total size of all file versions, in bytes. Null for no limit. */
@@ -1006,11 +1114,11 @@ export type NewVault = {
   /** Vault name: 1 to 100 printable characters, without "/". */
   name: string;
   /**
-   * Owner (tenant) of the vault. Default: the name of the API key. A key that is restricted to specific owners must
-   * use one of them.
+   * Owner (tenant) of the vault. The owner defaults to the name of the API key that creates the vault. An API key
+   * that is restricted to specific owners can only create vaults for those owners.
    */
   owner?: string | null;
-  /** Whether to renew the storage of current file versions automatically before it expires. */
+  /** Whether to automatically renew the Walrus storage for each file's current version before it expires. */
   renew?: boolean;
   /** Whether to serve the vault as a website. */
   site?: boolean;
@@ -1022,7 +1130,10 @@ export type NewWebhook = {
   /** Event types to receive, such as "file.certified" or "file.*". Default: all types. */
   events?: string[];
   name: string;
-  /** URL that receives the events. Must be a public `https` URL, unless `outgoing.allow_private` is configured. */
+  /**
+   * URL that receives the events. The webhook URL must be a public `https` address, unless the control plane's
+   * `outgoing.allow_private` setting permits other addresses.
+   */
   url: string;
   /** IDs or names of the vaults to receive events for. Default: all vaults. */
   vaults?: string[];
@@ -1032,11 +1143,11 @@ export type NewWebhook = {
 export type Node = {
   /** Latest event log position that the node has applied. */
   applied?: string | null;
-  /** Milliseconds since the node last confirmed that it was up to date with the event log. */
+  /** Milliseconds since the node last confirmed that it had received all changes, such as purges. */
   confirmedAgoMs: number;
-  /** Reason why the node is cordoned. Null if it is not cordoned. */
+  /** Reason why the node was taken out of service (cordoned). Null if the node is not cordoned. */
   cordonReason?: string | null;
-  /** Whether the node is cordoned, so that it receives no new traffic. */
+  /** Whether the node is cordoned: taken out of service so that it receives no new traffic. */
   cordoned: boolean;
   /** Public URL at which viewers reach the node. */
   edgeUrl: string;
@@ -1045,14 +1156,21 @@ export type Node = {
   load?: NodeLoad | null;
   node: string;
   region: string;
-  /** Node state: "live", "unconfirmed", "fenced" or "lost". */
+  /**
+   * State of the node:
+   *
+   * - `live`: the node has recently confirmed that it has all changes, such as purges.
+   * - `unconfirmed`: the node may have missed changes, but continues to serve content.
+   * - `fenced`: the node may have missed changes, and has stopped serving content.
+   * - `lost`: the node is down or unreachable.
+   */
   state: string;
-  /** Whether the node stops serving when it cannot confirm in time that it is up to date with the event log. */
+  /** Whether the node stops serving content when it may have missed a change, such as a purge. */
   strict: boolean;
   version: string;
 };
 
-/** One node's report on a blob. */
+/** The cache and pin status of a blob, as reported by one node. */
 export type NodeHolding = {
   holding?: Holding | null;
   node: string;
@@ -1068,9 +1186,9 @@ export type NodeLoad = {
   cacheBytes: number;
   cacheLimitBytes: number;
   connections: number;
-  /** CPU usage of the edge process, in thousandths of all cores. */
+  /** CPU usage of the edge process, from 0 (idle) to 1000 (all cores busy). */
   cpu: number;
-  /** Size of the file system that holds the edge's state, in bytes. */
+  /** Total size of the file system where the edge stores its state, in bytes. */
   diskBytes: number;
   diskFreeBytes: number;
   /** Resident memory of the edge process, in bytes. */
@@ -1083,14 +1201,22 @@ export type NodeLoad = {
 /** The status of a change on one node. */
 export type NodeReceipt = {
   /**
-   * Microseconds from the commit until the node's acknowledgement arrived, which is an upper bound on the
-   * propagation time. Null if unknown.
+   * Time from recording the change to receiving the node's acknowledgement, in microseconds. The change took at most
+   * this long to reach the node. Null if unknown.
    */
   appliedAfterUs?: number | null;
   node: string;
   outcome?: Outcome | null;
   region: string;
-  /** State of the change on the node: "pending", "applied", "unconfirmed", "fenced" or "lost". */
+  /**
+   * State of the change on the node:
+   *
+   * - `pending`: the node has not acknowledged the change yet.
+   * - `applied`: the node has applied the change.
+   * - `unconfirmed`: the node did not respond in time, and may still serve old content.
+   * - `fenced`: the node did not respond in time, and has stopped serving content.
+   * - `lost`: the node is down or unreachable.
+   */
   state: string;
 };
 
@@ -1101,34 +1227,46 @@ export type Nodes = {
   items: Node[];
 };
 
-/** Counts of denylist lines that refer to content that edges do not serve, by type. */
+/** Number of denylist lines that were skipped because edges do not serve that type of content, by type. */
 export type NotServed = {
-  /** Number of lines with a hashed IPFS path. */
+  /** Number of denylist lines that contain only the hash of an IPFS path. */
   hashed: number;
-  /** Number of lines with a path inside an IPFS directory. The control plane cannot resolve these paths. */
+  /**
+   * Number of denylist lines that name a path inside an IPFS directory. The control plane cannot resolve a path
+   * inside an IPFS directory to a content ID.
+   */
   ipfs: number;
   ipns: number;
 };
 
-/** A Walrus aggregator or publisher. */
+/** An origin: a server that reads from Walrus (an aggregator) or writes to Walrus (a publisher). */
 export type Origin = {
-  /** Whether the control plane ejected the origin automatically and will restore it when it recovers. */
+  /**
+   * Whether the origin was taken out of rotation automatically, rather than by an operator. An origin that was
+   * removed automatically returns to rotation when it recovers.
+   */
   automatic?: boolean;
-  /** URL for downloading Tusky files, if different from `url`. */
+  /** URL for downloading files from the Tusky storage service, if different from `url`. */
   cdn?: string;
-  /** API version of a Tusky publisher: "tusky-v1" or "tusky-v2". */
+  /** API version to use if the origin is the Tusky storage service: "tusky-v1" or "tusky-v2". */
   dialect?: string;
-  /** Whether the origin is ejected. An ejected origin is only used when no other origin can serve a request. */
+  /**
+   * Whether the origin is ejected (taken out of rotation). Edges use an ejected origin only as a last resort, when
+   * no other origin can serve a request.
+   */
   ejected?: boolean;
   name: string;
-  /** Operator of the origin, if it comes from a public operator list. */
+  /** Organization that runs the origin, if the origin was added from a public list of Walrus operators. */
   operator?: string;
-  /** Reason why the origin is ejected. */
+  /** Reason why the origin was taken out of rotation (ejected). */
   reason?: string;
-  /** Whether edges trust this origin's responses without verifying the content. */
+  /** Whether edges accept a "not found" response from this origin without confirming it with a second origin. */
   trusted?: boolean;
   url: string;
-  /** Relative share of requests among origins of similar speed. 0 means the default of 100. */
+  /**
+   * Load-balancing weight of the origin, relative to other origins of similar speed. A weight of 0 selects the
+   * default weight, 100.
+   */
   weight?: number;
 };
 
@@ -1139,7 +1277,10 @@ export type OriginHealth = {
   kind: string;
   liedAt?: string | null;
   name: string;
-  /** Median latency of the recent probes that got a response, in microseconds. */
+  /**
+   * Median response time of the origin in recent health checks, in microseconds. Health checks that got no response
+   * are not counted.
+   */
   p50Us?: number | null;
   probedAt?: string | null;
   probes: Probe[];
@@ -1148,9 +1289,16 @@ export type OriginHealth = {
   /** Health score from 0 to 100. */
   score: number;
   since?: string | null;
-  /** Health state: "healthy", "degraded", "unhealthy" or "ejected". */
+  /**
+   * Health state of the origin:
+   *
+   * - `healthy`: the origin is responding normally.
+   * - `degraded`: the origin is slow, fails intermittently, or fails in some regions.
+   * - `unhealthy`: the origin is failing.
+   * - `ejected`: the origin is out of rotation, and is only used as a last resort.
+   */
   state: string;
-  /** Probe results for the last 24 hours in 15-minute intervals, oldest first. */
+  /** Health check results for the last 24 hours in 15-minute intervals, oldest first. */
   strip: Cell[];
   successPercent: number;
   url: string;
@@ -1165,16 +1313,19 @@ export type OriginsHealth = {
 
 /** The effect of a change on one node. */
 export type Outcome = {
-  /** Number of cache fills in progress whose results will not be cached. */
+  /** Number of in-progress fetches that the change invalidated, so that their content is not cached. */
   fillsMarked: number;
   /** Number of entries removed from the memory cache. */
   memoryRemoved: number;
   /**
-   * Result of checking memory and Redis after the purge: "clean" (the content is gone), "stale" (a copy remained,
-   * but is not served) or "unknown".
+   * Result of checking the caches again after the purge:
+   *
+   * - `clean`: the purged content is gone from memory and Redis.
+   * - `stale`: a cached copy remained, but the node does not serve it.
+   * - `unknown`: the node could not read its caches.
    */
   readBack: string;
-  /** Result in the region's Redis cache: "none" (the node has no Redis), "removed" or "unreachable". */
+  /** Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the node does not use Redis). */
   redis: string;
   /** Number of blobs that this node removed from the region's Redis cache. */
   redisRemoved: number;
@@ -1191,18 +1342,25 @@ export type Pin = {
 
 /** The status of a pin on one node. */
 export type PinState = {
-  /** Pin state on the node: "filling", "held", "over_budget" or "failed". */
+  /**
+   * State of the pinned blob on this node:
+   *
+   * - `filling`: the node is fetching the blob.
+   * - `held`: the node has the blob in memory.
+   * - `over_budget`: the blob does not fit in the memory reserved for pins.
+   * - `failed`: the node could not fetch the blob.
+   */
   keeping: string;
   reason?: string | null;
 };
 
-/** The origin pool that all edges use. */
+/** The origin pool: the list of servers that all edges fetch content from. */
 export type Pool = {
   origins: Origin[];
   publishers: Origin[];
   /**
-   * Revision of the pool, also used as its ETag. Increases with each update. 0 for the pool in the configuration
-   * file.
+   * Revision number of the origin pool, also used as its ETag. The revision number increases with each update.
+   * Revision 0 means that the origins come from the configuration file.
    */
   revision: number;
 };
@@ -1214,7 +1372,7 @@ export type Preload = {
   failures: PreloadFailure[];
   id: string;
   regions: PreloadedRegion[];
-  /** Whether every blob has been cached or has failed, in every region. */
+  /** Whether the preload has finished in every region, even if some blobs failed to load. */
   settled: boolean;
 };
 
@@ -1236,7 +1394,14 @@ export type PreloadedRegion = {
 
 /** The result of one health probe of an origin. */
 export type Probe = {
-  /** Probe type: "absent", "read", "verify" or "alive". */
+  /**
+   * Type of health check:
+   *
+   * - `absent`: checks that the origin returns "not found" for a nonexistent blob.
+   * - `read`: checks that the origin returns the first byte of an existing blob.
+   * - `verify`: downloads a whole blob and verifies the content against the blob ID.
+   * - `alive`: checks only that the origin responds.
+   */
   asked: string;
   at?: string | null;
   reason?: string | null;
@@ -1272,10 +1437,13 @@ export type ProblemDocument = {
 
 /** The result of a purge. */
 export type Purged = {
-  /** Number of blobs purged. Only present for a purge by file filters. */
+  /** Number of blobs purged. Only present if the purge selected files with a filter, such as `vault` or `prefix`. */
   matched?: number | null;
   purge: Change;
-  /** True if the operation continues in the background. Its receipt stays pending until it has finished. */
+  /**
+   * True if the operation continues in the background. The purge's receipt shows "pending" until the background work
+   * finishes.
+   */
   running?: boolean;
 };
 
@@ -1285,21 +1453,21 @@ export type Receipt = {
   /** Whether every node has applied the change. */
   complete: boolean;
   nodes: NodeReceipt[];
-  /** Whether no node is still in the "pending" state. */
+  /** Whether the wait is over: every node has either applied the change or stopped responding. */
   settled: boolean;
 };
 
-/** Options for refreshing the origin pool from a public operator list. */
+/** Options for updating the origins from a public list of Walrus operators. */
 export type RefreshRequest = {
-  /** Report the differences without updating the origin pool. */
+  /** Preview how the list of origins would change, without updating it. */
   dryRun?: boolean;
   /** Update the pool even if more than half of its origins would be removed. */
   force?: boolean;
-  /** URL of the operator list, which the control plane fetches. */
+  /** URL from which the control plane downloads the list of Walrus operators. */
   url: string;
 };
 
-/** The result of refreshing the origin pool from a public operator list. */
+/** The result of updating the origins from a public list of Walrus operators. */
 export type Refreshed = {
   added: string[];
   altered: string[];
@@ -1316,13 +1484,13 @@ export type RegionTraffic = {
   failures: number;
   headP50Ms: number;
   headP95Ms: number;
-  /** Number of responses whose content failed verification. */
+  /** Number of responses from the origin whose content did not match the requested ID. */
   lies: number;
   region: string;
   requests: number;
 };
 
-/** The former name of a renamed or deleted vault. Only its owner can use it again. */
+/** The former name of a renamed or deleted vault. Only the owner of the original vault can reuse a reserved name. */
 export type ReservedName = {
   name: string;
   owner: string;
@@ -1341,18 +1509,21 @@ export type RetriedUploads = {
 export type Revoked = {
   change: Change;
   /**
-   * Names of the alert channels whose destination was set by the revoked key or by a key in `made`. These channels
-   * stay active. Omitted if empty.
+   * Names of the alert channels whose destination was set by the revoked key, or by a key that it created. The
+   * listed channels continue to receive alerts. Omitted if empty.
    */
   channels?: string[];
-  /** Names of the API keys that the revoked key created, directly or indirectly. These keys are still valid. */
+  /**
+   * Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
+   * automatically.
+   */
   made: string[];
 };
 
-/** The result of rotating a vault's URL signing key. */
+/** The result of rotating a vault's URL signing secret. */
 export type RotatedLinks = {
   change?: Change | null;
-  /** Number of the new signing key. */
+  /** Version number of the new signing secret. */
   number: number;
 };
 
@@ -1361,18 +1532,21 @@ export type Rotation = {
   /** Start of the grace period. Default: now. */
   at?: string | null;
   /**
-   * How long the previous secret stays valid, such as "24h". "0s" invalidates it immediately. Default: the grace
-   * period in the control plane's configuration.
+   * How long the key's old secret stays valid, such as "24h". Use "0s" to invalidate the old secret immediately.
+   * Default: the grace period in the control plane's configuration.
    */
   grace?: string | null;
 };
 
-/** A vault's private key, encrypted to one public key. */
+/** A copy of a vault's private key, encrypted for one recipient. */
 export type SealedCopy = {
-  /** Number of the key pair. Ignored when adding a new key pair. */
+  /**
+   * Version number of the key pair that this copy belongs to. The number is ignored in a request that adds a new key
+   * pair.
+   */
   number?: number;
   recipient: string;
-  /** The encrypted private key, as a base64-encoded age file. */
+  /** The encrypted private key, in the age file format and encoded as base64. */
   sealed: string;
 };
 
@@ -1380,21 +1554,27 @@ export type SealedCopy = {
 export type Secret = {
   createdAt?: string | null;
   createdBy: string;
-  /** Number of the key pair, starting at 1. */
+  /** Version number of the vault's key pair, starting at 1. */
   number: number;
-  /** Public key that files are encrypted to. */
+  /** Public key used to encrypt the vault's files. */
   recipient: string;
   /** Public key of the vault's recovery key pair. */
   recovery: string;
-  /** The private key, encrypted to the requested public key, as a base64-encoded age file. */
+  /**
+   * The vault's private key, encrypted with the public key in the request's `recipient` parameter. The encrypted key
+   * is in the age file format, encoded as base64.
+   */
   sealed?: string | null;
-  /** Public keys that have an encrypted copy of the private key. Only set for the newest key pair. */
+  /**
+   * Public keys of the recipients that this private key has been shared with. Only the vault's newest key pair lists
+   * its recipients.
+   */
   sealedTo: string[];
 };
 
 /** Options for rotating a webhook's signing secret. */
 export type SecretRotation = {
-  /** How long deliveries are also signed with the previous secret, such as "1h". Default: 24 hours. */
+  /** How long webhook requests are signed with both the old and the new secret, such as "1h". Default: 24 hours. */
   grace?: string | null;
 };
 
@@ -1409,14 +1589,14 @@ export type SetPool = {
   pool: Pool;
 };
 
-/** A silence, which suppresses notifications for matching alerts. */
+/** A silence: a temporary rule that mutes notifications for matching alerts. */
 export type Silence = {
   createdBy: string;
   id: string;
   reason: string;
   /** Name of the silenced rule. Null for all rules. */
   rule?: string | null;
-  /** The silenced resource, such as a node or a region. Null for all resources. */
+  /** The resource whose alerts are muted, such as a node or a region. Null for all resources. */
   subject?: string | null;
   until?: string | null;
 };
@@ -1427,13 +1607,21 @@ export type Standing = {
   expected: number;
   /** Number of nodes that failed to fetch the blob. */
   failed: number;
-  /** Number of the expected nodes that have the blob cached. */
+  /** Number of nodes that have the pinned blob cached, out of the nodes assigned to cache it. */
   held: number;
   /** Number of nodes that do not have enough memory for the blob. */
   overBudget: number;
-  /** Reason reported by a node that does not have the blob cached. */
+  /** Reason why the pinned blob is not cached, as reported by one of the affected nodes. */
   reason?: string | null;
-  /** Pin state: "requested", "filling", "held", "degraded" or "over_budget". */
+  /**
+   * State of the pin across all nodes:
+   *
+   * - `requested`: no node has reported on the pin yet.
+   * - `filling`: nodes are fetching the blob.
+   * - `held`: every assigned node has the blob cached.
+   * - `degraded`: a node has lost its copy of the blob, or cannot fetch the blob.
+   * - `over_budget`: the blob does not fit in a node's memory reserved for pins.
+   */
   state: string;
 };
 
@@ -1448,14 +1636,17 @@ export type StateChange = {
 /** The status of the control plane. */
 export type Status = {
   /**
-   * Number of blobs that connected edges have verified by recomputing the blob ID, which is about 100 times slower
-   * for small blobs.
+   * Number of blobs that connected edges verified by the slow method, which recomputes the blob ID. For small blobs,
+   * recomputing the ID is about 100 times slower than using hashes from Walrus storage nodes.
    */
   checksById: number;
-  /** Number of blobs that connected edges have verified against storage node hashes since they started. */
+  /**
+   * Number of blobs verified by the fast method, which uses hashes from Walrus storage nodes. The count covers all
+   * connected edges since each edge started.
+   */
   checksByProof: number;
   committee?: Committee | null;
-  /** Sequence number of the oldest event that can be replayed. */
+  /** Sequence number of the oldest event that can still be read from the event log. */
   floorSeq: number;
   /** Latest position in the event log. */
   head?: string | null;
@@ -1465,20 +1656,20 @@ export type Status = {
 
 /** One entry in a traffic ranking. */
 export type Top = {
-  /** Bytes sent. 0 if only the request count is known. */
+  /** Number of bytes sent for this item, or 0 if only the request count is known. */
   bytes: number;
-  /** For a content entry, a file with that content, as "vault/path". */
+  /** When the ranked item is a blob, the name of one file stored in that blob, as "vault/path". */
   file?: string | null;
-  /** The ranked item, such as a blob ID, "vault/path", a vault, a host, "DE" or "404". */
+  /** Name of the ranked item, such as a blob ID, file, vault, referrer host, country code or HTTP status. */
   name: string;
   requests: number;
 };
 
 /** Traffic statistics for a time range. */
 export type Traffic = {
-  /** Totals for the preceding time range of the same length. */
+  /** Traffic totals for the previous period of the same length, for comparison. */
   before: Figures;
-  /** Time up to which all live edges have reported their traffic. */
+  /** Time up to which the traffic data is complete, because every live edge has reported it. */
   completeUntil?: string | null;
   points: TrafficPoint[];
   /** Interval between data points, in seconds. */
@@ -1495,7 +1686,7 @@ export type TrafficPoint = {
 
 /** The result of an alert channel test. */
 export type TriedChannel = {
-  /** The destination's response, or the reason why delivery failed. */
+  /** The response to the test notification, or the reason why the notification could not be delivered. */
   answer: string;
   delivered: boolean;
 };
@@ -1520,13 +1711,16 @@ export type UploadedFiles = {
 /** The usage of one vault. */
 export type Usage = {
   bytes: number;
-  /** Storage cost in FROST (10⁻⁹ WAL). */
+  /** Storage cost in FROST, the smallest unit of the Walrus token (1 WAL is 10⁹ FROST). */
   costFrost: number;
-  /** The part of `costFrost` that is an estimate. Omitted if 0. */
+  /** Portion of the storage cost (`costFrost`) that is estimated rather than exact. Omitted if 0. */
   estimatedCostFrost?: number;
   owner: string;
   requests: number;
-  /** Total size of all file versions at the end of the month, or now for the current month. */
+  /**
+   * Total size of all file versions at the end of the month, in bytes. For the current month, `storedBytes` is the
+   * size stored now.
+   */
   storedBytes: number;
   uploadBytes: number;
   uploads: number;
@@ -1536,11 +1730,17 @@ export type Usage = {
 /** A vault: a container for files, like a bucket, with an owner and shared settings. */
 export type Vault = {
   /**
-   * Access mode for the vault's named URLs (`/cdn/n/`): "public" (anyone), "key" (requires an API key with read
-   * access, or a signed URL) or "private" (requires a signed URL).
+   * Who can download the vault's files by name (`/cdn/n/`):
+   *
+   * - `public`: anyone can download the files.
+   * - `key`: downloads require an API key with read access, or a signed URL.
+   * - `private`: downloads require a signed URL.
    */
   access: string;
-  /** Name of the Tusky endpoint that stores the vault's files. Null if they are stored through Walrus publishers. */
+  /**
+   * Name of the configured Tusky account, if the vault stores its files through the Tusky storage service. Null if
+   * the vault stores its files directly on Walrus.
+   */
   backend?: string | null;
   /** Whether small files are batched into a shared blob (a quilt). */
   batch: boolean;
@@ -1550,24 +1750,27 @@ export type Vault = {
   createdBy: string;
   /** Whether clients must encrypt files before uploading them. */
   encrypted: boolean;
-  /** Number of Walrus epochs to store files for, unless an upload overrides it. Null for the control plane's default. */
+  /**
+   * Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
+   * plane's default storage duration.
+   */
   epochs?: number | null;
   /** Number of files, including those in the trash. */
   files: number;
   id: string;
-  /** Number of seconds that browsers can cache a response from a named URL without revalidating it. */
+  /** How long browsers can cache a file requested by name before revalidating it, in seconds. */
   maxAge: number;
   /** Quota for the total size of all file versions, in bytes. Null for no limit. */
   maxBytes?: number | null;
   /** Unique name of the vault. */
   name: string;
-  /** Owner (tenant) of the vault. API keys can be restricted to specific owners. */
+  /** Owner (tenant) of the vault. An API key can be restricted to the vaults of specific owners. */
   owner: string;
-  /** Whether the storage of current file versions is renewed automatically before it expires. */
+  /** Whether WCDN automatically renews the Walrus storage for each file's current version before it expires. */
   renew: boolean;
   /**
-   * Whether the vault is served as a website: folders serve their `index.html`, and `_redirects` and `_headers`
-   * apply.
+   * Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
+   * apply the rules in the `_redirects` and `_headers` files.
    */
   site: boolean;
   tags: string[];
@@ -1575,13 +1778,22 @@ export type Vault = {
 
 /** Updates to a vault. Omitted fields are unchanged, and null clears a field. */
 export type VaultPatch = {
-  /** Access mode for the vault's named URLs: "public", "key" or "private". */
+  /**
+   * Who can download the vault's files by name:
+   *
+   * - `public`: anyone can download the files.
+   * - `key`: downloads require an API key with read access, or a signed URL.
+   * - `private`: downloads require a signed URL.
+   */
   access?: string | null;
-  /** Name of a Tusky endpoint to store files through, or null for Walrus publishers. Also applies to pending uploads. */
+  /**
+   * Name of a configured Tusky account to store files through, or null to store files directly on Walrus. A new
+   * backend also applies to pending uploads.
+   */
   backend?: string | null;
   batch?: boolean | null;
   epochs?: number | null;
-  /** Number of seconds that browsers can cache a response from a named URL, up to one year. */
+  /** How long browsers can cache a file requested by name, in seconds (up to one year). */
   maxAge?: number | null;
   maxBytes?: number | null;
   name?: string | null;
@@ -1594,42 +1806,65 @@ export type VaultPatch = {
 
 /** A version of a file. The content of a version never changes. */
 export type Version = {
-  /** Blob ID or quilt patch ID of the content. Null while a small file waits to be batched with others. */
+  /**
+   * Walrus ID of the content: a blob ID, or a quilt patch ID if the file was batched with others. Null while a small
+   * file waits to be batched with others.
+   */
   blobId?: string | null;
-  /** IPFS CID of the content. Null if the file was uploaded elsewhere, or before CIDs were recorded. */
+  /**
+   * IPFS content identifier (CID) of the content. Null if the file was not uploaded through WCDN, or was uploaded
+   * before WCDN recorded CIDs.
+   */
   cid?: string | null;
   /**
-   * Media type declared at upload. If none was declared, it is detected from the file extension, then from the
-   * content.
+   * Media type declared at upload. If the upload declared no media type, WCDN detects one from the file extension,
+   * or failing that from the content.
    */
   contentType: string;
-  /** Storage cost in FROST (10⁻⁹ WAL). 0 if the content was already on Walrus. */
+  /**
+   * Storage cost in FROST, the smallest unit of the Walrus token (1 WAL is 10⁹ FROST). The cost is 0 if the content
+   * was already on Walrus.
+   */
   costFrost: number;
-  /** Walrus epoch at whose start the storage expires. */
+  /**
+   * Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends when that
+   * epoch starts.
+   */
   endEpoch?: number | null;
   /** Approximate time when the storage expires. */
   endsAt?: string | null;
-  /** The part of `costFrost` that is an estimate, because a publisher may have paid without reporting the cost. Omitted if 0. */
+  /**
+   * Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN estimates the cost when a
+   * Walrus publisher may have paid without reporting the amount. Omitted if 0.
+   */
   estimatedCostFrost?: number;
   /**
-   * True if retries cannot succeed until an operator fixes the cause in `problem`. Omitted for temporary causes,
-   * such as a busy, slow or unreachable publisher.
+   * True if the upload cannot succeed until an operator fixes the error described in `problem`. Omitted if the error
+   * is temporary, such as a busy, slow or unreachable Walrus publisher.
    */
   needsOperator?: boolean;
   /** Time of the next attempt to store the version. Null if no retry is scheduled. */
   nextTryAt?: string | null;
   /** Reason why storing the version on Walrus is delayed or has failed. */
   problem?: string | null;
-  /** Name of the publisher that stored the version. */
+  /** Name of the publisher (upload server) that wrote the version to Walrus. */
   publisher?: string | null;
   /** Regions that have fetched this version. */
   served: string[];
   size: number;
-  /** Storage status: "received", "storing", "certified", "failed" or "expired". */
+  /**
+   * Storage status of the version:
+   *
+   * - `received`: the control plane has saved the upload to disk.
+   * - `storing`: the content is being written to Walrus.
+   * - `certified`: the content is stored on Walrus, and edges can serve it.
+   * - `failed`: the content could not be stored on Walrus.
+   * - `expired`: the paid storage period has ended.
+   */
   status: string;
   uploadedAt?: string | null;
   uploadedBy: string;
-  /** Blob URL of the version in each region. */
+  /** URL that serves this exact version by its blob ID, for each region. */
   urls: Record<string, string>;
   /** Version number, starting at 1. */
   version: number;
@@ -1644,7 +1879,7 @@ export type VersionChoice = {
 export type Webhook = {
   createdAt?: string | null;
   createdBy: string;
-  /** Reason why the webhook was disabled automatically. Null otherwise. */
+  /** Reason why the webhook was disabled automatically, or null if it was not. */
   disabledReason?: string | null;
   enabled: boolean;
   /** Event types that the webhook receives, such as "file.certified" or "file.*". Empty for all types. */
@@ -1662,7 +1897,10 @@ export type Webhook = {
   waiting: number;
 };
 
-/** Updates to a webhook. Omitted fields are unchanged. Setting a filter to null selects all events or vaults. */
+/**
+ * Updates to a webhook. Omitted fields are unchanged. Set `events` to null to receive all event types, or `vaults` to
+ * null to receive events for all vaults.
+ */
 export type WebhookPatch = {
   enabled?: boolean | null;
   events?: string[] | null;

@@ -19,16 +19,16 @@ class Operations(Calls):
     def list_channels(self) -> Pages[api.AlertChannel]:
         """List alert channels
 
-        Requires the scope `analytics:read`.
+        Requires an API key with the scope `analytics:read`.
         """
         return self._list("GET", "/alert-channels")
 
     def set_channel(self, body: api.AlertChannel) -> api.AlertChannel:
         """Create or replace an alert channel
 
-        Replaces any existing channel with the same name. Secret settings are never returned.
+        Replaces any existing channel with the same name. Responses never include a channel's secret settings.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
         """
         answer: api.AlertChannel = self._call("POST", "/alert-channels", body=body)
         return answer
@@ -36,7 +36,7 @@ class Operations(Calls):
     def delete_channel(self, id: str) -> None:
         """Delete an alert channel
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
 
         - `id`: Alert channel name.
         """
@@ -47,7 +47,7 @@ class Operations(Calls):
 
         Sends a test notification to the channel and returns the result.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
 
         - `id`: Alert channel name.
         """
@@ -59,7 +59,7 @@ class Operations(Calls):
 
         Returns all alert rules, and the metrics that rules can watch.
 
-        Requires the scope `analytics:read`.
+        Requires an API key with the scope `analytics:read`.
         """
         answer: api.AlertRules = self._call("GET", "/alert-rules")
         return answer
@@ -69,7 +69,7 @@ class Operations(Calls):
 
         Replaces any existing rule with the same name.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
         """
         answer: api.AlertRule = self._call("POST", "/alert-rules", body=body)
         return answer
@@ -79,7 +79,7 @@ class Operations(Calls):
 
         Deleting a modified built-in rule restores its default settings.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
 
         - `id`: Alert rule name.
         """
@@ -96,7 +96,7 @@ class Operations(Calls):
 
         Returns alerts, newest first.
 
-        Requires the scope `analytics:read`.
+        Requires an API key with the scope `analytics:read`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
@@ -111,16 +111,17 @@ class Operations(Calls):
     def watch_traffic(self) -> Generator[Message, None, None]:
         """Stream live traffic (server-sent events)
 
-        Sends one "second" event per second. The stream closes under the same conditions as `/live`.
+        Sends the latest traffic metrics once per second, in an event named "second". The traffic stream closes for the same
+        reasons as the `/live` event stream, such as a shutdown or a revoked API key.
 
-        Requires the scope `analytics:read`.
+        Requires an API key with the scope `analytics:read`.
         """
         return self._listen("GET", "/analytics/live")
 
     def get_daily_report(self, *, day: str | None = None) -> api.DailyReport:
         """Get a daily traffic report
 
-        Requires the scope `analytics:read`.
+        Requires an API key with the scope `analytics:read`.
 
         - `day`: Day to report, in UTC. Default: yesterday.
         """
@@ -171,10 +172,10 @@ class Operations(Calls):
 
         Ranks content, files, vaults or another dimension by requests or bytes.
 
-        Requires the scope `analytics:read`.
+        Requires an API key with the scope `analytics:read`.
 
-        - `kind`: Dimension to rank: "content", "name" (files requested by name), "vault", "key", "region" or "node". The
-        dimensions "referrer", "country" and "status" are based on a sample of requests.
+        - `kind`: Dimension to rank: "content" (blobs), "name" (files requested by name), "vault", "key" (API keys), "region" or
+        "node". You can also rank by "referrer", "country" or "status", which are measured from a sample of requests.
         - `from_`: Start of the time range, inclusive. Default: one day before `until`.
         - `until`: End of the time range, exclusive. Default: now.
         - `vault`: Filter by vault ID or name.
@@ -239,10 +240,10 @@ class Operations(Calls):
     ) -> api.Traffic | BinaryIO:
         """Get traffic statistics
 
-        Returns requests, cache hits, bytes and latency, as a time series and as totals. Data after `completeUntil` may be
-        incomplete, because some edges have not reported it yet.
+        Returns requests, cache hits, bytes and latency, as a time series and as totals. Traffic after the time in the
+        response's `completeUntil` field may be undercounted, because some edges have not reported it yet.
 
-        Requires the scope `analytics:read`.
+        Requires an API key with the scope `analytics:read`.
 
         - `from_`: Start of the time range, inclusive. Default: one day before `until`.
         - `until`: End of the time range, exclusive. Default: now.
@@ -292,9 +293,10 @@ class Operations(Calls):
     ) -> api.MonthlyUsage | BinaryIO:
         """Get monthly usage per vault
 
-        The numbers are exact, and suitable for billing, once `completeUntil` is past the end of the month.
+        A month's usage is final and suitable for billing once the response's `completeUntil` time is after the end of that
+        month.
 
-        Requires the scope `analytics:read`.
+        Requires an API key with the scope `analytics:read`.
 
         - `month`: Month to report, such as "2026-12". Default: the current month.
         - `owner`: Only include the vaults of this owner (tenant).
@@ -331,17 +333,18 @@ class Operations(Calls):
 
         Returns entries, newest first.
 
-        Requires the scope `audit:read`.
+        Requires an API key with the scope `audit:read`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
         - `from_`: Start of the time range, inclusive.
         - `until`: End of the time range, exclusive.
-        - `class_`: Filter by entry class: "authentication", "operation" or "system".
-        - `action`: Filter by action, such as "purge". A value with a trailing dot, such as "key.", matches as a prefix.
+        - `class_`: Filter by category: "authentication" (API key checks), "operation" (client requests) or "system" (automatic
+        actions).
+        - `action`: Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.".
         - `outcome`: Filter by outcome: "done", "refused" or "failed".
         - `key`: Filter by API key ID or name.
-        - `target`: Filter by the target of the action, such as a change, an API key or a node.
+        - `target`: Filter by the resource that the action applied to, such as a purge, an API key or a node.
         """
         return self._list(
             "GET",
@@ -364,19 +367,20 @@ class Operations(Calls):
     ) -> BinaryIO:
         """Export the audit log
 
-        Returns entries as a file, oldest first. An unfiltered JSON Lines export ends with the signed head of the hash
-        chain, so `wcdn audit verify` can verify the file.
+        Returns audit log entries as a file, oldest first. A JSON Lines export without filters ends with a signature, which
+        `wcdn audit verify` uses to detect tampering.
 
-        Requires the scope `audit:read`.
+        Requires an API key with the scope `audit:read`.
 
         - `format`: Export format: "jsonl" or "csv".
         - `from_`: Start of the time range, inclusive.
         - `until`: End of the time range, exclusive.
-        - `class_`: Filter by entry class: "authentication", "operation" or "system".
-        - `action`: Filter by action, such as "purge". A value with a trailing dot, such as "key.", matches as a prefix.
+        - `class_`: Filter by category: "authentication" (API key checks), "operation" (client requests) or "system" (automatic
+        actions).
+        - `action`: Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.".
         - `outcome`: Filter by outcome: "done", "refused" or "failed".
         - `key`: Filter by API key ID or name.
-        - `target`: Filter by the target of the action, such as a change, an API key or a node.
+        - `target`: Filter by the resource that the action applied to, such as a purge, an API key or a node.
         """
         return self._open(
             "GET",
@@ -387,9 +391,10 @@ class Operations(Calls):
     def barrier(self) -> api.Changed:
         """Test event delivery to all nodes
 
-        Writes a no-op event to the event log. The event's receipt shows which nodes received it.
+        Sends every node a test event that changes nothing. To see which nodes received the test event, pass the response's
+        `change.id` to `GET /changes/{id}`.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
         """
         answer: api.Changed = self._call("POST", "/barrier")
         return answer
@@ -397,9 +402,9 @@ class Operations(Calls):
     def get_blob(self, id: str) -> api.Blob:
         """Get the cache status of a blob
 
-        Requires the scope `cache:read`.
+        Requires an API key with the scope `cache:read`.
 
-        - `id`: Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
         """
         answer: api.Blob = self._call("GET", f"/blobs/{quoted(id)}")
         return answer
@@ -409,9 +414,9 @@ class Operations(Calls):
 
         Shows whether each node has the blob cached, blocked or pinned.
 
-        Requires the scope `cache:read`.
+        Requires an API key with the scope `cache:read`.
 
-        - `id`: Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
         """
         answer: api.Explanation = self._call("GET", f"/blobs/{quoted(id)}/explain")
         return answer
@@ -424,7 +429,7 @@ class Operations(Calls):
     ) -> Pages[api.Block]:
         """List blocked content
 
-        Requires the scope `blocks:read`.
+        Requires an API key with the scope `blocks:read`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
@@ -441,15 +446,16 @@ class Operations(Calls):
     ) -> api.Imported:
         """Import a denylist
 
-        Accepts a plain list with one ID or CID per line, or a compact denylist (IPIP-383). Text after an ID is recorded as
-        the reason. IDs that are already blocked are unchanged, so importing a list twice is safe. Returns 202 with one
-        change per 10,000 IDs, or 200 if nothing changed.
+        Accepts a plain-text list with one Walrus ID or IPFS CID per line, or the IPFS compact denylist format (IPIP-383).
+        Any text after the ID on a line is recorded as the reason for blocking that ID. IDs that are already blocked are
+        unchanged, so importing a list twice is safe. Returns 202 if the import blocked new IDs, or 200 if nothing changed.
+        New blocks are sent to the edges in batches, as one change per 10,000 IDs.
 
-        Requires the scope `blocks:write`.
+        Requires an API key with the scope `blocks:write`.
 
-        - `reason`: Reason to record for entries that have no reason in the list.
-        - `dry_run`: Report the result without blocking anything.
-        - `lenient`: Skip invalid lines. By default, one invalid line rejects the whole list and nothing is blocked.
+        - `reason`: Default reason for blocking, used for denylist lines that do not give their own.
+        - `dry_run`: Preview the import without blocking anything.
+        - `lenient`: Skip invalid lines. By default, the import fails and blocks nothing if any line of the denylist is invalid.
         """
         answer: api.Imported = self._call(
             "POST",
@@ -462,10 +468,10 @@ class Operations(Calls):
     def unblock(self, id: str, *, idempotency_key: str | None = None) -> api.Changed:
         """Unblock content
 
-        Requires the scope `blocks:write`.
+        Requires an API key with the scope `blocks:write`.
 
-        - `id`: Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.
-        - `idempotency_key`: Unique value that makes retries safe. Requests with the same value are applied only once.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
             "DELETE",
@@ -483,12 +489,12 @@ class Operations(Calls):
     ) -> api.Changed:
         """Block content on every edge
 
-        Edges return 451 for the content and abort responses that are in progress.
+        Edges return HTTP 451 for blocked content, and abort any downloads of it that are in progress.
 
-        Requires the scope `blocks:write`.
+        Requires an API key with the scope `blocks:write`.
 
-        - `id`: Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.
-        - `idempotency_key`: Unique value that makes retries safe. Requests with the same value are applied only once.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
             "PUT",
@@ -507,11 +513,11 @@ class Operations(Calls):
     ) -> api.Purged:
         """Purge one blob from every edge
 
-        Requires the scope `cache:purge`.
+        Requires an API key with the scope `cache:purge`.
 
-        - `id`: Blob ID, quilt patch ID, IPFS CID or percent-encoded URL, including a named or signed URL.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
         - `force`: Purge the content even if it is pinned.
-        - `idempotency_key`: Unique value that makes retries safe. Requests with the same value are applied only once.
+        - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Purged = self._call(
             "DELETE",
@@ -526,11 +532,11 @@ class Operations(Calls):
 
         Shows which nodes have applied a change, such as a purge, block, pin, origin update or API key update.
 
-        Requires the scope `cache:read` or `cache:purge` or `blocks:write` or `pins:write` or `origins:write` or `files:write` or `keys:admin` or `nodes:admin`.
+        Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
 
         - `id`: Change ID.
-        - `wait`: Maximum time to wait until no node is pending, such as `2s`. Limited to 25 seconds, and to one second less than
-        `limits.call_timeout`.
+        - `wait`: Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
+        or at one second less than the server's `limits.call_timeout` if that is shorter.
         """
         answer: api.Receipt = self._call("GET", f"/changes/{quoted(id)}", query={"wait": wait})
         return answer
@@ -538,7 +544,7 @@ class Operations(Calls):
     def send_event(self, body: api.NewEvent) -> api.SentEvent:
         """Send a custom event to webhooks
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
         """
         answer: api.SentEvent = self._call("POST", "/custom-events", body=body)
         return answer
@@ -546,10 +552,10 @@ class Operations(Calls):
     def resend_delivery(self, id: str) -> api.Delivery:
         """Resend a webhook delivery
 
-        Queues the delivery again with the same ID, so the receiver can detect duplicates. List the webhook's deliveries to
-        see the result.
+        Queues the delivery again with the same ID, so the receiver can detect duplicates. To see whether the resent
+        delivery succeeded, call `GET /webhooks/{id}/deliveries`.
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
 
         - `id`: Delivery ID.
         """
@@ -559,10 +565,10 @@ class Operations(Calls):
     def diagnose(self, body: api.DiagnoseRequest | None = None) -> api.Diagnosis:
         """Check the deployment
 
-        Tests nodes, aggregators, storage nodes, publishers, public URLs, clocks and certificates, within 25 seconds.
-        It changes nothing and spends no money. The status is 200 even when checks fail.
+        Tests edges, Walrus servers (aggregators, storage nodes and publishers), public URLs, clocks and certificates. The
+        checks finish within 25 seconds, change nothing and spend no money. The HTTP status is 200 even when checks fail.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
         """
         answer: api.Diagnosis = self._call("POST", "/doctor", body=body)
         return answer
@@ -576,9 +582,10 @@ class Operations(Calls):
     ) -> Pages[api.LogEvent]:
         """List events
 
-        Requires the scope `events:read`.
+        Requires an API key with the scope `events:read`.
 
-        - `after`: Return events after this log position (`epoch:seq`). Default: start at the oldest retained event.
+        - `after`: Return events after this position in the event log, in the form `epoch:seq`. By default, the list starts at the
+        oldest event that is still in the log.
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
         """
@@ -605,17 +612,18 @@ class Operations(Calls):
 
         Returns files sorted by vault and name. To browse a vault folder by folder, set `delimiter`.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
         - `vault`: Filter by vault ID or name. Default: all vaults that the API key can access.
         - `prefix`: Only return files whose names start with this prefix.
-        - `delimiter`: Set to "/" to list one folder level. Names that contain "/" after `prefix` are grouped into `folders`, and each
-        folder counts as one item towards `limit`. Requires `vault`. Cannot be combined with `q`, `tag` or `blobId`.
+        - `delimiter`: Set to "/" to list one folder level. Subfolders of `prefix` are returned in `folders`, instead of the files that
+        they contain. Each subfolder counts as one item towards `limit`. `delimiter` requires `vault`, and cannot be
+        combined with `q`, `tag` or `blobId`.
         - `q`: Only return files whose names contain this text (case-insensitive).
-        - `blob_id`: Only return files that have a version with this blob ID or quilt patch ID. A quilt's blob ID matches all files
-        in that quilt.
+        - `blob_id`: Only return files that have a version with this Walrus ID (blob ID or quilt patch ID). The ID of a quilt (a blob
+        that holds many small files) matches every file in that quilt.
         - `trashed`: List the files in the trash instead of the active files.
         """
         return self._list(
@@ -627,13 +635,16 @@ class Operations(Calls):
     def upload_files(self, body: Form, *, wait: str | None = None) -> api.UploadedFiles:
         """Upload files
 
-        Uploading to an existing file name creates a new version. When the response arrives, each file is saved on the
-        control plane's disk and has its permanent Walrus ID. If one file is rejected, the files before it are still stored.
+        Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
+        control plane's disk and has its permanent Walrus ID. If one file is rejected, the files that came earlier in the
+        request are still stored.
 
-        Requires the scope `files:upload`.
+        Requires an API key with the scope `files:upload`.
 
-        - `wait`: Wait up to this long after the last byte, until the URLs of all files work on every edge or a file fails. Longer durations
-        are reduced to 25 s, and to one second less than `limits.call_timeout`. The response is 201 in every case.
+        - `wait`: Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
+        file cannot be stored. The wait is capped at 25 seconds, or at one second less than the server's
+        `limits.call_timeout` if that is shorter. The response status is 201 even if the wait times out or a file cannot
+        be stored.
         """
         answer: api.UploadedFiles = self._call("POST", "/files", query={"wait": wait}, body=body)
         return answer
@@ -643,7 +654,7 @@ class Operations(Calls):
 
         Deletes all versions of the files. Returns 202 if any file was deleted, and 200 otherwise.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
         """
         answer: api.DeletedFiles = self._call("POST", "/files/delete", body=body)
         return answer
@@ -653,7 +664,7 @@ class Operations(Calls):
 
         Each file succeeds or fails independently.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
         """
         answer: api.FileResults = self._call("POST", "/files/restore", body=body)
         return answer
@@ -663,7 +674,7 @@ class Operations(Calls):
 
         Each file succeeds or fails independently.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
         """
         answer: api.FileResults = self._call("POST", "/files/trash", body=body)
         return answer
@@ -671,13 +682,13 @@ class Operations(Calls):
     def delete_file(self, id: str, *, if_match: str | None = None) -> api.Purged:
         """Delete a file permanently
 
-        Deletes all versions of the file. Content that nothing else references is purged from every edge, and the receipt
-        shows which nodes have applied the purge.
+        Deletes all versions of the file. The file's content is purged from every edge, unless the same content is still in
+        use elsewhere. To see which nodes have applied the purge, get its receipt from `GET /purges/{id}`.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
-        - `id`: File ID, or vault/name with each slash encoded as %2F.
-        - `if_match`: ETag of the file, a list of ETags, or * for any revision.
+        - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
+        - `if_match`: Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.
         """
         answer: api.Purged = self._call(
             "DELETE",
@@ -691,11 +702,11 @@ class Operations(Calls):
 
         Returns the file's details, current version and URLs.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
-        - `id`: File ID, or vault/name with each slash encoded as %2F.
-        - `wait`: Maximum time to wait until no node is pending, such as `2s`. Limited to 25 seconds, and to one second less than
-        `limits.call_timeout`.
+        - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
+        - `wait`: Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
+        or at one second less than the server's `limits.call_timeout` if that is shorter.
         """
         answer: api.File = self._call("GET", f"/files/{quoted(id)}", query={"wait": wait})
         return answer
@@ -703,13 +714,13 @@ class Operations(Calls):
     def update_file(self, id: str, body: api.FilePatch, *, if_match: str) -> api.ChangedFile:
         """Update a file
 
-        Changes the file's name, vault, tags or metadata. Omitted fields are unchanged (RFC 7396). The receipt of the
-        returned `change` shows which edges have applied the new name.
+        Changes the file's name, vault, tags or metadata. Omitted fields are unchanged (RFC 7396). To see which edges have
+        applied a rename, pass the response's `change.id` to `GET /changes/{id}`.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
-        - `id`: File ID, or vault/name with each slash encoded as %2F.
-        - `if_match`: ETag of the file, a list of ETags, or * for any revision.
+        - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
+        - `if_match`: Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.
         """
         answer: api.ChangedFile = self._call(
             "PATCH",
@@ -724,9 +735,9 @@ class Operations(Calls):
 
         Rolls the file back, or forward, to one of its existing versions.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
-        - `id`: File ID, or vault/name with each slash encoded as %2F.
+        - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
         """
         answer: api.ChangedFile = self._call("PUT", f"/files/{quoted(id)}/current", body=body)
         return answer
@@ -734,7 +745,7 @@ class Operations(Calls):
     def restore_file(self, id: str) -> api.ChangedFile:
         """Restore a file from the trash
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: File ID.
         """
@@ -747,7 +758,7 @@ class Operations(Calls):
         Queues every failed version of the file again, using the content that the control plane has retained. Normal storage
         costs apply.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: File ID, or vault/name with each slash encoded as %2F.
         """
@@ -759,9 +770,9 @@ class Operations(Calls):
 
         The file can be restored for 30 days, and is then deleted permanently.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
-        - `id`: File ID, or vault/name with each slash encoded as %2F.
+        - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
         """
         answer: api.ChangedFile = self._call("POST", f"/files/{quoted(id)}/trash")
         return answer
@@ -777,9 +788,9 @@ class Operations(Calls):
 
         Returns versions, newest first.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
-        - `id`: File ID, or vault/name with each slash encoded as %2F.
+        - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
         """
@@ -800,18 +811,19 @@ class Operations(Calls):
     def list_hooks(self) -> Pages[api.Hook]:
         """List purge hooks
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
         """
         return self._list("GET", "/hooks")
 
     def create_hook(self, body: api.NewHook) -> api.MadeHook:
         """Create a purge hook
 
-        A purge hook is a URL that lets another system purge content without an API key. To purge, `POST` the same body as
-        for `/invalidate` to the hook's path, with a Standard Webhooks signature. The path and the signing secret are only
-        returned in this response.
+        A purge hook is a URL that lets another system purge content without an API key. To trigger a purge, send a `POST`
+        request to the hook's path with the same JSON body as `POST /invalidate`. Sign each request to the hook as described
+        in the Standard Webhooks specification. Save the hook's URL path and signing secret, because they cannot be
+        retrieved later.
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
         """
         answer: api.MadeHook = self._call("POST", "/hooks", body=body)
         return answer
@@ -819,7 +831,7 @@ class Operations(Calls):
     def delete_hook(self, id: str) -> None:
         """Delete a purge hook
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
 
         - `id`: Purge hook ID or name.
         """
@@ -828,19 +840,20 @@ class Operations(Calls):
     def list_imports(self) -> Pages[api.Import]:
         """List account imports
 
-        Returns the latest import of each account, newest first.
+        Returns the latest import of each Tusky account, newest first.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
         """
         return self._list("GET", "/imports")
 
     def begin_import(self, body: api.NewImport) -> api.Import:
         """Start an account import
 
-        Imports the account's vaults, folders and files in the background. If an import of the account is already running,
-        returns that import. Files that were imported earlier are skipped.
+        Imports the vaults, folders and files of a Tusky account in the background. If the account is already being
+        imported, the response describes the running import instead of starting a new one. Files that were imported earlier
+        are skipped.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
         """
         answer: api.Import = self._call("POST", "/imports", body=body)
         return answer
@@ -848,10 +861,10 @@ class Operations(Calls):
     def import_files(self, body: api.LinkList) -> api.ListedResults:
         """Import files that are already on Walrus
 
-        Adds existing blobs to a vault without copying their content. If a file name already exists, the file gets a new
-        version.
+        Adds existing blobs to a vault without copying their content. If the vault already has a file with the same name,
+        the import adds a new version of that file.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
         """
         answer: api.ListedResults = self._call("POST", "/imports/files", body=body)
         return answer
@@ -859,9 +872,9 @@ class Operations(Calls):
     def stop_import(self, id: str) -> api.Import:
         """Stop an import
 
-        Files that were already imported are kept. A new import resumes where this one stopped.
+        Files that were already imported are kept. To resume a stopped import, start a new import of the same account.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Import ID.
         """
@@ -871,7 +884,7 @@ class Operations(Calls):
     def get_import(self, id: str) -> api.Import:
         """Get the progress of an import
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
         - `id`: Import ID.
         """
@@ -888,14 +901,15 @@ class Operations(Calls):
     ) -> Pages[api.ImportFile]:
         """List the files of an import
 
-        Returns the import result of each file in the account.
+        Returns the import result of each file in the Tusky account.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
         - `id`: Import ID.
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
-        - `result`: Filter by import result: "left", "linked", "copied", "known" or "failed".
+        - `result`: Filter by import result: "left" (waiting), "linked" (added without copying), "copied", "known" (imported
+        earlier) or "failed".
         """
         return self._list(
             "GET",
@@ -906,12 +920,13 @@ class Operations(Calls):
     def purge(self, body: api.Invalidation, *, idempotency_key: str | None = None) -> api.Purged:
         """Purge content from every edge
 
-        Returns once the purge is written to the event log. The purge's receipt shows which nodes have applied it. A purge
-        of many files that takes longer than 20 seconds returns `running: true` and continues in the background.
+        Responds as soon as the purge is recorded, without waiting for edges to apply it. To see which nodes have applied
+        the purge, get its receipt from `GET /purges/{id}`. If purging many files takes longer than 20 seconds, the response
+        has `running: true` and the purge continues in the background.
 
-        Requires the scope `cache:purge`.
+        Requires an API key with the scope `cache:purge`.
 
-        - `idempotency_key`: Unique value that makes retries safe. Requests with the same value are applied only once.
+        - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Purged = self._call(
             "POST",
@@ -926,7 +941,7 @@ class Operations(Calls):
 
         Accepting the same invitation again has no effect.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
         - `id`: Invitation code.
         """
@@ -942,7 +957,7 @@ class Operations(Calls):
     ) -> Pages[api.Key]:
         """List API keys
 
-        Requires the scope `keys:admin`.
+        Requires an API key with the scope `keys:admin`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
@@ -955,7 +970,7 @@ class Operations(Calls):
 
         The key's secret is only returned in this response.
 
-        Requires the scope `keys:admin`.
+        Requires an API key with the scope `keys:admin`.
         """
         answer: api.MadeKey = self._call("POST", "/keys", body=body)
         return answer
@@ -969,14 +984,15 @@ class Operations(Calls):
     ) -> api.Revoked:
         """Revoke an API key
 
-        Permanently disables the key and its purge hooks on all nodes. API keys that this key created stay valid, and alert
-        channels whose destination it set stay active. The response lists both.
+        Permanently disables the key and its purge hooks on all nodes. Revoking a key does not revoke other API keys that it
+        created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
+        and alert channels that stay active.
 
-        Requires the scope `keys:admin`.
+        Requires an API key with the scope `keys:admin`.
 
         - `id`: API key ID or name.
         - `reason`: Reason for the revocation, recorded in the audit log.
-        - `if_match`: ETag of the API key, a list of ETags, or * for any revision.
+        - `if_match`: Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.
         """
         answer: api.Revoked = self._call(
             "DELETE",
@@ -989,7 +1005,7 @@ class Operations(Calls):
     def get_key(self, id: str, *, if_none_match: str | None = None) -> api.Key:
         """Get an API key
 
-        Requires the scope `keys:admin`.
+        Requires an API key with the scope `keys:admin`.
 
         - `id`: API key ID or name.
         - `if_none_match`: ETag from an earlier response. Returns 304 if the API key is unchanged.
@@ -1006,10 +1022,10 @@ class Operations(Calls):
 
         Omitted fields are unchanged (RFC 7396).
 
-        Requires the scope `keys:admin`.
+        Requires an API key with the scope `keys:admin`.
 
         - `id`: API key ID or name.
-        - `if_match`: ETag of the API key, a list of ETags, or * for any revision.
+        - `if_match`: Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.
         """
         answer: api.Key = self._call(
             "PATCH",
@@ -1028,12 +1044,12 @@ class Operations(Calls):
     ) -> api.MadeKey:
         """Rotate an API key
 
-        Issues a new secret, which is only returned in this response. The previous secret stays valid for a grace period.
+        Issues a new secret, which is only returned in this response. The key's old secret stays valid for a grace period.
 
-        Requires the scope `keys:admin`.
+        Requires an API key with the scope `keys:admin`.
 
         - `id`: API key ID or name.
-        - `if_match`: ETag of the API key, a list of ETags, or * for any revision.
+        - `if_match`: Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.
         """
         answer: api.MadeKey = self._call(
             "POST",
@@ -1046,13 +1062,13 @@ class Operations(Calls):
     def create_link(self, body: api.NewLink) -> api.Link:
         """Create a signed URL
 
-        Anyone with the URL can download the file or folder from any edge, without an API key. The URL is not stored, and is
-        valid until it expires or the vault's signed URLs are revoked.
+        Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
+        store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
 
-        An API key that cannot revoke signed URLs can only create URLs that expire within 24 hours, and no later than its
-        own access to the vault.
+        If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. With
+        such a key, a signed URL also cannot outlast the key's own access to the vault.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
         """
         answer: api.Link = self._call("POST", "/links", body=body)
         return answer
@@ -1065,15 +1081,18 @@ class Operations(Calls):
     ) -> Generator[Message, None, None]:
         """Stream events (server-sent events)
 
-        Each event's `id` is its log position. Reconnect with `Last-Event-ID` to resume without missing events. The first
-        event, "begin", gives the starting position. The stream closes when the control plane shuts down, the API key
-        expires or is revoked, the client stops reading, or a new log epoch starts. A final "end" event gives the reason.
+        Each event's `id` is its position in the event log. Reconnect with `Last-Event-ID` to resume without missing events.
+        The stream opens with a "begin" event that gives its starting position in the event log.
 
-        Requires the scope `events:read`.
+        The stream closes if the control plane shuts down, the API key expires or is revoked, or the client stops reading.
+        The stream also closes if the event log restarts, such as after a database restore or failover. Before the stream
+        closes, an "end" event gives the reason.
 
-        - `after`: Stream events after this log position (`epoch:seq`). Default: only new events. The `Last-Event-ID` header takes
-        precedence.
-        - `last_event_id`: Log position of the last event received. The stream resumes after this position.
+        Requires an API key with the scope `events:read`.
+
+        - `after`: Stream events after this position in the event log, in the form `epoch:seq`. Default: only new events. The
+        `Last-Event-ID` header takes precedence over this parameter.
+        - `last_event_id`: The `id` of the last event that the client received. The stream resumes with the event that follows the one in `Last-Event-ID`.
         """
         return self._listen(
             "GET",
@@ -1085,7 +1104,8 @@ class Operations(Calls):
     def get_caller(self) -> api.Me:
         """Get the current API key
 
-        Returns the API key that authenticated this request, the default retention and the length of a Walrus epoch.
+        Returns the API key that authenticated this request. The response also gives the default storage duration and the
+        length of a Walrus epoch (storage period).
         """
         answer: api.Me = self._call("GET", "/me")
         return answer
@@ -1093,9 +1113,10 @@ class Operations(Calls):
     def list_nodes(self) -> api.Nodes:
         """List nodes
 
-        Includes lost (unreachable) nodes. Omits nodes that shut down cleanly or were removed.
+        The list includes unreachable nodes, in the state "lost". The list omits nodes that shut down cleanly or were
+        removed.
 
-        Requires the scope `nodes:read`.
+        Requires an API key with the scope `nodes:read`.
         """
         answer: api.Nodes = self._call("GET", "/nodes")
         return answer
@@ -1103,9 +1124,10 @@ class Operations(Calls):
     def forget_node(self, id: str) -> None:
         """Remove a node
 
-        Removes a lost or stopped node from the node list, receipts and alerts, until it connects again.
+        Removes an unreachable or stopped node from the node list, and stops reporting it in receipts and alerts. A removed
+        node reappears if it connects again.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
 
         - `id`: Node name.
         """
@@ -1114,10 +1136,10 @@ class Operations(Calls):
     def cordon_node(self, id: str, body: api.CordonReason | None = None) -> api.Node:
         """Cordon a node
 
-        The node reports itself as not ready, so load balancers stop sending it traffic. It keeps serving its current
-        viewers.
+        Makes the node fail its readiness check, so that load balancers stop sending it new traffic. A cordoned node
+        continues to serve viewers that are already connected.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
 
         - `id`: Node name.
         """
@@ -1127,9 +1149,9 @@ class Operations(Calls):
     def uncordon_node(self, id: str, body: api.CordonReason | None = None) -> api.Node:
         """Uncordon a node
 
-        The node receives traffic from load balancers again.
+        Returns a cordoned node to service, so that load balancers send it traffic again.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
 
         - `id`: Node name.
         """
@@ -1141,7 +1163,7 @@ class Operations(Calls):
 
         Returns the origins that all edges fetch content from.
 
-        Requires the scope `origins:read`.
+        Requires an API key with the scope `origins:read`.
 
         - `if_none_match`: ETag from an earlier response. Returns 304 if the origin pool is unchanged.
         """
@@ -1151,9 +1173,9 @@ class Operations(Calls):
     def set_origins(self, body: api.NewPool, *, if_match: str) -> api.SetPool:
         """Replace the origin pool
 
-        Requires the scope `origins:write`.
+        Requires an API key with the scope `origins:write`.
 
-        - `if_match`: ETag of the origin pool, a list of ETags, or * for any revision.
+        - `if_match`: Only apply the request if the origin pool's current ETag is one of these ETags. Use * to match any ETag.
         """
         answer: api.SetPool = self._call(
             "PUT",
@@ -1174,13 +1196,14 @@ class Operations(Calls):
     ) -> api.OriginsHealth:
         """Get the health of origins and publishers
 
-        Requires the scope `origins:read`.
+        Requires an API key with the scope `origins:read`.
 
         - `name`: Only return the origin with this name. Default: all origins.
         - `kind`: Filter by origin type: "aggregator" or "publisher". Default: both.
         - `healthy`: Only return healthy origins.
-        - `best`: Return only this many origins, highest health score first. 0 returns all origins.
-        - `brief`: Omit the probe results, 24-hour history, per-region data and state changes.
+        - `best`: Return only this many origins, highest health score first. Use 0 to return all origins.
+        - `brief`: Return only a summary of each origin, without health check results, 24-hour history, per-region data or state
+        changes.
         """
         answer: api.OriginsHealth = self._call(
             "GET",
@@ -1192,15 +1215,15 @@ class Operations(Calls):
     def probe_origins(self, body: api.ProbeRequest | None = None) -> api.Probed:
         """Probe origins now
 
-        Requires the scope `origins:write`.
+        Requires an API key with the scope `origins:write`.
         """
         answer: api.Probed = self._call("POST", "/origins/probe", body=body)
         return answer
 
     def refresh_origins(self, body: api.RefreshRequest) -> api.Refreshed:
-        """Refresh the origin pool from the public operator list
+        """Update the origins from a public list of Walrus operators
 
-        Requires the scope `origins:write`.
+        Requires an API key with the scope `origins:write`.
         """
         answer: api.Refreshed = self._call("POST", "/origins/refresh", body=body)
         return answer
@@ -1214,23 +1237,24 @@ class Operations(Calls):
     ) -> Pages[api.Pin]:
         """List pins
 
-        Requires the scope `pins:read`.
+        Requires an API key with the scope `pins:read`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
-        - `state`: Filter by pin state: "requested", "filling", "held", "degraded" or "over_budget".
+        - `state`: Filter by pin state: "requested" (not started), "filling" (being fetched), "held" (cached), "degraded" (copies
+        missing) or `over_budget` (not enough memory).
         """
         return self._list("GET", "/pins", query={"cursor": cursor, "limit": limit, "state": state})
 
     def unpin(self, id: str, *, idempotency_key: str | None = None) -> api.Changed:
         """Unpin a blob
 
-        The blob can then be evicted like any other cached content.
+        An unpinned blob can be evicted from the cache like any other content.
 
-        Requires the scope `pins:write`.
+        Requires an API key with the scope `pins:write`.
 
-        - `id`: Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL.
-        - `idempotency_key`: Unique value that makes retries safe. Requests with the same value are applied only once.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
             "DELETE",
@@ -1242,9 +1266,9 @@ class Operations(Calls):
     def get_pin(self, id: str) -> api.Pin:
         """Get the status of a pin
 
-        Requires the scope `pins:read`.
+        Requires an API key with the scope `pins:read`.
 
-        - `id`: Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
         """
         answer: api.Pin = self._call("GET", f"/pins/{quoted(id)}")
         return answer
@@ -1260,10 +1284,10 @@ class Operations(Calls):
 
         Keeps the blob cached in every region.
 
-        Requires the scope `pins:write`.
+        Requires an API key with the scope `pins:write`.
 
-        - `id`: Blob ID, quilt patch ID or percent-encoded URL, including a named or signed URL.
-        - `idempotency_key`: Unique value that makes retries safe. Requests with the same value are applied only once.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
             "PUT",
@@ -1276,10 +1300,10 @@ class Operations(Calls):
     def preload(self, body: api.NewPreload) -> api.Preload:
         """Preload blobs into the cache
 
-        One node in each region fetches the blobs, and the other nodes get them from that node. The preload's status is kept
-        for an hour, only on the control plane that received the request.
+        One node in each region fetches the blobs, and the region's other nodes get the blobs from that node. A preload's
+        progress is available for one hour, and only from the control plane instance that started the preload.
 
-        Requires the scope `cache:preload`.
+        Requires an API key with the scope `cache:preload`.
         """
         answer: api.Preload = self._call("POST", "/preload", body=body)
         return answer
@@ -1287,7 +1311,7 @@ class Operations(Calls):
     def get_preload(self, id: str) -> api.Preload:
         """Get the progress of a preload
 
-        Requires the scope `cache:preload` or `cache:read`.
+        Requires an API key with one of these scopes: `cache:preload`, `cache:read`.
 
         - `id`: Preload ID.
         """
@@ -1299,11 +1323,11 @@ class Operations(Calls):
 
         Shows which nodes have applied the purge.
 
-        Requires the scope `cache:read` or `cache:purge` or `blocks:write` or `pins:write` or `origins:write` or `files:write` or `keys:admin` or `nodes:admin`.
+        Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
 
         - `id`: Purge ID.
-        - `wait`: Maximum time to wait until no node is pending, such as `2s`. Limited to 25 seconds, and to one second less than
-        `limits.call_timeout`.
+        - `wait`: Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
+        or at one second less than the server's `limits.call_timeout` if that is shorter.
         """
         answer: api.Receipt = self._call("GET", f"/purges/{quoted(id)}", query={"wait": wait})
         return answer
@@ -1320,7 +1344,7 @@ class Operations(Calls):
         Returns the former names of renamed and deleted vaults, sorted by name. Requires an API key that is not restricted
         to specific vaults or owners.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
@@ -1335,10 +1359,10 @@ class Operations(Calls):
     def release_reserved_name(self, id: str) -> None:
         """Release a reserved vault name
 
-        Any owner can then use the name and serve files at its URLs. Requires an API key that is not restricted to specific
-        vaults or owners.
+        After a name is released, any owner can create a vault with that name and serve files at the old vault's URLs.
+        Requires an API key that is not restricted to specific vaults or owners.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Reserved vault name.
         """
@@ -1356,16 +1380,16 @@ class Operations(Calls):
     def list_silences(self) -> Pages[api.Silence]:
         """List silences
 
-        Requires the scope `analytics:read`.
+        Requires an API key with the scope `analytics:read`.
         """
         return self._list("GET", "/silences")
 
     def create_silence(self, body: api.NewSilence) -> api.Silence:
         """Create a silence
 
-        Suppresses notifications for matching alerts until the silence expires.
+        Mutes notifications for matching alerts for a limited time.
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
         """
         answer: api.Silence = self._call("POST", "/silences", body=body)
         return answer
@@ -1373,7 +1397,7 @@ class Operations(Calls):
     def delete_silence(self, id: str) -> None:
         """Delete a silence
 
-        Requires the scope `nodes:admin`.
+        Requires an API key with the scope `nodes:admin`.
 
         - `id`: Silence ID.
         """
@@ -1382,7 +1406,7 @@ class Operations(Calls):
     def get_status(self) -> api.Status:
         """Get the control plane status
 
-        Requires the scope `nodes:read`.
+        Requires an API key with the scope `nodes:read`.
         """
         answer: api.Status = self._call("GET", "/status")
         return answer
@@ -1390,7 +1414,7 @@ class Operations(Calls):
     def get_upload(self, id: str) -> api.Upload:
         """Get the progress of a resumable upload
 
-        Requires the scope `files:upload`.
+        Requires an API key with the scope `files:upload`.
 
         - `id`: Upload ID: the last path segment of the upload's URL.
         """
@@ -1410,7 +1434,7 @@ class Operations(Calls):
 
         Returns the vaults that the API key can access, sorted by name.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
@@ -1425,7 +1449,7 @@ class Operations(Calls):
     def create_vault(self, body: api.NewVault) -> api.Vault:
         """Create a vault
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
         """
         answer: api.Vault = self._call("POST", "/vaults", body=body)
         return answer
@@ -1441,11 +1465,11 @@ class Operations(Calls):
 
         Returns 202 if the vault contained files, and 200 if it was empty.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         - `files`: Also delete the vault's files permanently. By default, a vault that contains files cannot be deleted.
-        - `if_match`: ETag of the vault, a list of ETags, or * for any revision.
+        - `if_match`: Only apply the request if the vault's current ETag is one of these ETags. Use * to match any ETag.
         """
         answer: api.Emptied = self._call(
             "DELETE",
@@ -1458,7 +1482,7 @@ class Operations(Calls):
     def get_vault(self, id: str) -> api.Vault:
         """Get a vault
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
         - `id`: Vault ID or name.
         """
@@ -1468,13 +1492,13 @@ class Operations(Calls):
     def update_vault(self, id: str, body: api.VaultPatch, *, if_match: str) -> api.ChangedVault:
         """Update a vault
 
-        Omitted fields are unchanged (RFC 7396). The receipt of the returned `change` shows which edges have applied the
-        update.
+        Omitted fields are unchanged (RFC 7396). To see which edges have applied the update, pass the response's `change.id`
+        to `GET /changes/{id}`.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
-        - `if_match`: ETag of the vault, a list of ETags, or * for any revision.
+        - `if_match`: Only apply the request if the vault's current ETag is one of these ETags. Use * to match any ETag.
         """
         answer: api.ChangedVault = self._call(
             "PATCH",
@@ -1489,7 +1513,7 @@ class Operations(Calls):
 
         Deletes the files permanently. Returns 202 if the vault contained files, and 200 if it was empty.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         """
@@ -1499,7 +1523,7 @@ class Operations(Calls):
     def delete_invitation(self, id: str, *, invitation: str | None = None) -> None:
         """Revoke a vault invitation
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         - `invitation`: Invitation ID.
@@ -1509,7 +1533,7 @@ class Operations(Calls):
     def list_invitations(self, id: str) -> Pages[api.Invitation]:
         """List a vault's open invitations
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         """
@@ -1518,10 +1542,10 @@ class Operations(Calls):
     def create_invitation(self, id: str, body: api.NewInvitation) -> api.MadeInvitation:
         """Create a vault invitation
 
-        An API key that accepts the invitation code becomes a member of the vault. The code is only returned in this
-        response.
+        Returns an invitation code, which the holder of an API key can use to join the vault. Save the invitation code,
+        because it cannot be retrieved later.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         """
@@ -1538,7 +1562,7 @@ class Operations(Calls):
         Rotates the vault's signing secret. Existing signed URLs stop working immediately, or after an optional grace
         period.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         """
@@ -1552,10 +1576,10 @@ class Operations(Calls):
     def get_link_secret(self, id: str) -> api.LinkSecret:
         """Get a vault's URL signing secret
 
-        Use the secret to create signed URLs in your own code. Anyone with the secret can sign URLs for every file in the
-        vault, until the vault's signed URLs are revoked.
+        Use the secret to create signed URLs in your own code. Anyone with the signing secret can create signed URLs for
+        every file in the vault, until the secret is rotated.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         """
@@ -1565,13 +1589,14 @@ class Operations(Calls):
     def remove_member(self, id: str, *, key: str | None = None) -> None:
         """Remove a vault member
 
-        Takes effect immediately, and cancels the invitations that the member created or accepted. The member keeps anything
-        already downloaded, including the keys of an encrypted vault, so rotate those keys afterwards.
+        Removes the member's access immediately, and cancels the invitations that the member created or accepted. A removed
+        member keeps any files and encryption keys that they already downloaded. After removing a member from an encrypted
+        vault, rotate the vault's encryption keys.
 
-        A member of any role can leave by specifying its own API key, which only requires `files:read`. Removing another
-        member requires `files:write`.
+        Any member can leave a vault by removing their own API key, which only requires the scope `files:read`. Removing
+        another member requires the scope `files:write`.
 
-        Requires the scope `files:write` or `files:read`.
+        Requires an API key with one of these scopes: `files:write`, `files:read`.
 
         - `id`: Vault ID or name.
         - `key`: ID or name of the member's API key.
@@ -1581,7 +1606,7 @@ class Operations(Calls):
     def list_members(self, id: str) -> Pages[api.Member]:
         """List vault members
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         """
@@ -1592,7 +1617,7 @@ class Operations(Calls):
 
         Shares the vault with an API key. If the key is already a member, updates its role.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         """
@@ -1604,7 +1629,7 @@ class Operations(Calls):
 
         Files in the trash are skipped. Normal storage costs apply.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         """
@@ -1614,22 +1639,24 @@ class Operations(Calls):
     def list_vault_secrets(self, id: str, *, recipient: str | None = None) -> Pages[api.Secret]:
         """List a vault's encryption keys
 
-        Returns key pairs, newest first. New files are encrypted to the newest key. The list is empty if the vault is not
-        encrypted. An API key without `files:read` only receives the public keys of the newest entry.
+        Returns the vault's key pairs, newest first. New files are encrypted with the vault's newest key pair. The list is
+        empty if the vault is not encrypted. An API key without the scope `files:read` receives only the newest key pair,
+        and only its public keys.
 
-        Requires the scope `files:read` or `files:upload`.
+        Requires an API key with one of these scopes: `files:read`, `files:upload`.
 
         - `id`: Vault ID or name.
-        - `recipient`: Return the copies of the private keys that are encrypted to this public key.
+        - `recipient`: Public key of a recipient. The response includes the copies of the vault's private keys that were encrypted for
+        this recipient.
         """
         return self._list("GET", f"/vaults/{quoted(id)}/secrets", query={"recipient": recipient})
 
     def add_vault_secret(self, id: str, body: api.NewSecret) -> api.Secret:
         """Add an encryption key to a vault
 
-        Existing files are not re-encrypted, and still use their original keys.
+        Adding a key does not re-encrypt existing files, which keep the keys that they were encrypted with.
 
-        Requires the scope `files:write`.
+        Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
         """
@@ -1639,10 +1666,11 @@ class Operations(Calls):
     def seal_vault_secrets(self, id: str, body: api.Copies) -> None:
         """Share a vault's encryption keys
 
-        Stores copies of the vault's private keys, each encrypted to a recipient's public key. An owner with `files:write`
-        can replace existing copies. Other members can only add copies for their own public key.
+        Stores copies of the vault's private keys, each encrypted with a recipient's public key. A vault owner with the
+        scope `files:write` can replace existing key copies. All other members can only add key copies that are encrypted
+        with their own public key.
 
-        Requires the scope `files:read`.
+        Requires an API key with the scope `files:read`.
 
         - `id`: Vault ID or name.
         """
@@ -1651,17 +1679,17 @@ class Operations(Calls):
     def list_webhooks(self) -> Pages[api.Webhook]:
         """List webhooks
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
         """
         return self._list("GET", "/webhooks")
 
     def create_webhook(self, body: api.NewWebhook) -> api.MadeWebhook:
         """Create a webhook
 
-        Events are sent to the webhook's URL as POST requests with a Standard Webhooks signature. The signing secret is only
-        returned in this response.
+        WCDN sends events to the webhook's URL as POST requests, signed according to the Standard Webhooks specification.
+        Save the webhook's signing secret, because it cannot be retrieved later.
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
         """
         answer: api.MadeWebhook = self._call("POST", "/webhooks", body=body)
         return answer
@@ -1669,7 +1697,7 @@ class Operations(Calls):
     def delete_webhook(self, id: str) -> None:
         """Delete a webhook
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
 
         - `id`: Webhook ID or name.
         """
@@ -1678,7 +1706,7 @@ class Operations(Calls):
     def get_webhook(self, id: str) -> api.Webhook:
         """Get a webhook
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
 
         - `id`: Webhook ID or name.
         """
@@ -1690,7 +1718,7 @@ class Operations(Calls):
 
         Omitted fields are unchanged (RFC 7396). Enabling a disabled webhook resumes its pending deliveries.
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
 
         - `id`: Webhook ID or name.
         """
@@ -1709,7 +1737,7 @@ class Operations(Calls):
 
         Returns deliveries, newest first. Deliveries are kept for 30 days.
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
 
         - `id`: Webhook ID or name.
         - `cursor`: Pagination cursor: the `next` value of the previous page.
@@ -1732,7 +1760,7 @@ class Operations(Calls):
         The new secret is only returned in this response. During a grace period, deliveries are signed with both the old and
         the new secret.
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
 
         - `id`: Webhook ID or name.
         """
@@ -1744,7 +1772,7 @@ class Operations(Calls):
 
         Sends a "test" event to the webhook and returns the result.
 
-        Requires the scope `hooks:admin`.
+        Requires an API key with the scope `hooks:admin`.
 
         - `id`: Webhook ID or name.
         """

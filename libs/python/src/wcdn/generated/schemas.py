@@ -24,7 +24,7 @@ class Acceptance(TypedDict):
     """Options for accepting an invitation."""
 
     recipient: NotRequired[str | None]
-    """The new member's public key (age, X25519), for encrypted vaults."""
+    """The new member's public key in age (X25519) format, used to share the keys of an encrypted vault."""
 
 
 class Alert(TypedDict):
@@ -39,10 +39,12 @@ class Alert(TypedDict):
     """Alert severity: "notice", "warning" or "critical"."""
     silenced: bool
     subject: NotRequired[str | None]
-    """The resource that the alert is about, such as a node or a region. Null if the alert covers the whole network."""
+    """The resource that the alert is about, such as a node or a region. Null if the alert is about the whole
+    deployment.
+    """
     summary: str
     told: list[str]
-    """Names of the channels that were notified."""
+    """Names of the alert channels that were notified of this alert."""
     value: float
 
 
@@ -56,10 +58,10 @@ class AlertChannel(TypedDict):
     """Minimum severity of the alerts that the channel receives."""
     name: str
     problem: NotRequired[str | None]
-    """Reason why notifications to the channel are failing. Null if they are being delivered."""
+    """Reason why notifications to the channel are failing. Null if notifications are being delivered."""
     settings: dict[str, str]
-    """Settings for the channel type (see `/docs/alerts`). Secrets are returned as "…". Send "…" to keep a stored
-    secret.
+    """Settings for the channel type (see `/docs/alerts`). Responses show secret settings as the placeholder "…". To
+    keep a secret setting unchanged in an update, send the placeholder "…" as its value.
     """
 
 
@@ -69,19 +71,27 @@ AlertRule = TypedDict(
         # Whether the rule fires when the metric is below the threshold (`bound`) instead of above it.
         "below": "NotRequired[bool]",
         "bound": "float",
-        # Whether this is an unmodified built-in rule.
+        # Whether the rule is built into WCDN and still has its default settings.
         "builtIn": "NotRequired[bool]",
-        # Dimension to group by, such as "region" or "node". Each group is evaluated separately. Empty for no grouping.
+        # Dimension to group the metric by, such as "region" or "node". The rule is evaluated separately for each group.
+        # Empty for no grouping.
         "by": "NotRequired[str]",
         # Names of the channels to notify. Empty for all channels.
         "channels": "NotRequired[list[str]]",
         "enabled": "NotRequired[bool]",
-        # Metric to watch, from the list that `GET /alert-rules` returns. For a pattern rule, an audit log action.
+        # Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set this
+        # field to the audit log action to count.
         "figure": "str",
-        # How long the condition must hold before the alert fires. For a pattern rule, the time window in which actions
-        # are counted. For a trend rule, how far ahead the metric is projected.
+        # How long the condition must hold before the alert fires. If `kind` is "pattern", this field is the time window
+        # for counting audit log actions. If `kind` is "trend", this field is how far into the future the metric is
+        # projected.
         "for": "NotRequired[str | None]",
-        # Rule type: "threshold", "anomaly", "trend" or "pattern".
+        # Rule type, which determines when the alert fires:
+        # 
+        # - `threshold`: the metric stays above or below a threshold.
+        # - `anomaly`: the metric deviates from its value at the same hour of previous weeks.
+        # - `trend`: the metric is projected to cross a threshold.
+        # - `pattern`: an action appears in the audit log too often.
         "kind": "str",
         "name": "str",
         # Advice on how to respond when the alert fires.
@@ -105,16 +115,17 @@ AuditEntry = TypedDict(
     {
         # The recorded action, such as "purge" or "key.rotate".
         "action": "str",
-        # IP address of the client. Null for actions of the control plane itself.
+        # IP address of the client. Null if the control plane performed the action itself, without a client request.
         "address": "NotRequired[str | None]",
         "at": "NotRequired[str | None]",
-        # Entry class: "authentication", "operation" or "system".
+        # Category of the entry: "authentication" (an API key check), "operation" (a client's request) or "system" (an
+        # automatic action).
         "class": "str",
-        # Number of occurrences that this entry represents.
+        # Number of times that the action occurred. Frequently repeated actions are combined into one audit log entry.
         "count": "int",
         # Additional details, such as old and new values or the reason for a rejection.
         "detail": "dict[str, Any]",
-        # BLAKE3 hash of this entry's other fields, including `previous`.
+        # BLAKE3 hash of all other fields of this entry, including the previous entry's hash (`previous`).
         "hash": "str",
         "keyId": "NotRequired[str | None]",
         "keyName": "NotRequired[str | None]",
@@ -123,7 +134,7 @@ AuditEntry = TypedDict(
         # Hash of the previous entry.
         "previous": "str",
         "requestId": "NotRequired[str | None]",
-        # Sequence number of the entry. Numbers start at 1 and have no gaps.
+        # Sequence number of the entry. Audit log entries are numbered from 1, without gaps.
         "seq": "int",
         # The resource that the action applied to.
         "target": "NotRequired[str | None]",
@@ -139,12 +150,17 @@ class Blob(TypedDict):
     contentType: NotRequired[str | None]
     id: str
     length: NotRequired[int | None]
-    """Size in bytes, if any node knows it."""
+    """Size of the blob in bytes, or null if no node has reported a size."""
     pinned: bool
     regions: list[str]
     """Regions where the blob is cached in memory or in Redis."""
     verified: NotRequired[str | None]
-    """Strongest verification level on any node: "full", "attested" or "origin"."""
+    """The strongest integrity check that any node reports for the blob:
+
+    - `full`: the node itself verified the content against the blob ID.
+    - `attested`: the node relies on another edge that verified the content.
+    - `origin`: the content came from an origin and was not verified.
+    """
 
 
 class Block(TypedDict):
@@ -153,9 +169,9 @@ class Block(TypedDict):
     blockedAt: NotRequired[str | None]
     by: str
     cid: NotRequired[str | None]
-    """CID of the content, if it is IPFS content."""
+    """IPFS content identifier (CID) of the blocked content, if the content is from IPFS."""
     id: str
-    """The ID that edges use for the blocked content."""
+    """ID of the blocked content, in the form that edges use internally."""
     reason: NotRequired[str | None]
 
 
@@ -167,29 +183,29 @@ Cell = TypedDict(
         "good": "int",
     },
 )
-"""Probe results for a 15-minute interval."""
+"""An origin's health check results for one 15-minute interval."""
 
 
 class Change(TypedDict):
-    """A change recorded in the event log, such as a purge, block or pin."""
+    """A change: an operation that is sent to every edge, such as a purge, block or pin."""
 
     by: str
     """Name of the API key that requested the change."""
     committedAt: NotRequired[str | None]
     first: NotRequired[str | None]
-    """Log position of the change's first event."""
+    """Position in the event log of the first event that this change wrote."""
     id: str
-    """Change ID. Use it to get the change's receipt."""
+    """Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change."""
     ids: int
-    """Number of IDs in the change. 0 if the change applies to all content."""
+    """Number of IDs that the change affects, or 0 if the change applies to all content."""
     kind: str
     """Type of the change, such as "purge"."""
     last: NotRequired[str | None]
-    """Log position of the change's last event."""
+    """Position in the event log of the last event that this change wrote."""
 
 
 class Changed(TypedDict):
-    """The change that a request created."""
+    """The response to a request that sends a change, such as a block or a pin, to every edge."""
 
     change: Change
 
@@ -198,40 +214,57 @@ class Version(TypedDict):
     """A version of a file. The content of a version never changes."""
 
     blobId: NotRequired[str | None]
-    """Blob ID or quilt patch ID of the content. Null while a small file waits to be batched with others."""
+    """Walrus ID of the content: a blob ID, or a quilt patch ID if the file was batched with others. Null while a small
+    file waits to be batched with others.
+    """
     cid: NotRequired[str | None]
-    """IPFS CID of the content. Null if the file was uploaded elsewhere, or before CIDs were recorded."""
+    """IPFS content identifier (CID) of the content. Null if the file was not uploaded through WCDN, or was uploaded
+    before WCDN recorded CIDs.
+    """
     contentType: str
-    """Media type declared at upload. If none was declared, it is detected from the file extension, then from the
-    content.
+    """Media type declared at upload. If the upload declared no media type, WCDN detects one from the file extension,
+    or failing that from the content.
     """
     costFrost: int
-    """Storage cost in FROST (10⁻⁹ WAL). 0 if the content was already on Walrus."""
+    """Storage cost in FROST, the smallest unit of the Walrus token (1 WAL is 10⁹ FROST). The cost is 0 if the content
+    was already on Walrus.
+    """
     endEpoch: NotRequired[int | None]
-    """Walrus epoch at whose start the storage expires."""
+    """Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends when that
+    epoch starts.
+    """
     endsAt: NotRequired[str | None]
     """Approximate time when the storage expires."""
     estimatedCostFrost: NotRequired[int]
-    """The part of `costFrost` that is an estimate, because a publisher may have paid without reporting the cost. Omitted if 0."""
+    """Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN estimates the cost when a
+    Walrus publisher may have paid without reporting the amount. Omitted if 0.
+    """
     needsOperator: NotRequired[bool]
-    """True if retries cannot succeed until an operator fixes the cause in `problem`. Omitted for temporary causes,
-    such as a busy, slow or unreachable publisher.
+    """True if the upload cannot succeed until an operator fixes the error described in `problem`. Omitted if the error
+    is temporary, such as a busy, slow or unreachable Walrus publisher.
     """
     nextTryAt: NotRequired[str | None]
     """Time of the next attempt to store the version. Null if no retry is scheduled."""
     problem: NotRequired[str | None]
     """Reason why storing the version on Walrus is delayed or has failed."""
     publisher: NotRequired[str | None]
-    """Name of the publisher that stored the version."""
+    """Name of the publisher (upload server) that wrote the version to Walrus."""
     served: list[str]
     """Regions that have fetched this version."""
     size: int
     status: str
-    """Storage status: "received", "storing", "certified", "failed" or "expired"."""
+    """Storage status of the version:
+
+    - `received`: the control plane has saved the upload to disk.
+    - `storing`: the content is being written to Walrus.
+    - `certified`: the content is stored on Walrus, and edges can serve it.
+    - `failed`: the content could not be stored on Walrus.
+    - `expired`: the paid storage period has ended.
+    """
     uploadedAt: NotRequired[str | None]
     uploadedBy: str
     urls: dict[str, str]
-    """Blob URL of the version in each region."""
+    """URL that serves this exact version by its blob ID, for each region."""
     version: int
     """Version number, starting at 1."""
 
@@ -249,8 +282,9 @@ class File(Version):
     trashedAt: NotRequired[str | None]
     """Time when the file was moved to the trash."""
     urlsByName: dict[str, str]
-    """Named URL of the file in each region, subject to the vault's access mode. The URL serves the current version, or
-    the latest earlier version if the current one is not on Walrus yet. Empty for a file in the trash.
+    """URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
+    Each URL serves the file's current version. Until a new version is stored on Walrus, the URLs serve the previous
+    stored version. Empty for a file in the trash.
     """
     vault: str
     """Name of the vault that contains the file."""
@@ -269,11 +303,16 @@ class Vault(TypedDict):
     """A vault: a container for files, like a bucket, with an owner and shared settings."""
 
     access: str
-    """Access mode for the vault's named URLs (`/cdn/n/`): "public" (anyone), "key" (requires an API key with read
-    access, or a signed URL) or "private" (requires a signed URL).
+    """Who can download the vault's files by name (`/cdn/n/`):
+
+    - `public`: anyone can download the files.
+    - `key`: downloads require an API key with read access, or a signed URL.
+    - `private`: downloads require a signed URL.
     """
     backend: NotRequired[str | None]
-    """Name of the Tusky endpoint that stores the vault's files. Null if they are stored through Walrus publishers."""
+    """Name of the configured Tusky account, if the vault stores its files through the Tusky storage service. Null if
+    the vault stores its files directly on Walrus.
+    """
     batch: bool
     """Whether small files are batched into a shared blob (a quilt)."""
     bytes: int
@@ -283,23 +322,25 @@ class Vault(TypedDict):
     encrypted: bool
     """Whether clients must encrypt files before uploading them."""
     epochs: NotRequired[int | None]
-    """Number of Walrus epochs to store files for, unless an upload overrides it. Null for the control plane's default."""
+    """Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
+    plane's default storage duration.
+    """
     files: int
     """Number of files, including those in the trash."""
     id: str
     maxAge: int
-    """Number of seconds that browsers can cache a response from a named URL without revalidating it."""
+    """How long browsers can cache a file requested by name before revalidating it, in seconds."""
     maxBytes: NotRequired[int | None]
     """Quota for the total size of all file versions, in bytes. Null for no limit."""
     name: str
     """Unique name of the vault."""
     owner: str
-    """Owner (tenant) of the vault. API keys can be restricted to specific owners."""
+    """Owner (tenant) of the vault. An API key can be restricted to the vaults of specific owners."""
     renew: bool
-    """Whether the storage of current file versions is renewed automatically before it expires."""
+    """Whether WCDN automatically renews the Walrus storage for each file's current version before it expires."""
     site: bool
-    """Whether the vault is served as a website: folders serve their `index.html`, and `_redirects` and `_headers`
-    apply.
+    """Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
+    apply the rules in the `_redirects` and `_headers` files.
     """
     tags: list[str]
 
@@ -321,7 +362,7 @@ class Check(TypedDict):
     """Suggested fix for the operator. Null if the check passed."""
     status: CheckStatus
     subject: NotRequired[str | None]
-    """The node, region or origin that was checked; null for the whole deployment."""
+    """The node, region or origin that was checked, or null if the check applies to the whole deployment."""
 
 
 CheckStatus: TypeAlias = "Literal[\"pass\", \"warn\", \"fail\"]"
@@ -329,18 +370,20 @@ CheckStatus: TypeAlias = "Literal[\"pass\", \"warn\", \"fail\"]"
 
 
 class Committee(TypedDict):
-    """The Walrus storage nodes whose hashes edges use to verify blobs."""
+    """Status of the list of Walrus storage nodes, which edges query for hashes to verify blobs."""
 
     ageMs: int
-    """Milliseconds since the storage node list was fetched, or since its file was written."""
+    """Age of the list of Walrus storage nodes, in milliseconds. For a list loaded from a file, the age counts from
+    when the file was written.
+    """
     epoch: int
-    """Current Walrus epoch. 0 if unknown."""
+    """Number of the current Walrus epoch (storage period), or 0 if unknown."""
     leftOut: int
-    """Number of storage nodes that were skipped because their details are invalid."""
+    """Number of Walrus storage nodes left out of the list because their entries are invalid."""
     nodes: int
-    """Number of storage nodes that edges can query. 0 if the list has never been loaded."""
+    """Number of Walrus storage nodes that edges can query, or 0 if the storage node list has never been loaded."""
     problem: str
-    """Reason why the last attempt to load the storage node list failed. Empty if it succeeded."""
+    """Reason why the last attempt to load the storage node list failed. Empty if the last attempt succeeded."""
 
 
 class Copies(TypedDict):
@@ -350,7 +393,7 @@ class Copies(TypedDict):
 
 
 class CordonReason(TypedDict):
-    """The reason for cordoning or uncordoning a node."""
+    """The reason for taking a node out of service (cordon) or returning it to service (uncordon)."""
 
     reason: NotRequired[str]
 
@@ -384,23 +427,25 @@ class DeletedFiles(TypedDict):
     purge: NotRequired[Change | None]
     results: list[FileResult]
     running: NotRequired[bool]
-    """True if the operation continues in the background. Its receipt stays pending until it has finished."""
+    """True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
+    finishes.
+    """
 
 
 class Delivery(TypedDict):
     """The delivery of one event to a webhook."""
 
     answer: NotRequired[str | None]
-    """The beginning of the last response body."""
+    """The first part of the response body that the webhook returned on the last attempt."""
     body: dict[str, Any]
     """The request body that was sent."""
     createdAt: NotRequired[str | None]
     event: str
     id: str
-    """Delivery ID, sent in the `webhook-id` header. It is the same for every retry."""
+    """Delivery ID, sent in the `webhook-id` header. The delivery ID stays the same across retries."""
     nextTryAt: NotRequired[str | None]
-    """Time of the next attempt. Null when the delivery has finished, or while it waits for an earlier delivery about
-    the same file or API key.
+    """Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. Events
+    about the same file or API key are delivered in order.
     """
     problem: NotRequired[str | None]
     """Reason why the last attempt failed."""
@@ -415,15 +460,15 @@ class Delivery(TypedDict):
 
 
 Denylist: TypeAlias = "str"
-"""A list with one ID per line, each optionally followed by a reason."""
+"""A plain-text list of content to block: one ID per line, optionally followed by a reason."""
 
 
 class DiagnoseRequest(TypedDict):
     """Options for the deployment checks."""
 
     blobId: NotRequired[str]
-    """ID of the blob to use for the read check, at most 16 MiB. Defaults to `health.known_blob`, or to the public
-    network's test blob.
+    """ID of a blob to download as a test, which must be no larger than 16 MiB. The default test blob is the one in the
+    `health.known_blob` setting, or else a known blob on the public Walrus network.
     """
 
 
@@ -432,21 +477,25 @@ class Diagnosis(TypedDict):
 
     checks: list[Check]
     ok: bool
-    """Whether no check failed. Warnings do not count as failures."""
+    """Whether no check failed. Checks that end with a warning do not count as failed."""
 
 
 class Emptied(TypedDict):
-    """The number of deleted files, and the changes that purge them from the edges."""
+    """The result of deleting all files in a vault."""
 
     changes: list[Change]
-    """The changes that purge the files. The receipt of the last change covers all files."""
+    """The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, check
+    the receipt of the last purge.
+    """
     files: int
     running: NotRequired[bool]
-    """True if the operation continues in the background. Its receipt stays pending until it has finished."""
+    """True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
+    finishes.
+    """
 
 
 class ErrorBody(TypedDict):
-    """The error details that all WCDN errors share."""
+    """Error details, in the format that all WCDN errors use."""
 
     code: str
     """Stable, machine-readable error code."""
@@ -497,7 +546,7 @@ class Figures(TypedDict):
     memoryHits: int
     """Number of requests served from an edge's memory cache."""
     misses: int
-    """Number of requests whose content was fetched from another node or an origin."""
+    """Number of cache misses: requests for which the edge fetched the content from another edge or an origin."""
     originBytes: int
     """Bytes fetched from origins."""
     p50Us: int
@@ -507,12 +556,12 @@ class Figures(TypedDict):
     redirects: int
     redisHits: int
     requests: int
-    """Number of requests for which a response was started."""
+    """Number of requests that edges responded to, including responses that did not finish."""
     serverErrors: int
     uploadBytes: int
     uploads: int
     viewers: int
-    """Approximate number of distinct client networks. 0 if unknown."""
+    """Approximate number of viewers, counted as distinct client IP networks, or 0 if unknown."""
 
 
 class FileError(TypedDict):
@@ -525,14 +574,16 @@ class FileError(TypedDict):
 
 
 class FileForm(TypedDict):
-    """A multipart form with the files to upload. Send all other fields before the first file."""
+    """A multipart form with the files to upload. Send the `vault`, `tag` and `epochs` fields before the first `file`
+    field.
+    """
 
     epochs: NotRequired[int]
-    """Number of Walrus epochs to store the files for. Default: the vault's setting."""
+    """Storage duration for the files, in Walrus epochs (storage periods). Default: the vault's setting."""
     file: str
     """One or more files, each with a filename. Use "/" in the filename to separate folders."""
     tag: NotRequired[str]
-    """Tag to add to the files. Repeat the field for up to 50 tags."""
+    """Tag to add to the files. Repeat the `tag` field to add up to 50 tags."""
     vault: str
     """ID or name of the destination vault."""
 
@@ -548,7 +599,7 @@ class FilePatch(TypedDict):
     """Updates to a file. Omitted fields are unchanged, and null clears a field."""
 
     metadata: NotRequired[dict[str, str | None] | None]
-    """Metadata entries to set. Omitted entries are unchanged, and null removes an entry."""
+    """Metadata entries to set. Metadata keys that you omit stay unchanged, and a key set to null is removed."""
     name: NotRequired[str | None]
     tags: NotRequired[list[str] | None]
     vault: NotRequired[str | None]
@@ -560,7 +611,7 @@ class FileResult(TypedDict):
 
     error: NotRequired[FileError | None]
     file: str
-    """The file as specified in the request."""
+    """The file ID or "vault/name" that the request used for this file."""
     id: NotRequired[str | None]
 
 
@@ -591,13 +642,18 @@ class Holding(TypedDict):
     length: int
     pinned: bool
     removed: NotRequired[str | None]
-    """Log position of the latest purge that covers the blob."""
+    """Position in the event log of the most recent purge that applies to this blob."""
     tier: NotRequired[str | None]
     """Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached."""
     token: NotRequired[str | None]
-    """The node's event log position at the time it fetched the content."""
+    """Position in the event log that the node had reached when it fetched the blob."""
     verified: NotRequired[str | None]
-    """Verification level of the cached content: "full", "attested" or "origin"."""
+    """How the node checked the integrity of its cached copy:
+
+    - `full`: the node itself verified the content against the blob ID.
+    - `attested`: the node relies on another edge that verified the content.
+    - `origin`: the content came from an origin and was not verified.
+    """
 
 
 class Hook(TypedDict):
@@ -608,27 +664,29 @@ class Hook(TypedDict):
     createdAt: NotRequired[str | None]
     createdBy: str
     expiresAt: NotRequired[str | None]
-    """Time when the hook expires, together with the API key that created it. Null for no expiry."""
+    """Time when the hook expires, which is when the API key that created the hook expires. Null for no expiry."""
     force: bool
     """Whether the hook can purge pinned content."""
     id: str
     name: str
     networks: list[str]
-    """IP ranges that can call the hook, inherited from the API key that created it. Empty for any address."""
+    """IP ranges that are allowed to call the hook, copied from the API key that created the hook. Empty for any
+    address.
+    """
     perMinute: NotRequired[int | None]
     """Rate limit in requests per minute, inherited from the API key that created the hook. Null for the default."""
     usedAt: NotRequired[str | None]
 
 
 class Import(TypedDict):
-    """An import of a Tusky account."""
+    """A job that imports the vaults and files of an account at Tusky, a Walrus storage service."""
 
     begunAt: NotRequired[str | None]
     begunBy: str
     copied: ImportCount
-    """Files that were not on Walrus and were copied from the account."""
+    """Files that were not on Walrus yet, so the import copied them from the Tusky account."""
     dryRun: bool
-    """Whether this is a dry run. The counts of a dry run show what a real import would do."""
+    """Whether the import is a dry run, which only counts the files that a real import would add."""
     endedAt: NotRequired[str | None]
     failed: ImportCount
     """Files that could not be imported."""
@@ -642,9 +700,11 @@ class Import(TypedDict):
     problem: NotRequired[str | None]
     """Reason why the import failed or is waiting."""
     publisher: str
-    """Name of the publisher whose URL and API key are used to read the account."""
+    """Name of the `publisher` configuration entry that holds the Tusky account's URL and API key."""
     state: str
-    """State of the import: `reading`, `moving`, `done`, `failed` or `stopped`."""
+    """State of the import: `reading` (listing the account's files), `moving` (importing the files), `done`, `failed`
+    or `stopped`.
+    """
     vaultPrefix: str
     """Prefix added to the names of the imported vaults."""
 
@@ -655,17 +715,24 @@ class ImportCount(TypedDict):
 
 
 class ImportFile(TypedDict):
-    """The import result of one file in an account."""
+    """The result of importing one file from a Tusky account."""
 
     blobId: NotRequired[str | None]
-    """Walrus ID of the content. Null if the content is only in the source account."""
+    """Walrus ID of the content. Null if the file is stored only at Tusky, and not on Walrus."""
     name: str
     problem: NotRequired[str | None]
     """Reason why the file could not be imported."""
     remoteId: str
-    """ID of the file in the source account."""
+    """ID of the file in the Tusky account."""
     result: str
-    """Import result: `left` (waiting), `linked`, `copied`, `known` (imported earlier) or `failed`."""
+    """Result of importing the file:
+
+    - `left`: the file is waiting to be imported.
+    - `linked`: the file was already on Walrus, and was added without copying.
+    - `copied`: the file was copied from the Tusky account.
+    - `known`: an earlier import already added the file.
+    - `failed`: the file could not be imported.
+    """
     size: int
     vault: str
 
@@ -674,26 +741,29 @@ class Imported(TypedDict):
     """The result of a denylist import."""
 
     allowed: int
-    """Number of allow rules: lines that exclude an ID from the list."""
+    """Number of allow rules in the denylist, which are lines that exempt an ID from blocking."""
     already: int
     """Number of IDs that were already blocked."""
     blocked: int
     """Number of IDs that the import blocked, or would block in a dry run."""
     changes: list[Change]
-    """The changes that the import created. Empty if nothing changed. The last change's receipt covers all of them."""
+    """The changes that the import sent to the edges. Empty if nothing changed. To confirm that edges have applied the
+    whole import, check the receipt of the last change.
+    """
     damaged: int
     """Number of invalid lines that were skipped."""
     damagedLines: list[DamagedLine]
-    """Up to 100 of the invalid lines."""
+    """The invalid lines of the denylist, limited to 100."""
     lines: int
-    """Number of lines in the list."""
+    """Number of lines in the imported denylist."""
     notServed: NotServed
-    """Counts of lines that refer to content that edges do not serve."""
+    """Number of denylist lines that were skipped because edges do not serve that type of content."""
 
 
 class Invalidation(TypedDict):
-    """Content to purge from every edge. Set `ids`, `all` or file filters. File filters purge all versions of the files
-    that match every filter.
+    """Content to purge from every edge. Select the content with `ids`, with `all`, or with file filters such as `vault`
+    and `prefix`. If you set several file filters, a file must match all of them. File filters purge every version of
+    each matching file.
     """
 
     all: NotRequired[bool | None]
@@ -701,10 +771,11 @@ class Invalidation(TypedDict):
     dryRun: NotRequired[bool]
     """Count the matching blobs without purging them."""
     force: NotRequired[bool]
-    """Also purge pinned content. The pins are kept, and edges fetch the content again."""
+    """Also purge pinned content. Pinned content stays pinned after a purge, so edges fetch it again."""
     ids: NotRequired[list[str] | None]
-    """Blob IDs, quilt patch IDs, IPFS CIDs, or URLs (including named and signed URLs), 100,000 at most. Purging a patch
-    purges its whole quilt.
+    """Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. Named URLs
+    (`/cdn/n/`) and signed URLs are also accepted. Purging one file of a quilt (a blob that holds many small files)
+    purges all files in that quilt.
     """
     owner: NotRequired[str | None]
     """Purge files in the vaults of this owner (tenant)."""
@@ -726,11 +797,11 @@ class Invitation(TypedDict):
     expiresAt: NotRequired[str | None]
     """Time when the invitation expires."""
     id: str
-    """Invitation ID. Unlike the invitation code, the ID does not grant access."""
+    """Invitation ID. The ID only identifies the invitation: joining the vault requires the secret invitation code."""
     role: str
     """Role that the invitation grants: "viewer", "contributor" or "owner"."""
     until: NotRequired[str | None]
-    """Time when the granted membership expires."""
+    """Time when members who join through this invitation lose access to the vault."""
     uses: int
     """Number of API keys that can still accept the invitation."""
 
@@ -758,7 +829,7 @@ class Key(TypedDict):
     maxFile: NotRequired[int | None]
     """Maximum size of an uploaded file, in bytes. Null for the control plane's default."""
     memberOnly: bool
-    """Whether the key can only access vaults that are shared with it, plus those in `vaults` and `owners`."""
+    """Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`."""
     name: str
     """Key name, unique among all API keys, including revoked and expired ones."""
     networks: list[str]
@@ -766,12 +837,12 @@ class Key(TypedDict):
     perMinute: NotRequired[int | None]
     """Rate limit in requests per minute. Null for the control plane's default."""
     previousUntil: NotRequired[str | None]
-    """Time until which the previous secret is valid."""
+    """Time when the key's old secret stops working after a rotation."""
     revokedAt: NotRequired[str | None]
     rotateAt: NotRequired[str | None]
     """Time when the next rotation is due."""
     rotateEveryDays: NotRequired[int | None]
-    """Number of days after creation or the last rotation at which rotation is due. Null for no schedule."""
+    """Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule."""
     rotatedAt: NotRequired[str | None]
     scopes: list[str]
     uploadedBytes: int
@@ -779,8 +850,9 @@ class Key(TypedDict):
     usedAt: NotRequired[str | None]
     usedFrom: NotRequired[str | None]
     vaults: list[str]
-    """Vaults that the key is restricted to. If `vaults` or `owners` is not empty, the key can only access these vaults
-    and the vaults of those owners. Vaults are listed by current name, and deleted vaults by ID.
+    """Vaults that the key is restricted to. A key with `vaults` or `owners` set can only access the listed vaults,
+    plus all vaults of the listed owners. The list shows each vault's current name, or its ID if the vault was
+    deleted.
     """
 
 
@@ -801,7 +873,7 @@ class KeyPatch(TypedDict):
 
 
 class Link(TypedDict):
-    """A signed URL. It is not stored, and is only returned in this response."""
+    """A signed URL. The server does not store signed URLs, so save the URL from this response."""
 
     path: str
     """Path of the signed URL, valid on any edge."""
@@ -812,10 +884,10 @@ class Link(TypedDict):
 
 
 class LinkList(TypedDict):
-    """Files that are already on Walrus, to add to a vault."""
+    """A request to add files to a vault when their content is already stored on Walrus."""
 
     dryRun: NotRequired[bool]
-    """Report the result without adding any files."""
+    """Preview the import without adding any files."""
     files: list[ListedFile]
     """Up to 100 files to add."""
     vault: str
@@ -826,21 +898,23 @@ class LinkRotation(TypedDict):
     """Options for revoking a vault's signed URLs."""
 
     grace: NotRequired[str | None]
-    """How long existing signed URLs stay valid, such as "1h". Default: they stop working immediately."""
+    """How long existing signed URLs stay valid, such as "1h". By default, existing signed URLs stop working
+    immediately.
+    """
 
 
 class LinkSecret(TypedDict):
     """The secret for creating signed URLs in your own code."""
 
     number: int
-    """Number of the signing key. Each signed URL includes this number."""
+    """Version number of the signing secret. Every signed URL includes the version number of the secret that signed it."""
     secret: str
     """The 32-byte signing secret, in hexadecimal."""
 
 
 class ListedFile(TypedDict):
     blobId: str
-    """Blob ID or quilt patch ID of the content."""
+    """Walrus ID of the content: a blob ID, or a quilt patch ID for a file that was batched with others."""
     contentType: NotRequired[str | None]
     name: str
     tags: NotRequired[list[str]]
@@ -854,15 +928,16 @@ class ListedResult(TypedDict):
     name: str
     problem: NotRequired[str | None]
     renewalCostFrost: NotRequired[int]
-    """Estimated cost in FROST of the storage purchase that follows an import into a vault with automatic renewal. For
-    a file in a quilt, this is the cost of the whole quilt, which is paid once. Omitted if no purchase is needed.
+    """Estimated cost of the storage that WCDN buys after the import, if the vault renews storage automatically. The
+    renewal cost is in FROST (1 WAL is 10⁹ FROST). For a file that shares a blob with other files (a quilt), the
+    cost covers the whole blob and is paid only once. Omitted if the import does not require buying storage.
     """
     size: NotRequired[int | None]
     """Size in bytes, as reported by Walrus. Null if the file was not added."""
 
 
 class ListedResults(TypedDict):
-    """The import result of each listed file."""
+    """The result of importing each file in the request."""
 
     results: list[ListedResult]
 
@@ -875,28 +950,36 @@ class LogEvent(TypedDict):
     committedAt: NotRequired[str | None]
     ids: list[str]
     key: NotRequired[str | None]
-    """ID of the API key, for a "key" event."""
+    """ID of the API key that changed, if the event type is "key"."""
     kind: str
-    """Event type: "purge", "block", "unblock", "pin", "unpin", "origins", "key", "certified", "names", "barrier" or
-    "unknown". The first message of a stream has the type "begin".
+    """Type of the event:
+
+    - `purge`, `block`, `unblock`, `pin`, `unpin`: the named operation was applied to content.
+    - `origins`: the list of origins changed.
+    - `key`: an API key was created, updated or revoked.
+    - `certified`: uploaded blobs are now stored on Walrus.
+    - `names`: file names or vault settings changed.
+    - `barrier`: the event only tests delivery to the nodes.
+    - `unknown`: this server does not recognize the event type.
+    - `begin`: the event is the first message of a stream.
     """
     position: NotRequired[str | None]
     revision: NotRequired[int | None]
-    """Revision of the origin pool, for an "origins" event."""
+    """New revision number of the origin pool, if the event type is "origins"."""
 
 
 class MadeHook(TypedDict):
-    """A new purge hook. The path and the secret are only returned in this response."""
+    """A new purge hook. Save the hook's URL path and signing secret, because they cannot be retrieved later."""
 
     hook: NotRequired[Hook | None]
     path: str
-    """Path to POST purge requests to."""
+    """URL path of the hook, which accepts purge requests by POST."""
     secret: str
     """Secret for signing purge requests."""
 
 
 class MadeInvitation(TypedDict):
-    """A new invitation. The code is only returned in this response."""
+    """A new invitation. Save the invitation code, because it cannot be retrieved later."""
 
     code: str
     invitation: Invitation
@@ -912,10 +995,10 @@ class MadeKey(TypedDict):
 
 
 class MadeWebhook(TypedDict):
-    """A new webhook. The secret is only returned in this response."""
+    """A new webhook. Save the webhook's signing secret, because it cannot be retrieved later."""
 
     secret: str
-    """Secret that deliveries are signed with."""
+    """Secret for verifying the signatures of the requests that the webhook receives."""
     webhook: NotRequired[Webhook | None]
 
 
@@ -927,14 +1010,18 @@ class Matched(TypedDict):
 
 
 class Me(TypedDict):
-    """The API key that authenticated the request, and the retention defaults of the server."""
+    """The API key that authenticated the request, and the server's default storage duration."""
 
     address: NotRequired[str | None]
     """IP address of the client."""
     defaultEpochs: NotRequired[int]
-    """Default retention in Walrus epochs, used if neither the upload nor its vault sets one. Older servers omit it."""
+    """Default storage duration for uploads, in Walrus epochs (storage periods). An upload or a vault can override the
+    default duration. Older servers omit this field.
+    """
     epochSeconds: NotRequired[int]
-    """Length of a Walrus epoch in seconds. Omitted if unknown, which is the case outside mainnet and testnet."""
+    """Length of a Walrus epoch (storage period) in seconds. Omitted on networks other than Walrus mainnet and testnet,
+    where the epoch length is unknown.
+    """
     key: NotRequired[Key | None]
 
 
@@ -948,7 +1035,7 @@ class Member(TypedDict):
     keyId: str
     """ID of the member's API key."""
     recipient: NotRequired[str | None]
-    """The member's public key, to which the vault's private keys are encrypted. Null if unknown."""
+    """The member's public key, used to share the vault's encryption keys with the member. Null if unknown."""
     role: str
     """The member's role: "viewer", "contributor" or "owner"."""
     until: NotRequired[str | None]
@@ -958,7 +1045,9 @@ class MonthlyUsage(TypedDict):
     """Usage per vault for one month."""
 
     completeUntil: NotRequired[str | None]
-    """Time up to which all live edges have reported their traffic. Later usage may be incomplete."""
+    """Time up to which the usage data is complete, because every live edge has reported it. Usage after
+    `completeUntil` may be undercounted.
+    """
     month: str
     usages: list[Usage]
 
@@ -984,7 +1073,9 @@ class NewEvent(TypedDict):
     data: NotRequired[dict[str, Any]]
     """Event payload: a JSON object of at most 16 KiB."""
     name: str
-    """Event name. Webhooks receive the event with the type "custom.NAME"."""
+    """Event name. Webhooks receive the event with the type "custom." followed by the event name, such as
+    "custom.sold".
+    """
     vault: NotRequired[str]
     """ID or name of the vault that the event is about."""
 
@@ -1003,9 +1094,9 @@ class NewImport(TypedDict):
     """Settings for a new account import."""
 
     dryRun: NotRequired[bool]
-    """Report the result without importing anything."""
+    """Preview the import without adding any vaults or files."""
     publisher: str
-    """Name of a publisher that is configured as a Tusky endpoint."""
+    """Name of the `publisher` configuration entry that holds the Tusky account's URL and API key."""
     vaultPrefix: NotRequired[str]
     """Prefix to add to the names of the imported vaults."""
 
@@ -1016,13 +1107,14 @@ class NewInvitation(TypedDict):
     expiresAt: NotRequired[str | None]
     """Time when the invitation expires. Default: in one week."""
     recipient: NotRequired[str | None]
-    """For an encrypted vault, the public key (age, X25519) whose private key is shared along with the invitation code.
-    Vault keys encrypted to this public key are available until the invitation expires.
+    """Public key of a key pair created for this invitation, in age (X25519) format. Only encrypted vaults need an
+    invitation key pair. Give the invitation's private key to the invitee along with the invitation code. Until the
+    invitation expires, the invitee can use that private key to decrypt the vault keys shared with the invitation.
     """
     role: str
     """Role that the invitation grants: "viewer", "contributor" or "owner"."""
     until: NotRequired[str | None]
-    """Time when the granted membership expires. Null for no expiry."""
+    """Time when members who join through this invitation lose access to the vault. Null for no expiry."""
     uses: NotRequired[int | None]
     """Number of API keys that can accept the invitation. Default: 1."""
 
@@ -1039,7 +1131,7 @@ class NewKey(TypedDict):
     maxFile: NotRequired[int | None]
     """Maximum size of an uploaded file, in bytes. Null for the control plane's default."""
     memberOnly: NotRequired[bool]
-    """Whether the key can only access vaults that are shared with it, plus those in `vaults` and `owners`."""
+    """Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`."""
     name: str
     networks: NotRequired[list[str]]
     """IP ranges that the key can be used from, such as "192.0.2.0/24". Empty for any address."""
@@ -1048,22 +1140,24 @@ class NewKey(TypedDict):
     perMinute: NotRequired[int | None]
     """Rate limit in requests per minute. Null for the control plane's default."""
     rotateEveryDays: NotRequired[int | None]
-    """Number of days after creation or the last rotation at which rotation is due. Webhooks are notified in advance.
-    Null for no schedule.
+    """Rotation interval in days, counted from the key's creation or last rotation. Webhooks receive a reminder before
+    a rotation is due. Null for no schedule.
     """
     scopes: list[str]
     """Scopes to grant, such as "cache:purge". "*" grants all scopes."""
     vaults: NotRequired[list[str]]
-    """IDs or names of the vaults to restrict the key to. If `vaults` or `owners` is not empty, the key can only access
-    these vaults and the vaults of those owners. Renaming a vault does not affect access.
+    """IDs or names of the vaults to restrict the key to. A key with `vaults` or `owners` set can only access the
+    listed vaults, plus all vaults of the listed owners. The key keeps its access to a vault that is later renamed.
     """
 
 
 class NewLink(TypedDict):
-    """The target and lifetime of a new signed URL."""
+    """Settings for a new signed URL: the files that it gives access to, and when it expires."""
 
     expiresIn: NotRequired[str | None]
-    """Lifetime of the URL, such as "30m". Defaults to "1h" unless `until` is set."""
+    """Lifetime of the signed URL, such as "30m". If neither `expiresIn` nor `until` is set, the URL expires after one
+    hour.
+    """
     headOnly: NotRequired[bool]
     """Whether the URL only allows HEAD requests, which return the file's headers without its content."""
     network: NotRequired[str | None]
@@ -1073,16 +1167,18 @@ class NewLink(TypedDict):
     until: NotRequired[str | None]
     """Time when the URL expires. Cannot be combined with `expiresIn`."""
     vault: str
-    """Vault ID or name. A URL created with the vault ID keeps working after the vault is renamed."""
+    """Vault ID or name. Use the vault ID if the signed URL must keep working after the vault is renamed."""
 
 
 class NewMember(TypedDict):
-    """The API key to share a vault with, and its role."""
+    """A request to share a vault with an API key in a given role."""
 
     key: str
-    """ID or name of the member's API key. A caller that is restricted to specific vaults must use the ID."""
+    """ID or name of the member's API key. If your own API key is restricted to specific vaults, identify the member by
+    key ID, not by name.
+    """
     recipient: NotRequired[str | None]
-    """The member's public key (age, X25519), if known."""
+    """The member's public key for encrypted vaults, in age (X25519) format, if known."""
     role: str
     """The member's role: "viewer", "contributor" or "owner"."""
     until: NotRequired[str | None]
@@ -1097,7 +1193,7 @@ class NewPin(TypedDict):
 
 
 class NewPool(TypedDict):
-    """A new origin pool for all edges."""
+    """A list of origins that replaces the current list on all edges."""
 
     origins: list[Origin]
     publishers: NotRequired[list[Origin]]
@@ -1107,7 +1203,7 @@ class NewPreload(TypedDict):
     """Blobs to load into the cache before viewers request them."""
 
     ids: list[str]
-    """Up to 10,000 blob IDs or quilt patch IDs."""
+    """Walrus IDs of the content to preload (blob IDs or quilt patch IDs), up to 10,000."""
     regions: NotRequired[list[str]]
     """Regions to preload the blobs in. Default: all regions."""
 
@@ -1116,9 +1212,9 @@ class NewSecret(TypedDict):
     """A new encryption key pair for a vault."""
 
     after: int
-    """Number of the vault's newest existing key pair. 0 if the vault has none."""
+    """Version number of the vault's current key pair, or 0 if the vault has no key pair yet."""
     copies: list[SealedCopy]
-    """Copies of the private key, encrypted to each authorized recipient and to the recovery key."""
+    """Encrypted copies of the new private key: one for each authorized recipient, and one for the recovery key."""
     recipient: str
     """Public key of the new key pair."""
     recovery: str
@@ -1128,12 +1224,12 @@ class NewSecret(TypedDict):
 NewSilence = TypedDict(
     "NewSilence",
     {
-        # Duration of the silence, such as "2h".
+        # How long to mute notifications, such as "2h".
         "for": "NotRequired[str | None]",
         "reason": "str",
-        # Name of the rule to silence. Default: all rules.
+        # Name of the alert rule whose notifications to mute. Default: all rules.
         "rule": "NotRequired[str]",
-        # Resource to silence, such as a node or a region. Default: all resources.
+        # Resource whose alerts to mute, such as a node or a region. Default: all resources.
         "subject": "NotRequired[str]",
         # Time when the silence expires. Cannot be combined with `for`.
         "until": "NotRequired[str | None]",
@@ -1146,35 +1242,42 @@ class NewVault(TypedDict):
     """Settings for a new vault."""
 
     access: NotRequired[str | None]
-    """Access mode for the vault's named URLs: "public", "key" or "private". Default: "public"."""
+    """Who can download the vault's files by name:
+
+    - `public` (default): anyone can download the files.
+    - `key`: downloads require an API key with read access, or a signed URL.
+    - `private`: downloads require a signed URL.
+    """
     backend: NotRequired[str | None]
-    """Name of a Tusky endpoint to store the files through. Cannot be combined with `epochs`, `renew` or `batch`, which
-    Tusky manages.
+    """Name of a configured Tusky account, to store the vault's files through the Tusky storage service. A vault that
+    uses Tusky cannot set `epochs`, `renew` or `batch`, because Tusky manages storage itself.
     """
     batch: NotRequired[bool]
-    """Whether to batch small files into a shared blob (a quilt). Batched files cost much less, but get their IDs
-    slightly later.
+    """Whether to batch small files into a shared blob (a quilt). Batched files cost much less to store, but receive
+    their Walrus IDs slightly later than other files.
     """
     encrypted: NotRequired[bool]
-    """Whether the vault only accepts encrypted files. Cannot be changed later. Add encryption keys with `POST
-    /vaults/{id}/secrets`.
+    """Whether the vault only accepts encrypted files. Encryption cannot be turned on or off after the vault is
+    created. Add encryption keys with `POST /vaults/{id}/secrets`.
     """
     epochs: NotRequired[int | None]
-    """Number of Walrus epochs to store files for. Null for the control plane's default."""
+    """Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
+    plane's default storage duration.
+    """
     maxAge: NotRequired[int | None]
-    """Number of seconds that browsers can cache a response from a named URL, up to one year. Null to revalidate on
-    every request.
+    """How long browsers can cache a file requested by name, in seconds (up to one year). If `maxAge` is null, browsers
+    revalidate the file on every request.
     """
     maxBytes: NotRequired[int | None]
     """Quota for the total size of all file versions, in bytes. Null for no limit."""
     name: str
     """Vault name: 1 to 100 printable characters, without "/"."""
     owner: NotRequired[str | None]
-    """Owner (tenant) of the vault. Default: the name of the API key. A key that is restricted to specific owners must
-    use one of them.
+    """Owner (tenant) of the vault. The owner defaults to the name of the API key that creates the vault. An API key
+    that is restricted to specific owners can only create vaults for those owners.
     """
     renew: NotRequired[bool]
-    """Whether to renew the storage of current file versions automatically before it expires."""
+    """Whether to automatically renew the Walrus storage for each file's current version before it expires."""
     site: NotRequired[bool]
     """Whether to serve the vault as a website."""
     tags: NotRequired[list[str]]
@@ -1187,7 +1290,9 @@ class NewWebhook(TypedDict):
     """Event types to receive, such as "file.certified" or "file.*". Default: all types."""
     name: str
     url: str
-    """URL that receives the events. Must be a public `https` URL, unless `outgoing.allow_private` is configured."""
+    """URL that receives the events. The webhook URL must be a public `https` address, unless the control plane's
+    `outgoing.allow_private` setting permits other addresses.
+    """
     vaults: NotRequired[list[str]]
     """IDs or names of the vaults to receive events for. Default: all vaults."""
 
@@ -1198,11 +1303,11 @@ class Node(TypedDict):
     applied: NotRequired[str | None]
     """Latest event log position that the node has applied."""
     confirmedAgoMs: int
-    """Milliseconds since the node last confirmed that it was up to date with the event log."""
+    """Milliseconds since the node last confirmed that it had received all changes, such as purges."""
     cordonReason: NotRequired[str | None]
-    """Reason why the node is cordoned. Null if it is not cordoned."""
+    """Reason why the node was taken out of service (cordoned). Null if the node is not cordoned."""
     cordoned: bool
-    """Whether the node is cordoned, so that it receives no new traffic."""
+    """Whether the node is cordoned: taken out of service so that it receives no new traffic."""
     edgeUrl: str
     """Public URL at which viewers reach the node."""
     hasSession: bool
@@ -1211,14 +1316,20 @@ class Node(TypedDict):
     node: str
     region: str
     state: str
-    """Node state: "live", "unconfirmed", "fenced" or "lost"."""
+    """State of the node:
+
+    - `live`: the node has recently confirmed that it has all changes, such as purges.
+    - `unconfirmed`: the node may have missed changes, but continues to serve content.
+    - `fenced`: the node may have missed changes, and has stopped serving content.
+    - `lost`: the node is down or unreachable.
+    """
     strict: bool
-    """Whether the node stops serving when it cannot confirm in time that it is up to date with the event log."""
+    """Whether the node stops serving content when it may have missed a change, such as a purge."""
     version: str
 
 
 class NodeHolding(TypedDict):
-    """One node's report on a blob."""
+    """The cache and pin status of a blob, as reported by one node."""
 
     holding: NotRequired[Holding | None]
     node: str
@@ -1236,9 +1347,9 @@ class NodeLoad(TypedDict):
     cacheLimitBytes: int
     connections: int
     cpu: int
-    """CPU usage of the edge process, in thousandths of all cores."""
+    """CPU usage of the edge process, from 0 (idle) to 1000 (all cores busy)."""
     diskBytes: int
-    """Size of the file system that holds the edge's state, in bytes."""
+    """Total size of the file system where the edge stores its state, in bytes."""
     diskFreeBytes: int
     memoryBytes: int
     """Resident memory of the edge process, in bytes."""
@@ -1251,14 +1362,21 @@ class NodeReceipt(TypedDict):
     """The status of a change on one node."""
 
     appliedAfterUs: NotRequired[int | None]
-    """Microseconds from the commit until the node's acknowledgement arrived, which is an upper bound on the
-    propagation time. Null if unknown.
+    """Time from recording the change to receiving the node's acknowledgement, in microseconds. The change took at most
+    this long to reach the node. Null if unknown.
     """
     node: str
     outcome: NotRequired[Outcome | None]
     region: str
     state: str
-    """State of the change on the node: "pending", "applied", "unconfirmed", "fenced" or "lost"."""
+    """State of the change on the node:
+
+    - `pending`: the node has not acknowledged the change yet.
+    - `applied`: the node has applied the change.
+    - `unconfirmed`: the node did not respond in time, and may still serve old content.
+    - `fenced`: the node did not respond in time, and has stopped serving content.
+    - `lost`: the node is down or unreachable.
+    """
 
 
 class Nodes(TypedDict):
@@ -1270,36 +1388,44 @@ class Nodes(TypedDict):
 
 
 class NotServed(TypedDict):
-    """Counts of denylist lines that refer to content that edges do not serve, by type."""
+    """Number of denylist lines that were skipped because edges do not serve that type of content, by type."""
 
     hashed: int
-    """Number of lines with a hashed IPFS path."""
+    """Number of denylist lines that contain only the hash of an IPFS path."""
     ipfs: int
-    """Number of lines with a path inside an IPFS directory. The control plane cannot resolve these paths."""
+    """Number of denylist lines that name a path inside an IPFS directory. The control plane cannot resolve a path
+    inside an IPFS directory to a content ID.
+    """
     ipns: int
 
 
 class Origin(TypedDict):
-    """A Walrus aggregator or publisher."""
+    """An origin: a server that reads from Walrus (an aggregator) or writes to Walrus (a publisher)."""
 
     automatic: NotRequired[bool]
-    """Whether the control plane ejected the origin automatically and will restore it when it recovers."""
+    """Whether the origin was taken out of rotation automatically, rather than by an operator. An origin that was
+    removed automatically returns to rotation when it recovers.
+    """
     cdn: NotRequired[str]
-    """URL for downloading Tusky files, if different from `url`."""
+    """URL for downloading files from the Tusky storage service, if different from `url`."""
     dialect: NotRequired[str]
-    """API version of a Tusky publisher: "tusky-v1" or "tusky-v2"."""
+    """API version to use if the origin is the Tusky storage service: "tusky-v1" or "tusky-v2"."""
     ejected: NotRequired[bool]
-    """Whether the origin is ejected. An ejected origin is only used when no other origin can serve a request."""
+    """Whether the origin is ejected (taken out of rotation). Edges use an ejected origin only as a last resort, when
+    no other origin can serve a request.
+    """
     name: str
     operator: NotRequired[str]
-    """Operator of the origin, if it comes from a public operator list."""
+    """Organization that runs the origin, if the origin was added from a public list of Walrus operators."""
     reason: NotRequired[str]
-    """Reason why the origin is ejected."""
+    """Reason why the origin was taken out of rotation (ejected)."""
     trusted: NotRequired[bool]
-    """Whether edges trust this origin's responses without verifying the content."""
+    """Whether edges accept a "not found" response from this origin without confirming it with a second origin."""
     url: str
     weight: NotRequired[int]
-    """Relative share of requests among origins of similar speed. 0 means the default of 100."""
+    """Load-balancing weight of the origin, relative to other origins of similar speed. A weight of 0 selects the
+    default weight, 100.
+    """
 
 
 class OriginHealth(TypedDict):
@@ -1311,7 +1437,9 @@ class OriginHealth(TypedDict):
     liedAt: NotRequired[str | None]
     name: str
     p50Us: NotRequired[int | None]
-    """Median latency of the recent probes that got a response, in microseconds."""
+    """Median response time of the origin in recent health checks, in microseconds. Health checks that got no response
+    are not counted.
+    """
     probedAt: NotRequired[str | None]
     probes: list[Probe]
     reason: NotRequired[str | None]
@@ -1320,9 +1448,15 @@ class OriginHealth(TypedDict):
     """Health score from 0 to 100."""
     since: NotRequired[str | None]
     state: str
-    """Health state: "healthy", "degraded", "unhealthy" or "ejected"."""
+    """Health state of the origin:
+
+    - `healthy`: the origin is responding normally.
+    - `degraded`: the origin is slow, fails intermittently, or fails in some regions.
+    - `unhealthy`: the origin is failing.
+    - `ejected`: the origin is out of rotation, and is only used as a last resort.
+    """
     strip: list[Cell]
-    """Probe results for the last 24 hours in 15-minute intervals, oldest first."""
+    """Health check results for the last 24 hours in 15-minute intervals, oldest first."""
     successPercent: int
     url: str
 
@@ -1339,15 +1473,18 @@ class Outcome(TypedDict):
     """The effect of a change on one node."""
 
     fillsMarked: int
-    """Number of cache fills in progress whose results will not be cached."""
+    """Number of in-progress fetches that the change invalidated, so that their content is not cached."""
     memoryRemoved: int
     """Number of entries removed from the memory cache."""
     readBack: str
-    """Result of checking memory and Redis after the purge: "clean" (the content is gone), "stale" (a copy remained,
-    but is not served) or "unknown".
+    """Result of checking the caches again after the purge:
+
+    - `clean`: the purged content is gone from memory and Redis.
+    - `stale`: a cached copy remained, but the node does not serve it.
+    - `unknown`: the node could not read its caches.
     """
     redis: str
-    """Result in the region's Redis cache: "none" (the node has no Redis), "removed" or "unreachable"."""
+    """Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the node does not use Redis)."""
     redisRemoved: int
     """Number of blobs that this node removed from the region's Redis cache."""
 
@@ -1366,18 +1503,24 @@ class PinState(TypedDict):
     """The status of a pin on one node."""
 
     keeping: str
-    """Pin state on the node: "filling", "held", "over_budget" or "failed"."""
+    """State of the pinned blob on this node:
+
+    - `filling`: the node is fetching the blob.
+    - `held`: the node has the blob in memory.
+    - `over_budget`: the blob does not fit in the memory reserved for pins.
+    - `failed`: the node could not fetch the blob.
+    """
     reason: NotRequired[str | None]
 
 
 class Pool(TypedDict):
-    """The origin pool that all edges use."""
+    """The origin pool: the list of servers that all edges fetch content from."""
 
     origins: list[Origin]
     publishers: list[Origin]
     revision: int
-    """Revision of the pool, also used as its ETag. Increases with each update. 0 for the pool in the configuration
-    file.
+    """Revision number of the origin pool, also used as its ETag. The revision number increases with each update.
+    Revision 0 means that the origins come from the configuration file.
     """
 
 
@@ -1390,7 +1533,7 @@ class Preload(TypedDict):
     id: str
     regions: list[PreloadedRegion]
     settled: bool
-    """Whether every blob has been cached or has failed, in every region."""
+    """Whether the preload has finished in every region, even if some blobs failed to load."""
 
 
 class PreloadFailure(TypedDict):
@@ -1415,7 +1558,13 @@ class Probe(TypedDict):
     """The result of one health probe of an origin."""
 
     asked: str
-    """Probe type: "absent", "read", "verify" or "alive"."""
+    """Type of health check:
+
+    - `absent`: checks that the origin returns "not found" for a nonexistent blob.
+    - `read`: checks that the origin returns the first byte of an existing blob.
+    - `verify`: downloads a whole blob and verifies the content against the blob ID.
+    - `alive`: checks only that the origin responds.
+    """
     at: NotRequired[str | None]
     reason: NotRequired[str | None]
     result: str
@@ -1455,10 +1604,12 @@ class Purged(TypedDict):
     """The result of a purge."""
 
     matched: NotRequired[int | None]
-    """Number of blobs purged. Only present for a purge by file filters."""
+    """Number of blobs purged. Only present if the purge selected files with a filter, such as `vault` or `prefix`."""
     purge: Change
     running: NotRequired[bool]
-    """True if the operation continues in the background. Its receipt stays pending until it has finished."""
+    """True if the operation continues in the background. The purge's receipt shows "pending" until the background work
+    finishes.
+    """
 
 
 class Receipt(TypedDict):
@@ -1469,22 +1620,22 @@ class Receipt(TypedDict):
     """Whether every node has applied the change."""
     nodes: list[NodeReceipt]
     settled: bool
-    """Whether no node is still in the "pending" state."""
+    """Whether the wait is over: every node has either applied the change or stopped responding."""
 
 
 class RefreshRequest(TypedDict):
-    """Options for refreshing the origin pool from a public operator list."""
+    """Options for updating the origins from a public list of Walrus operators."""
 
     dryRun: NotRequired[bool]
-    """Report the differences without updating the origin pool."""
+    """Preview how the list of origins would change, without updating it."""
     force: NotRequired[bool]
     """Update the pool even if more than half of its origins would be removed."""
     url: str
-    """URL of the operator list, which the control plane fetches."""
+    """URL from which the control plane downloads the list of Walrus operators."""
 
 
 class Refreshed(TypedDict):
-    """The result of refreshing the origin pool from a public operator list."""
+    """The result of updating the origins from a public list of Walrus operators."""
 
     added: list[str]
     altered: list[str]
@@ -1503,13 +1654,13 @@ class RegionTraffic(TypedDict):
     headP50Ms: int
     headP95Ms: int
     lies: int
-    """Number of responses whose content failed verification."""
+    """Number of responses from the origin whose content did not match the requested ID."""
     region: str
     requests: int
 
 
 class ReservedName(TypedDict):
-    """The former name of a renamed or deleted vault. Only its owner can use it again."""
+    """The former name of a renamed or deleted vault. Only the owner of the original vault can reuse a reserved name."""
 
     name: str
     owner: str
@@ -1530,19 +1681,21 @@ class Revoked(TypedDict):
 
     change: Change
     channels: NotRequired[list[str]]
-    """Names of the alert channels whose destination was set by the revoked key or by a key in `made`. These channels
-    stay active. Omitted if empty.
+    """Names of the alert channels whose destination was set by the revoked key, or by a key that it created. The
+    listed channels continue to receive alerts. Omitted if empty.
     """
     made: list[str]
-    """Names of the API keys that the revoked key created, directly or indirectly. These keys are still valid."""
+    """Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
+    automatically.
+    """
 
 
 class RotatedLinks(TypedDict):
-    """The result of rotating a vault's URL signing key."""
+    """The result of rotating a vault's URL signing secret."""
 
     change: NotRequired[Change | None]
     number: int
-    """Number of the new signing key."""
+    """Version number of the new signing secret."""
 
 
 class Rotation(TypedDict):
@@ -1551,19 +1704,21 @@ class Rotation(TypedDict):
     at: NotRequired[str | None]
     """Start of the grace period. Default: now."""
     grace: NotRequired[str | None]
-    """How long the previous secret stays valid, such as "24h". "0s" invalidates it immediately. Default: the grace
-    period in the control plane's configuration.
+    """How long the key's old secret stays valid, such as "24h". Use "0s" to invalidate the old secret immediately.
+    Default: the grace period in the control plane's configuration.
     """
 
 
 class SealedCopy(TypedDict):
-    """A vault's private key, encrypted to one public key."""
+    """A copy of a vault's private key, encrypted for one recipient."""
 
     number: NotRequired[int]
-    """Number of the key pair. Ignored when adding a new key pair."""
+    """Version number of the key pair that this copy belongs to. The number is ignored in a request that adds a new key
+    pair.
+    """
     recipient: str
     sealed: str
-    """The encrypted private key, as a base64-encoded age file."""
+    """The encrypted private key, in the age file format and encoded as base64."""
 
 
 class Secret(TypedDict):
@@ -1572,22 +1727,26 @@ class Secret(TypedDict):
     createdAt: NotRequired[str | None]
     createdBy: str
     number: int
-    """Number of the key pair, starting at 1."""
+    """Version number of the vault's key pair, starting at 1."""
     recipient: str
-    """Public key that files are encrypted to."""
+    """Public key used to encrypt the vault's files."""
     recovery: str
     """Public key of the vault's recovery key pair."""
     sealed: NotRequired[str | None]
-    """The private key, encrypted to the requested public key, as a base64-encoded age file."""
+    """The vault's private key, encrypted with the public key in the request's `recipient` parameter. The encrypted key
+    is in the age file format, encoded as base64.
+    """
     sealedTo: list[str]
-    """Public keys that have an encrypted copy of the private key. Only set for the newest key pair."""
+    """Public keys of the recipients that this private key has been shared with. Only the vault's newest key pair lists
+    its recipients.
+    """
 
 
 class SecretRotation(TypedDict):
     """Options for rotating a webhook's signing secret."""
 
     grace: NotRequired[str | None]
-    """How long deliveries are also signed with the previous secret, such as "1h". Default: 24 hours."""
+    """How long webhook requests are signed with both the old and the new secret, such as "1h". Default: 24 hours."""
 
 
 class SentEvent(TypedDict):
@@ -1604,7 +1763,7 @@ class SetPool(TypedDict):
 
 
 class Silence(TypedDict):
-    """A silence, which suppresses notifications for matching alerts."""
+    """A silence: a temporary rule that mutes notifications for matching alerts."""
 
     createdBy: str
     id: str
@@ -1612,7 +1771,7 @@ class Silence(TypedDict):
     rule: NotRequired[str | None]
     """Name of the silenced rule. Null for all rules."""
     subject: NotRequired[str | None]
-    """The silenced resource, such as a node or a region. Null for all resources."""
+    """The resource whose alerts are muted, such as a node or a region. Null for all resources."""
     until: NotRequired[str | None]
 
 
@@ -1624,13 +1783,20 @@ class Standing(TypedDict):
     failed: int
     """Number of nodes that failed to fetch the blob."""
     held: int
-    """Number of the expected nodes that have the blob cached."""
+    """Number of nodes that have the pinned blob cached, out of the nodes assigned to cache it."""
     overBudget: int
     """Number of nodes that do not have enough memory for the blob."""
     reason: NotRequired[str | None]
-    """Reason reported by a node that does not have the blob cached."""
+    """Reason why the pinned blob is not cached, as reported by one of the affected nodes."""
     state: str
-    """Pin state: "requested", "filling", "held", "degraded" or "over_budget"."""
+    """State of the pin across all nodes:
+
+    - `requested`: no node has reported on the pin yet.
+    - `filling`: nodes are fetching the blob.
+    - `held`: every assigned node has the blob cached.
+    - `degraded`: a node has lost its copy of the blob, or cannot fetch the blob.
+    - `over_budget`: the blob does not fit in a node's memory reserved for pins.
+    """
 
 
 StateChange = TypedDict(
@@ -1649,14 +1815,16 @@ class Status(TypedDict):
     """The status of the control plane."""
 
     checksById: int
-    """Number of blobs that connected edges have verified by recomputing the blob ID, which is about 100 times slower
-    for small blobs.
+    """Number of blobs that connected edges verified by the slow method, which recomputes the blob ID. For small blobs,
+    recomputing the ID is about 100 times slower than using hashes from Walrus storage nodes.
     """
     checksByProof: int
-    """Number of blobs that connected edges have verified against storage node hashes since they started."""
+    """Number of blobs verified by the fast method, which uses hashes from Walrus storage nodes. The count covers all
+    connected edges since each edge started.
+    """
     committee: NotRequired[Committee | None]
     floorSeq: int
-    """Sequence number of the oldest event that can be replayed."""
+    """Sequence number of the oldest event that can still be read from the event log."""
     head: NotRequired[str | None]
     """Latest position in the event log."""
     nodesLive: int
@@ -1667,11 +1835,11 @@ class Top(TypedDict):
     """One entry in a traffic ranking."""
 
     bytes: int
-    """Bytes sent. 0 if only the request count is known."""
+    """Number of bytes sent for this item, or 0 if only the request count is known."""
     file: NotRequired[str | None]
-    """For a content entry, a file with that content, as "vault/path"."""
+    """When the ranked item is a blob, the name of one file stored in that blob, as "vault/path"."""
     name: str
-    """The ranked item, such as a blob ID, "vault/path", a vault, a host, "DE" or "404"."""
+    """Name of the ranked item, such as a blob ID, file, vault, referrer host, country code or HTTP status."""
     requests: int
 
 
@@ -1679,9 +1847,9 @@ class Traffic(TypedDict):
     """Traffic statistics for a time range."""
 
     before: Figures
-    """Totals for the preceding time range of the same length."""
+    """Traffic totals for the previous period of the same length, for comparison."""
     completeUntil: NotRequired[str | None]
-    """Time up to which all live edges have reported their traffic."""
+    """Time up to which the traffic data is complete, because every live edge has reported it."""
     points: list[TrafficPoint]
     stepS: int
     """Interval between data points, in seconds."""
@@ -1700,7 +1868,7 @@ class TriedChannel(TypedDict):
     """The result of an alert channel test."""
 
     answer: str
-    """The destination's response, or the reason why delivery failed."""
+    """The response to the test notification, or the reason why the notification could not be delivered."""
     delivered: bool
 
 
@@ -1728,13 +1896,15 @@ class Usage(TypedDict):
 
     bytes: int
     costFrost: int
-    """Storage cost in FROST (10⁻⁹ WAL)."""
+    """Storage cost in FROST, the smallest unit of the Walrus token (1 WAL is 10⁹ FROST)."""
     estimatedCostFrost: NotRequired[int]
-    """The part of `costFrost` that is an estimate. Omitted if 0."""
+    """Portion of the storage cost (`costFrost`) that is estimated rather than exact. Omitted if 0."""
     owner: str
     requests: int
     storedBytes: int
-    """Total size of all file versions at the end of the month, or now for the current month."""
+    """Total size of all file versions at the end of the month, in bytes. For the current month, `storedBytes` is the
+    size stored now.
+    """
     uploadBytes: int
     uploads: int
     vault: str
@@ -1744,13 +1914,20 @@ class VaultPatch(TypedDict):
     """Updates to a vault. Omitted fields are unchanged, and null clears a field."""
 
     access: NotRequired[str | None]
-    """Access mode for the vault's named URLs: "public", "key" or "private"."""
+    """Who can download the vault's files by name:
+
+    - `public`: anyone can download the files.
+    - `key`: downloads require an API key with read access, or a signed URL.
+    - `private`: downloads require a signed URL.
+    """
     backend: NotRequired[str | None]
-    """Name of a Tusky endpoint to store files through, or null for Walrus publishers. Also applies to pending uploads."""
+    """Name of a configured Tusky account to store files through, or null to store files directly on Walrus. A new
+    backend also applies to pending uploads.
+    """
     batch: NotRequired[bool | None]
     epochs: NotRequired[int | None]
     maxAge: NotRequired[int | None]
-    """Number of seconds that browsers can cache a response from a named URL, up to one year."""
+    """How long browsers can cache a file requested by name, in seconds (up to one year)."""
     maxBytes: NotRequired[int | None]
     name: NotRequired[str | None]
     owner: NotRequired[str | None]
@@ -1772,7 +1949,7 @@ class Webhook(TypedDict):
     createdAt: NotRequired[str | None]
     createdBy: str
     disabledReason: NotRequired[str | None]
-    """Reason why the webhook was disabled automatically. Null otherwise."""
+    """Reason why the webhook was disabled automatically, or null if it was not."""
     enabled: bool
     events: list[str]
     """Event types that the webhook receives, such as "file.certified" or "file.*". Empty for all types."""
@@ -1790,7 +1967,9 @@ class Webhook(TypedDict):
 
 
 class WebhookPatch(TypedDict):
-    """Updates to a webhook. Omitted fields are unchanged. Setting a filter to null selects all events or vaults."""
+    """Updates to a webhook. Omitted fields are unchanged. Set `events` to null to receive all event types, or `vaults` to
+    null to receive events for all vaults.
+    """
 
     enabled: NotRequired[bool | None]
     events: NotRequired[list[str] | None]
