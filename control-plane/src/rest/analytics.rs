@@ -270,8 +270,8 @@ async fn first(
 
 /// Stream live traffic (server-sent events)
 ///
-/// Sends the latest traffic metrics once per second, in an event named "second". The traffic stream closes for the same
-/// reasons as the `/live` event stream, such as a shutdown or a revoked API key.
+/// Sends the latest traffic metrics once per second, in an event named "second". Like `GET /live`, this stream closes
+/// when, for example, the control plane shuts down or the API key is revoked.
 #[utoipa::path(get, path = "/analytics/live", tag = "analytics", operation_id = "watchTraffic",
     responses((status = 200, content_type = "text/event-stream", body = String)))]
 pub(super) async fn live(call: ApiCall) -> Result<Response, Problem> {

@@ -42,14 +42,14 @@ const ANSWER: Duration = Duration::from_secs(1);
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub(super) struct Invalidation {
-    /// Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. Named URLs
-    /// (`/cdn/n/`) and signed URLs are also accepted. Purging one file of a quilt (a blob that holds many small files)
-    /// purges all files in that quilt.
+    /// Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. You can also
+    /// identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). Purging one file of a
+    /// quilt (a blob that holds many small files) purges all files in that quilt.
     #[schema(example = json!(["AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc"]))]
     ids: Option<Vec<String>>,
     /// Purge all cached content.
     all: Option<bool>,
-    /// Also purge pinned content. Pinned content stays pinned after a purge, so edges fetch it again.
+    /// Also purge pinned content. A forced purge does not remove pins, so edges fetch the pinned content again.
     force: bool,
     /// Purge files in this vault (ID or name).
     vault: Option<String>,
@@ -77,8 +77,9 @@ pub(super) struct Matched {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Wait {
-    /// Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
-    /// or at one second less than the server's `limits.call_timeout` if that is shorter.
+    /// Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
+    /// nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+    /// timeout (`limits.call_timeout`) minus one second.
     #[param(value_type = Option<String>, example = "2s")]
     pub(super) wait: Option<Span>,
 }
@@ -111,8 +112,8 @@ pub(super) async fn invalidate(call: ApiCall, body: Body) -> Result<Response, Pr
 
 /// Purge one blob from every edge
 #[utoipa::path(delete, path = "/cache/{id}", tag = "cache", operation_id = "purgeOne",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs \
-        (`/cdn/n/`) and signed URLs are also accepted."), Force),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. \
+        You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`)."), Force),
     responses((status = 202, body = Purged, headers(("location" = String)))))]
 pub(super) async fn forget(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let (caller, Force { force }) = call.admit_asking(Operation::Purge).await?;
@@ -209,8 +210,8 @@ pub(super) fn patience(asked: Option<Span>, call_timeout: Span) -> Duration {
 
 /// Get the cache status of a blob
 #[utoipa::path(get, path = "/blobs/{id}", tag = "blobs", operation_id = "getBlob",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs \
-        (`/cdn/n/`) and signed URLs are also accepted.")),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. \
+        You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     responses((status = 200, body = Blob)))]
 pub(super) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
     Ok(Json(explained(call, id).await?.into()))
@@ -220,8 +221,8 @@ pub(super) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
 ///
 /// Shows whether each node has the blob cached, blocked or pinned.
 #[utoipa::path(get, path = "/blobs/{id}/explain", tag = "blobs", operation_id = "explain",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs \
-        (`/cdn/n/`) and signed URLs are also accepted.")),
+    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. \
+        You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     responses((status = 200, body = Explanation)))]
 pub(super) async fn explain(call: ApiCall, id: Id) -> Result<Json<Explanation>, Problem> {
     Ok(Json(explained(call, id).await?.into()))

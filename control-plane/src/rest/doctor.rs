@@ -13,8 +13,9 @@ use crate::{auth::Operation, calls::doctor, services::Services};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schema(example = json!({}))]
 pub(super) struct DiagnoseRequest {
-    /// ID of a blob to download as a test, which must be no larger than 16 MiB. The default test blob is the one in the
-    /// `health.known_blob` setting, or else a known blob on the public Walrus network.
+    /// ID of a blob to download as a test, which must be no larger than 16 MiB. If `blobId` is omitted, the test
+    /// downloads the blob set in `health.known_blob`. If `health.known_blob` is also unset, the test downloads a known
+    /// blob from the public Walrus network.
     #[serde(default)]
     blob_id: String,
 }
@@ -22,7 +23,7 @@ pub(super) struct DiagnoseRequest {
 /// The results of all checks.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Diagnosis {
-    /// Whether no check failed. Checks that end with a warning do not count as failed.
+    /// Whether no check failed. `ok` is still true if some checks only report warnings.
     ok: bool,
     checks: Vec<Check>,
 }

@@ -139,8 +139,8 @@ pub(super) async fn page(call: ApiCall) -> Result<Json<Page<LogEvent>>, Problem>
 /// The stream opens with a "begin" event that gives its starting position in the event log.
 ///
 /// The stream closes if the control plane shuts down, the API key expires or is revoked, or the client stops reading.
-/// The stream also closes if the event log restarts, such as after a database restore or failover. Before the stream
-/// closes, an "end" event gives the reason.
+/// The stream also closes when a new generation of the event log begins, such as after a database restore or failover.
+/// Before the stream closes, an "end" event gives the reason.
 #[utoipa::path(get, path = "/live", tag = "events", operation_id = "liveEvents",
     params(After, ("Last-Event-ID" = Option<String>, Header, description = "The `id` of the last event that the client received. The stream resumes with the event that follows the \
         one in `Last-Event-ID`.")),

@@ -66,9 +66,9 @@ pub(super) struct FilesQuery {
     #[serde(default)]
     #[param(required = false)]
     prefix: String,
-    /// Set to "/" to list one folder level. Subfolders of `prefix` are returned in `folders`, instead of the files that
-    /// they contain. Each subfolder counts as one item towards `limit`. `delimiter` requires `vault`, and cannot be
-    /// combined with `q`, `tag` or `blobId`.
+    /// Set to "/" to list one folder level. With `delimiter` set, the response lists the subfolders of `prefix` in
+    /// `folders` and omits the files inside those subfolders. Each subfolder counts as one item towards `limit`.
+    /// `delimiter` requires `vault`, and cannot be combined with `q`, `tag` or `blobId`.
     #[serde(default)]
     #[param(required = false)]
     delimiter: String,

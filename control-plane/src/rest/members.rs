@@ -151,8 +151,8 @@ pub(super) async fn accept(call: ApiCall, code: Id, body: Body) -> Result<Json<J
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct SecretsQuery {
-    /// Public key of a recipient. The response includes the copies of the vault's private keys that were encrypted for
-    /// this recipient.
+    /// Public key of a recipient. Set `recipient` to your public key to receive the copies of the vault's private keys
+    /// that you can decrypt.
     #[serde(default)]
     #[param(required = false)]
     recipient: String,
@@ -161,8 +161,8 @@ pub(super) struct SecretsQuery {
 /// List a vault's encryption keys
 ///
 /// Returns the vault's key pairs, newest first. New files are encrypted with the vault's newest key pair. The list is
-/// empty if the vault is not encrypted. An API key without the scope `files:read` receives only the newest key pair,
-/// and only its public keys.
+/// empty if the vault is not encrypted. If your API key lacks the scope `files:read`, the response contains only the
+/// public keys of the vault's newest key pair.
 #[utoipa::path(get, path = "/vaults/{id}/secrets", tag = "vaults", operation_id = "listVaultSecrets",
     params(("id" = String, Path, description = "Vault ID or name."), SecretsQuery),
     responses((status = 200, body = Page<Secret>)))]
@@ -193,8 +193,8 @@ pub(super) async fn add_secret(call: ApiCall, vault: Id, body: Body) -> Result<R
 /// Share a vault's encryption keys
 ///
 /// Stores copies of the vault's private keys, each encrypted with a recipient's public key. A vault owner with the
-/// scope `files:write` can replace existing key copies. All other members can only add key copies that are encrypted
-/// with their own public key.
+/// scope `files:write` can replace existing key copies. Unless you are a vault owner with the scope `files:write`, you
+/// can only add key copies encrypted with your own public key.
 #[utoipa::path(put, path = "/vaults/{id}/secrets", tag = "vaults", operation_id = "sealVaultSecrets",
     params(("id" = String, Path, description = "Vault ID or name.")),
     request_body = Copies,

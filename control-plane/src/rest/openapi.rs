@@ -153,7 +153,8 @@ pub(super) fn about() -> OpenApi {
             "Use this API to upload files to a WCDN network, manage cached content (purge, block and pin), \
              and configure origins and API keys.\n\nEvery endpoint except `/health` requires an API key, sent \
              as `X-API-Key` or as `Authorization: Bearer …`. Timestamps use RFC 3339. A position in the event \
-             log has the form `epoch:seq`: the log's generation number, then the event's sequence number. \
+             log has the form `epoch:seq`. In a log position, `epoch` is the log's generation number (unrelated \
+             to Walrus epochs) and `seq` is the event's sequence number. \
              Lists are paginated: send a response's `next` value as `cursor` to get the next page. To retry a \
              purge, block or pin without applying it twice, send the same `Idempotency-Key` header. Errors \
              use `application/problem+json`, and `/docs/errors` explains every error code.",

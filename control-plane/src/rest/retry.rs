@@ -20,8 +20,8 @@ pub(super) struct RetriedUploads {
 
 /// Retry a failed upload
 ///
-/// Queues every failed version of the file again, using the content that the control plane has retained. Normal storage
-/// costs apply.
+/// Queues every failed version of the file for another upload to Walrus, using the copy saved on the control plane.
+/// Normal storage costs apply.
 #[utoipa::path(post, path = "/files/{id}/retry", tag = "files", operation_id = "retryFile",
     params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F.")),
     responses((status = 200, body = File)))]

@@ -59,9 +59,9 @@ struct FileForm {
 #[into_params(parameter_in = Query)]
 struct UploadWait {
     /// Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
-    /// file cannot be stored. The wait is capped at 25 seconds, or at one second less than the server's
-    /// `limits.call_timeout` if that is shorter. The response status is 201 even if the wait times out or a file cannot
-    /// be stored.
+    /// file cannot be stored. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+    /// timeout (`limits.call_timeout`) minus one second. The response status is 201 even if the wait times out or a
+    /// file cannot be stored.
     #[param(value_type = Option<String>, example = "25s")]
     wait: Option<Span>,
 }

@@ -73,7 +73,7 @@ pub(in crate::rest) struct Traffic {
     points: Vec<TrafficPoint>,
     /// Interval between data points, in seconds.
     step_s: u64,
-    /// Time up to which the traffic data is complete, because every live edge has reported it.
+    /// Time up to which every live edge has reported its traffic data.
     #[schema(format = DateTime)]
     complete_until: Option<String>,
 }
@@ -108,8 +108,7 @@ pub(in crate::rest) struct MonthlyUsage {
     #[schema(example = "2026-12")]
     pub(in crate::rest) month: String,
     usages: Vec<Usage>,
-    /// Time up to which the usage data is complete, because every live edge has reported it. Usage after
-    /// `completeUntil` may be undercounted.
+    /// Time up to which every live edge has reported its usage data. Usage after `completeUntil` may be undercounted.
     #[schema(format = DateTime)]
     complete_until: Option<String>,
 }

@@ -30,7 +30,7 @@ pub(in crate::rest) struct Change {
     last: Option<String>,
     #[schema(format = DateTime)]
     committed_at: Option<String>,
-    /// Number of IDs that the change affects, or 0 if the change applies to all content.
+    /// Number of content IDs (such as blob IDs) that the change affects, or 0 if the change applies to all content.
     ids: u64,
     /// Name of the API key that requested the change.
     by: String,
@@ -49,8 +49,8 @@ pub(in crate::rest) struct Revoked {
     /// Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
     /// automatically.
     pub(in crate::rest) made: Vec<String>,
-    /// Names of the alert channels whose destination was set by the revoked key, or by a key that it created. The
-    /// listed channels continue to receive alerts. Omitted if empty.
+    /// Names of the alert channels whose destination was configured using the revoked API key, or using an API key
+    /// created by the revoked key. The listed channels continue to receive alerts. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     pub(in crate::rest) channels: Vec<String>,
@@ -60,12 +60,13 @@ pub(in crate::rest) struct Revoked {
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Purged {
     pub(in crate::rest) purge: Change,
-    /// Number of blobs purged. Only present if the purge selected files with a filter, such as `vault` or `prefix`.
+    /// Number of blobs purged. `matched` is only present if the purge request used a file filter, such as `vault` or
+    /// `prefix`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(required = false)]
     pub(in crate::rest) matched: Option<u64>,
-    /// True if the operation continues in the background. The purge's receipt shows "pending" until the background work
-    /// finishes.
+    /// True if the operation continues in the background. While `running` is true, the purge's status report (its
+    /// receipt) shows "pending".
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub(in crate::rest) running: bool,
@@ -77,7 +78,7 @@ pub(in crate::rest) struct Purged {
 pub(in crate::rest) struct Receipt {
     change: Option<Change>,
     nodes: Vec<NodeReceipt>,
-    /// Whether the wait is over: every node has either applied the change or stopped responding.
+    /// Whether every node has either applied the change or stopped responding.
     settled: bool,
     /// Whether every node has applied the change.
     complete: bool,
@@ -111,7 +112,8 @@ struct NodeReceipt {
 struct Outcome {
     /// Number of entries removed from the memory cache.
     memory_removed: u64,
-    /// Number of in-progress fetches that the change invalidated, so that their content is not cached.
+    /// Number of fetches that were in progress when the node applied the change, and whose content will therefore not
+    /// be cached.
     fills_marked: u64,
     /// Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the node does not use Redis).
     redis: String,

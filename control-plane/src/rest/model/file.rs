@@ -28,8 +28,8 @@ pub(in crate::rest) struct File {
     /// Number of versions of the file.
     versions: u32,
     /// URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
-    /// Each URL serves the file's current version. Until a new version is stored on Walrus, the URLs serve the previous
-    /// stored version. Empty for a file in the trash.
+    /// Each URL serves the file's current version. While a newly uploaded version is being written to Walrus, the
+    /// file's URLs continue to serve the last stored version. Empty for a file in the trash.
     urls_by_name: BTreeMap<String, String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
@@ -67,8 +67,8 @@ pub(in crate::rest) struct Version {
     /// Time of the next attempt to store the version. Null if no retry is scheduled.
     #[schema(format = DateTime)]
     next_try_at: Option<String>,
-    /// True if the upload cannot succeed until an operator fixes the error described in `problem`. Omitted if the error
-    /// is temporary, such as a busy, slow or unreachable Walrus publisher.
+    /// True if the upload cannot succeed until an operator fixes the error described in `problem`. `needsOperator` is
+    /// omitted for temporary upload errors, such as a busy, slow or unreachable upload server (Walrus publisher).
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     needs_operator: bool,
@@ -85,8 +85,8 @@ pub(in crate::rest) struct Version {
     urls: BTreeMap<String, String>,
     /// Regions that have fetched this version.
     served: Vec<String>,
-    /// Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends when that
-    /// epoch starts.
+    /// Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends at the
+    /// start of epoch `endEpoch`, not at the end.
     end_epoch: Option<u32>,
     /// Approximate time when the storage expires.
     #[schema(format = DateTime)]
@@ -94,8 +94,8 @@ pub(in crate::rest) struct Version {
     /// Storage cost in FROST, the smallest unit of the Walrus token (1 WAL is 10⁹ FROST). The cost is 0 if the content
     /// was already on Walrus.
     cost_frost: u64,
-    /// Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN estimates the cost when a
-    /// Walrus publisher may have paid without reporting the amount. Omitted if 0.
+    /// Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN uses an estimate when the
+    /// upload server (a Walrus publisher) may have paid for storage but did not report the price. Omitted if 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     estimated_cost_frost: Option<u64>,
@@ -135,8 +135,8 @@ impl FilePage {
 pub(in crate::rest) struct ChangedFile {
     #[serde(flatten)]
     pub(in crate::rest) file: File,
-    /// The change that tells edges about the updated file. Null if the update does not affect the file's URL, or if
-    /// notifying the edges was postponed.
+    /// The notification sent to the edges about the file update. Null if the update does not affect the file's URL, or
+    /// if the edges could not be notified yet (WCDN retries automatically).
     change: Option<Change>,
 }
 
@@ -178,8 +178,8 @@ pub(in crate::rest) struct FileList {
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct FileResults {
     results: Vec<FileResult>,
-    /// The change that tells edges about the updated files. Null if the operation does not affect any file's URL, or if
-    /// notifying the edges was postponed.
+    /// The notification sent to the edges about the updated files. Null if no file's URL is affected, or if the edges
+    /// could not be notified yet (WCDN retries automatically).
     change: Option<Change>,
 }
 
@@ -189,8 +189,8 @@ pub(in crate::rest) struct DeletedFiles {
     results: Vec<FileResult>,
     /// The purge that removes the files from the edges. Null if no file was deleted.
     purge: Option<Change>,
-    /// True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
-    /// finishes.
+    /// True if the deletion continues in the background. While `running` is true, the purge's status report (its
+    /// receipt) shows "pending".
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     running: bool,

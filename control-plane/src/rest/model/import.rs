@@ -36,11 +36,11 @@ pub(in crate::rest) struct Imported {
     damaged_lines: Vec<DamagedLine>,
 }
 
-/// Number of denylist lines that were skipped because edges do not serve that type of content, by type.
+/// Counts of skipped denylist lines, for each type of content that edges do not serve.
 #[derive(Debug, Serialize, ToSchema)]
 struct NotServed {
-    /// Number of denylist lines that name a path inside an IPFS directory. The control plane cannot resolve a path
-    /// inside an IPFS directory to a content ID.
+    /// Number of denylist lines that name a path inside an IPFS directory. Lines with an IPFS directory path are
+    /// skipped, because the control plane cannot look up the path's content ID.
     ipfs: u64,
     ipns: u64,
     /// Number of denylist lines that contain only the hash of an IPFS path.

@@ -12,7 +12,8 @@ use super::{some, time, word};
 pub(in crate::rest) struct Import {
     #[schema(example = "imp_01jd8m5x2q9v7k3w4r6t8y0z")]
     pub(in crate::rest) id: String,
-    /// Name of the `publisher` configuration entry that holds the Tusky account's URL and API key.
+    /// Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
+    /// set in a `publisher` entry of the control plane's configuration.
     publisher: String,
     /// Prefix added to the names of the imported vaults.
     vault_prefix: String,
@@ -23,15 +24,15 @@ pub(in crate::rest) struct Import {
     state: String,
     /// Reason why the import failed or is waiting.
     problem: Option<String>,
-    /// Files that were already on Walrus and were added without copying.
+    /// Count and total size of the files that were imported without copying, because they were already on Walrus.
     linked: ImportCount,
-    /// Files that were not on Walrus yet, so the import copied them from the Tusky account.
+    /// Count and total size of the files that were copied from the Tusky account because they were not on Walrus.
     copied: ImportCount,
-    /// Files that an earlier import already added.
+    /// Count and total size of the files that an earlier import already added.
     known: ImportCount,
-    /// Files that could not be imported.
+    /// Count and total size of the files that could not be imported.
     failed: ImportCount,
-    /// Files that are waiting to be imported.
+    /// Count and total size of the files that are waiting to be imported.
     left: ImportCount,
     #[schema(format = DateTime)]
     begun_at: Option<String>,
@@ -50,7 +51,8 @@ struct ImportCount {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewImport {
-    /// Name of the `publisher` configuration entry that holds the Tusky account's URL and API key.
+    /// Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
+    /// set in a `publisher` entry of the control plane's configuration.
     #[schema(example = "tusky")]
     publisher: String,
     /// Prefix to add to the names of the imported vaults.
@@ -128,9 +130,10 @@ struct ListedResult {
     id: Option<String>,
     /// Size in bytes, as reported by Walrus. Null if the file was not added.
     size: Option<u64>,
-    /// Estimated cost of the storage that WCDN buys after the import, if the vault renews storage automatically. The
-    /// renewal cost is in FROST (1 WAL is 10⁹ FROST). For a file that shares a blob with other files (a quilt), the
-    /// cost covers the whole blob and is paid only once. Omitted if the import does not require buying storage.
+    /// Estimated cost of renewing the file's Walrus storage after the import, if the storage is about to expire and the
+    /// vault has automatic renewal enabled. The renewal cost is in FROST (1 WAL is 10⁹ FROST). If several files are
+    /// stored in one blob (a quilt), each file shows the renewal cost of the whole blob, but that cost is paid only
+    /// once. Omitted if the import does not require buying storage.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     renewal_cost_frost: Option<u64>,

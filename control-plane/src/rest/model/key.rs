@@ -25,21 +25,22 @@ pub(in crate::rest) struct Key {
     vaults: Vec<String>,
     owners: Vec<String>,
     networks: Vec<String>,
-    /// Rate limit in requests per minute. Null for the control plane's default.
+    /// Rate limit in requests per minute. If null, the control plane's default rate limit applies.
     per_minute: Option<u32>,
     #[schema(format = DateTime)]
     expires_at: Option<String>,
-    /// Maximum size of an uploaded file, in bytes. Null for the control plane's default.
+    /// Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies.
     max_file: Option<u64>,
     /// Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit.
     max_bytes: Option<u64>,
     /// Total size of all file versions uploaded with this key, in bytes.
     uploaded_bytes: u64,
-    /// Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`.
+    /// Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
+    /// `owners` field allows.
     member_only: bool,
     /// Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule.
     rotate_every_days: Option<u32>,
-    /// Whether the key expires if it is not rotated by the due date.
+    /// Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed.
     ends_if_not_rotated: bool,
     /// Time when the next rotation is due.
     #[schema(format = DateTime)]
@@ -110,27 +111,28 @@ pub(in crate::rest) struct NewKey {
     /// IP ranges that the key can be used from, such as "192.0.2.0/24". Empty for any address.
     #[serde(default)]
     networks: Vec<String>,
-    /// Rate limit in requests per minute. Null for the control plane's default.
+    /// Rate limit in requests per minute. If null, the control plane's default rate limit applies.
     #[serde(default)]
     per_minute: Option<u32>,
     /// Time when the key expires. Null for no expiry.
     #[serde(default)]
     #[schema(format = DateTime)]
     expires_at: Option<String>,
-    /// Maximum size of an uploaded file, in bytes. Null for the control plane's default.
+    /// Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies.
     #[serde(default)]
     max_file: Option<u64>,
     /// Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit.
     #[serde(default)]
     max_bytes: Option<u64>,
-    /// Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`.
+    /// Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
+    /// `owners` field allows.
     #[serde(default)]
     member_only: bool,
-    /// Rotation interval in days, counted from the key's creation or last rotation. Webhooks receive a reminder before
-    /// a rotation is due. Null for no schedule.
+    /// Rotation interval in days, counted from the key's creation or last rotation. Before the API key is due for
+    /// rotation, WCDN sends a reminder event to webhooks. Null for no schedule.
     #[serde(default)]
     rotate_every_days: Option<u32>,
-    /// Whether the key expires if it is not rotated by the due date. Replaces `expiresAt`.
+    /// Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed. Replaces `expiresAt`.
     #[serde(default)]
     ends_if_not_rotated: bool,
 }

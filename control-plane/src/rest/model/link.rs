@@ -79,8 +79,9 @@ pub(in crate::rest) struct LinkRotation {
 pub(in crate::rest) struct RotatedLinks {
     /// Version number of the new signing secret.
     number: u32,
-    /// The change that tells edges about the new signing secret. Null if notifying the edges was postponed, in which
-    /// case no receipt is available.
+    /// The notification sent to the edges about the new signing secret. Null if the edges could not be notified yet
+    /// (WCDN retries automatically). When `change` is null, there is no receipt to show which edges have the new
+    /// secret.
     change: Option<Change>,
 }
 

@@ -47,7 +47,7 @@ struct Standing {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Block {
-    /// ID of the blocked content, in the form that edges use internally.
+    /// ID of the blocked content: a Walrus ID, or for IPFS content an internal ID derived from the CID.
     id: String,
     /// IPFS content identifier (CID) of the blocked content, if the content is from IPFS.
     #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]

@@ -42,8 +42,8 @@ pub(in crate::rest) struct Member {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewMember {
-    /// ID or name of the member's API key. If your own API key is restricted to specific vaults, identify the member by
-    /// key ID, not by name.
+    /// ID or name of the member's API key. If the API key that sends this request is restricted to specific vaults,
+    /// `key` must be a key ID, not a name.
     #[schema(example = "example")]
     key: String,
     /// The member's role: "viewer", "contributor" or "owner".
@@ -107,7 +107,8 @@ pub(in crate::rest) struct NewInvitation {
     uses: Option<u32>,
     /// Public key of a key pair created for this invitation, in age (X25519) format. Only encrypted vaults need an
     /// invitation key pair. Give the invitation's private key to the invitee along with the invitation code. Until the
-    /// invitation expires, the invitee can use that private key to decrypt the vault keys shared with the invitation.
+    /// invitation expires, its private key lets the invitee decrypt the vault's encryption keys that were shared
+    /// through the invitation.
     #[serde(default)]
     recipient: Option<String>,
 }
@@ -140,11 +141,11 @@ pub(in crate::rest) struct Secret {
     recipient: String,
     /// Public key of the vault's recovery key pair.
     recovery: String,
-    /// Public keys of the recipients that this private key has been shared with. Only the vault's newest key pair lists
-    /// its recipients.
+    /// Public keys of the recipients that this private key has been shared with. `sealedTo` is empty for all of the
+    /// vault's key pairs except the newest.
     sealed_to: Vec<String>,
-    /// The vault's private key, encrypted with the public key in the request's `recipient` parameter. The encrypted key
-    /// is in the age file format, encoded as base64.
+    /// The vault's private key, encrypted for the recipient whose public key you passed in the `recipient` query
+    /// parameter. The encrypted key is in the age file format, encoded as base64.
     sealed: Option<String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
@@ -164,7 +165,8 @@ pub(in crate::rest) struct NewSecret {
     /// Public key of the vault's recovery key pair.
     #[schema(example = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudzgtsysamjnxz")]
     recovery: String,
-    /// Encrypted copies of the new private key: one for each authorized recipient, and one for the recovery key.
+    /// Copies of the vault's new private key, each encrypted with the public key of one recipient. One copy must be
+    /// encrypted with the public key in `recovery`.
     #[schema(example = json!([]))]
     copies: Vec<SealedCopy>,
 }
@@ -181,8 +183,8 @@ pub(in crate::rest) struct Copies {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct SealedCopy {
-    /// Version number of the key pair that this copy belongs to. The number is ignored in a request that adds a new key
-    /// pair.
+    /// Version number of the key pair that this copy belongs to. `POST /vaults/{id}/secrets` ignores `number`, because
+    /// every copy in that request belongs to the new key pair.
     #[serde(default)]
     number: u32,
     recipient: String,

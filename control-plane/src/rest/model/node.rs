@@ -65,8 +65,9 @@ pub(in crate::rest) struct Status {
     /// Number of blobs verified by the fast method, which uses hashes from Walrus storage nodes. The count covers all
     /// connected edges since each edge started.
     checks_by_proof: u64,
-    /// Number of blobs that connected edges verified by the slow method, which recomputes the blob ID. For small blobs,
-    /// recomputing the ID is about 100 times slower than using hashes from Walrus storage nodes.
+    /// Number of blobs verified by recomputing the blob ID from the content, summed over all connected edges. Verifying
+    /// a small blob by recomputing its ID is about 100 times slower than checking the blob against hashes from Walrus
+    /// storage nodes.
     checks_by_id: u64,
 }
 

@@ -49,8 +49,8 @@ struct Origin {
     /// Reason why the origin was taken out of rotation (ejected).
     #[serde(default, skip_serializing_if = "String::is_empty")]
     reason: String,
-    /// Whether the origin was taken out of rotation automatically, rather than by an operator. An origin that was
-    /// removed automatically returns to rotation when it recovers.
+    /// Whether the origin was taken out of rotation automatically, rather than by an operator. If WCDN itself took the
+    /// origin out of rotation, WCDN puts the origin back when it recovers.
     #[serde(default)]
     automatic: bool,
     /// Organization that runs the origin, if the origin was added from a public list of Walrus operators.

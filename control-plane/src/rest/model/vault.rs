@@ -24,7 +24,8 @@ pub(in crate::rest) struct Vault {
     /// Unique name of the vault.
     #[schema(example = "photos")]
     name: String,
-    /// Owner (tenant) of the vault. An API key can be restricted to the vaults of specific owners.
+    /// Owner (tenant) of the vault. To limit an API key to one owner's vaults, add that owner to the key's `owners`
+    /// field.
     owner: String,
     tags: Vec<String>,
     /// Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
@@ -137,8 +138,8 @@ pub(in crate::rest) struct VaultPatch {
     max_bytes: Option<Option<u64>>,
     #[serde(default)]
     batch: Option<bool>,
-    /// Name of a configured Tusky account to store files through, or null to store files directly on Walrus. A new
-    /// backend also applies to pending uploads.
+    /// Name of a configured Tusky account to store files through, or null to store files directly on Walrus. Changing
+    /// `backend` also changes where the vault's pending uploads will be stored.
     #[serde(default, with = "given")]
     backend: Option<Option<String>>,
     /// Who can download the vault's files by name:
@@ -161,8 +162,8 @@ pub(in crate::rest) struct VaultPatch {
 pub(in crate::rest) struct ChangedVault {
     #[serde(flatten)]
     pub(in crate::rest) vault: Vault,
-    /// The change that tells edges about the updated vault. Null if the update does not affect edges, or if notifying
-    /// the edges was postponed.
+    /// The notification sent to the edges about the vault update. Null if the update does not affect edges, or if the
+    /// edges could not be notified yet (WCDN retries automatically).
     change: Option<Change>,
 }
 
@@ -173,8 +174,8 @@ pub(in crate::rest) struct Emptied {
     /// The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, check
     /// the receipt of the last purge.
     changes: Vec<Change>,
-    /// True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
-    /// finishes.
+    /// True if the deletion continues in the background. While `running` is true, the purge's status report (its
+    /// receipt) shows "pending".
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     running: bool,

@@ -118,8 +118,8 @@ pub(in crate::rest) struct Delivery {
     tries: u32,
     #[schema(format = DateTime)]
     created_at: Option<String>,
-    /// Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. Events
-    /// about the same file or API key are delivered in order.
+    /// Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. A
+    /// delivery waits for earlier deliveries about the same file or API key, so that events arrive in order.
     #[schema(format = DateTime)]
     next_try_at: Option<String>,
     #[schema(format = DateTime)]
