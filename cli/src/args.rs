@@ -85,7 +85,8 @@ pub(crate) struct ConnectionArgs {
     /// Address of the control plane, as a URL or host:port. For failover, separate several addresses with commas [env:
     /// WCDN_ENDPOINT] [default: http://127.0.0.1:4501]
     ///
-    /// You can use the gRPC port or the dashboard's port. A host:port address uses TLS only if a CA file is set.
+    /// --endpoint accepts either the control plane's gRPC port or its dashboard port. A host:port address uses TLS only
+    /// if a CA file is set.
     #[arg(long, global = true, value_name = "URL")]
     pub(crate) endpoint: Option<String>,
     /// File that contains the API key. Alternatively, set WCDN_API_KEY to the key
@@ -112,7 +113,7 @@ pub(crate) struct OutputArgs {
     /// Print JSON instead of text. Commands that stream events print one JSON object per line
     #[arg(long, global = true)]
     pub(crate) json: bool,
-    /// Hide progress and table headers. Commands that send a change to the edges, such as purge, print only its ID
+    /// Hide progress and table headers. Commands that change the edges, such as purge, print only the change ID
     #[arg(long, short, global = true)]
     pub(crate) quiet: bool,
 }
@@ -121,12 +122,14 @@ pub(crate) struct OutputArgs {
 pub(crate) enum Command {
     /// Verify an API key and save it, with the control plane's address, for later commands
     ///
-    /// The API key is read from the first of these sources: the #key= part of a dashboard link, --api-key-file,
-    /// WCDN_API_KEY, a hidden prompt or standard input. Nothing is saved unless the control plane accepts the key.
+    /// The command looks for the API key in this order: the URL argument (after #key=), --api-key-file, WCDN_API_KEY.
+    /// If no API key is given, the command prompts for one or reads it from standard input. Nothing is saved unless the
+    /// control plane accepts the key.
     ///
-    /// The login is saved in the profile "default", which commands use automatically, unless you pass --profile.
-    /// Settings are saved in ~/.config/wcdn/config.toml, and the API key in ~/.config/wcdn/credentials/PROFILE. Only
-    /// you can read the saved files. Logging in keeps the other profiles and the comments in config.toml.
+    /// Without --profile, the login is saved in the profile named "default". Other commands use the "default" profile
+    /// automatically. Settings are saved in ~/.config/wcdn/config.toml, and the API key in
+    /// ~/.config/wcdn/credentials/PROFILE. Only you can read the saved files. Logging in keeps the other profiles and
+    /// the comments in config.toml.
     ///
     /// The CLI uses gRPC. If the dashboard is behind a proxy that does not forward gRPC, such as an HTTP ingress, log
     /// in with the control plane's gRPC address (port 4501 by default).
@@ -145,12 +148,13 @@ pub(crate) enum Command {
     /// interrupted upload, run the same command again; any control plane of the network can resume it.
     ///
     /// Anyone can read data on Walrus. Files for an encrypted vault are encrypted locally before upload. Uploading
-    /// .git/, .env files or private keys to an unencrypted vault needs confirmation on a terminal. A script that
-    /// uploads such sensitive files only gets a warning.
+    /// .git/, .env files or private keys to an unencrypted vault needs confirmation on a terminal. In a script,
+    /// sensitive files such as .env are uploaded with a warning instead of a prompt.
     ///
     /// Pages (HTML files, _redirects and _headers) are uploaded last, once the other files are being served. Without
-    /// --wait, pages are held back only until --timeout, or until another file has reported an error for 20 seconds.
-    /// The command warns you if it uploads pages early. If any other file fails, a website keeps its old pages.
+    /// --wait, HTML pages stop waiting for the other files when --timeout expires, or when one file's error lasts 20
+    /// seconds. The command warns you if it uploads HTML pages before the other files are being served. If an asset
+    /// such as an image or script fails to upload, the website keeps its old HTML pages.
     #[command(after_long_help = examples(&[
         "wcdn upload dist/ --vault site --wait",
         "wcdn upload dist/ --vault site --exclude '*.map' --delete --dry-run",
@@ -160,8 +164,8 @@ pub(crate) enum Command {
     /// Download a file, and decrypt it if its vault is encrypted
     ///
     /// The file is fetched from the nearest edge, with failover to the next edge. The content is verified against the
-    /// file's digest or blob ID before anything is written. To verify an unencrypted file, --range must download all of
-    /// it. An existing local file is overwritten only if --output names that file.
+    /// file's digest or blob ID before anything is written. Even with --range, an unencrypted file is downloaded in
+    /// full so that it can be verified. An existing local file is overwritten only if --output names that file.
     #[command(after_long_help = examples(&[
         "wcdn download photos/cat.jpg",
         "wcdn download films/long.mp4 --range 0-999999 -o - | ffprobe -",
@@ -225,18 +229,19 @@ pub(crate) enum Command {
     /// The exported list has one row per file version, oldest first, with the current version last. `wcdn import list`
     /// can import the list into this or another WCDN network. Files in the trash are not exported.
     ///
-    /// --to downloads each file's current version from the nearest region, and verifies its content. A repeated export
-    /// skips complete files, using the digests saved in the folder's .wcdn-export file. If a file's name is invalid on
-    /// the local file system, the command reports it and saves the file as .wcdn-aside/FILE_ID.
+    /// --to downloads each file's current version from the nearest region, and verifies its content. If you export to
+    /// the same folder again, files that are already fully downloaded are skipped. The checksums of downloaded files
+    /// are saved in FOLDER/.wcdn-export. If a file's name is invalid on the local file system, the command reports it
+    /// and saves the file as .wcdn-aside/FILE_ID.
     #[command(after_long_help = examples(&[
         "wcdn export --vault photos --list photos.csv --to photos/",
     ]) + help::EXPORT)]
     Export(ExportArgs),
     /// Remove content from the cache of every edge
     ///
-    /// Select the content by ID, URL or VAULT/NAME (at most 100,000 per purge), with file filters such as --vault, or
-    /// with --all. If you combine filters, a file must match all of them. Filters are evaluated when the purge runs,
-    /// and cover all versions of each file.
+    /// To purge specific content, list up to 100,000 IDs, URLs or files (as VAULT/NAME). To purge in bulk, use a filter
+    /// such as --vault, or use --all. If you combine filters, a file must match all of them. Filters are evaluated when
+    /// the purge runs, and cover all versions of each file.
     ///
     /// Purging one file of a quilt (a blob that holds many small files) purges the whole quilt. If any of the selected
     /// content is pinned, nothing is purged unless you pass --force.
@@ -267,7 +272,7 @@ pub(crate) enum Command {
     /// List blocked content, or import a denylist
     #[command(after_long_help = examples(&["wcdn blocks"]) + help::BLOCKS)]
     Blocks(BlocksArgs),
-    /// Keep blobs cached in every region: in Redis, and in the memory of two edges
+    /// Keep blobs cached, so that each region holds a copy in Redis and in the memory of two edges
     ///
     /// Pinned blobs use reserved memory (the edge setting cache.pinned_memory), so they never evict other cached
     /// content. An edge that loses a pinned blob fetches it again from Walrus or from another edge, if a copy exists.
@@ -293,13 +298,14 @@ pub(crate) enum Command {
     /// other edges. Preloading one file of a quilt (a blob that holds many small files) preloads the whole quilt. One
     /// command can preload at most 10,000 IDs.
     ///
-    /// For an hour, --job can show a preload's status from the control plane that started it. The exit code is 5 if a
-    /// blob could not be fetched or the preload is incomplete.
+    /// To see the status of an earlier preload, use --job. A preload's status is kept for one hour, and only on the
+    /// control plane that started the preload. The exit code is 5 if a blob could not be fetched or the preload is
+    /// incomplete.
     #[command(after_long_help = examples(&[
         "wcdn preload --from-file launch.txt --region eu-west --wait",
     ]) + help::PRELOAD)]
     Preload(PreloadArgs),
-    /// Send a test update that changes nothing, to check that every edge receives purges and other changes
+    /// Check that changes such as purges reach every edge, by sending a harmless test change
     #[command(after_long_help = examples(&["wcdn barrier --wait"]) + help::CHANGE)]
     Barrier(WaitArgs),
     /// Show which edges have applied a change, such as a purge, and how long each took
@@ -367,9 +373,10 @@ pub(crate) enum Command {
     Status,
     /// Diagnose problems in a deployment
     ///
-    /// Checks nodes and their versions, public URLs, clock skew and certificate expiry. Tests Walrus publishers,
-    /// storage nodes and their committee, and each aggregator's support for range requests. Reads and verifies a blob
-    /// in each region. Warns if anyone can use your edges to fetch any blob on Walrus.
+    /// Checks nodes and their versions, public URLs, clock skew and certificate expiry. Tests the Walrus publishers and
+    /// storage nodes. Checks that the control plane can read the current list of Walrus storage nodes. Checks that each
+    /// Walrus aggregator supports HTTP range requests. Reads and verifies a blob in each region. Warns if anyone can
+    /// use your edges to fetch any blob on Walrus.
     ///
     /// The checks run on the control plane and the edges, and take up to 25 seconds. Your API key needs the nodes:admin
     /// scope. The checks cost nothing unless you pass --upload. The exit code is 1 if a check fails, and 0 if there are

@@ -8,7 +8,8 @@ region: ""
 network: mainnet
 
 global:
-  # -- Registry for the WCDN images if `image.registry` is empty. This registry also replaces `docker.io` in all other images.
+  # -- Registry for the WCDN images if `image.registry` is empty. Third-party images from `docker.io` are also pulled from this
+  # registry.
   imageRegistry: ""
 
 image:
@@ -33,9 +34,9 @@ fullnameOverride: ""
 commonLabels: {}
 # -- Labels for all pods.
 podLabels: {}
-# -- Overrides fields of every pod's security context. By default, pods run as the non-root user and group 65532. Set a field to
-# `""` to remove it. Choose `runAsUser` before the first install, because changing it later does not change the owner of files on
-# existing volumes.
+# -- Overrides fields of every pod's security context. By default, pods run as the non-root user and group 65532. To remove a
+# default field from the security context, set the field to `""`. Choose `runAsUser` before the first install, because changing it
+# later does not change the owner of files on existing volumes.
 podSecurityContext: {}
 # -- Overrides fields of every container's security context. By default, containers have a read-only root filesystem and no Linux
 # capabilities.
@@ -57,9 +58,10 @@ serviceAccount:
 configCheck:
   # -- Validate the configuration in a Job before each install, upgrade and rollback.
   enabled: true
-  # -- Resource requests and limits of the configuration check Jobs, and of the `helm test` pod and its cleanup Job. By default,
-  # each pod requests 50m of CPU and 64Mi of memory, with a memory limit of 128Mi. The default CPU limit is copied from the edge
-  # or control plane, if one is set there. Set this value if a LimitRange in your namespace rejects the defaults.
+  # -- Resource requests and limits of the chart's short-lived pods: the configuration checks, `helm test` and the cleanup after
+  # the test. By default, each pod requests 50m of CPU and 64Mi of memory, with a memory limit of 128Mi. If you set a CPU limit
+  # for the edge or control plane, the short-lived pods use that CPU limit by default. Set this value if a LimitRange in your
+  # namespace rejects the defaults.
   resources: {}
 
 keys:
@@ -127,8 +129,8 @@ edge:
   gateway: {enabled: false, parentRefs: [], hostnames: []}
   # -- Run edges in the host network of their Kubernetes node, on ports 4510, 4511, 4513, 4519 and 4543.
   hostNetwork: false
-  # -- Create a `LoadBalancer` or `NodePort` Service for each edge, so that other regions can send it events by UDP gossip. In
-  # `addresses`, list one external `IP:PORT` for each edge replica.
+  # -- Create a `LoadBalancer` or `NodePort` Service for each edge, so that other regions can send events such as purges to the
+  # edge over UDP (gossip). In `addresses`, list one external `IP:PORT` for each edge replica.
   external: {type: "", addresses: [], annotations: {}}
   # -- Scale the number of edges based on requests per second per pod. Autoscaling requires a Kubernetes metrics adapter that
   # provides the metric named in `metric`.
@@ -206,8 +208,8 @@ controlPlane:
     # -- Serve gRPC and REST over TLS. TLS is required if edges in other regions connect over the internet.
     enabled: false
     # -- Name of a Secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate must be valid for `localhost`,
-    # `FULLNAME-control-plane.NAMESPACE.svc` and `FULLNAME-control-plane-nodes.NAMESPACE.svc`. If empty, the chart uses the
-    # certificate in `keys.existingSecret` or generates a certificate.
+    # `FULLNAME-control-plane.NAMESPACE.svc` and `FULLNAME-control-plane-nodes.NAMESPACE.svc`. If this value is empty, the chart
+    # uses the TLS certificate from the Secret named in `keys.existingSecret`, or else generates a certificate.
     existingSecret: ""
     # -- Additional DNS names for the certificate that the chart generates.
     names: []
@@ -276,9 +278,9 @@ publisher:
   image: ""
   # -- Secret with a Sui wallet: `client.yaml` and `sui.keystore`. If empty, the publisher creates a wallet.
   wallet: {existingSecret: ""}
-  # -- `count` is the number of sub-wallets from which the publisher pays for storage. `balance` is the amount of each token, WAL
-  # and SUI, to keep in every sub-wallet. `balance` must exceed the cost of storing four of your largest files. If `count` is
-  # above 1, the publisher may pay twice for an upload that is retried.
+  # -- `count` is the number of sub-wallets from which the publisher pays for storage. `balance` is the number of WAL tokens, and
+  # also of SUI tokens, that the publisher keeps in each of its paying wallets. Set `balance` higher than four times the cost of
+  # storing your largest file. If `count` is above 1, the publisher may pay twice for an upload that is retried.
   payers: {count: 1, balance: 6}
   # -- gRPC URL of a Sui full node with higher rate limits than the public one, such as `https://sui.example.com:443`.
   fullNode: ""
@@ -287,7 +289,7 @@ publisher:
   token: {existingSecret: ""}
   # -- Volume for the publisher's wallet. The volume is kept when you uninstall the chart.
   persistence: {size: 1Gi, storageClass: "", accessMode: ReadWriteOncePod}
-  # -- Resource requests and limits. The publisher stores four files at once, and needs memory of six times the size of each file.
+  # -- Resource requests and limits. The publisher processes four files at once, and each file needs six times its size in memory.
   resources:
     requests: {cpu: 500m, memory: 1Gi}
     limits: {memory: 4Gi}
@@ -310,8 +312,8 @@ gossip:
   # -- Gossip addresses of nodes in other regions, such as `[gossip-eu-west.example.com:4519]`. Gossip between regions is
   # optional, but makes purges faster.
   seeds: []
-  # -- Annotations of the headless edge Service, for example to have external-dns publish a DNS name that other regions list in
-  # `gossip.seeds`.
+  # -- Annotations of the edges' headless Service. For example, add an external-dns annotation to publish a DNS name for the
+  # edges, then list that name in `gossip.seeds` in other regions.
   annotations: {}
 
 redis:
@@ -349,8 +351,8 @@ networkPolicy:
   # -- Additional sources that may connect to the control plane, as NetworkPolicy `from` entries. Edges and `kubectl port-forward`
   # can always connect to the control plane.
   controlPlaneFrom: []
-  # -- Additional NetworkPolicy egress rules. Add a rule for each private address that pods must reach and that the chart cannot
-  # detect from your other values.
+  # -- Additional NetworkPolicy egress rules. The chart allows egress to the private addresses that it detects in your Helm
+  # values. Add an egress rule for any other private address that pods must reach.
   extraEgress: []
 
 monitoring:
@@ -367,5 +369,5 @@ test:
   # -- Image for `helm test`. The image must contain `curl`, `sh` and `getent`.
   image: docker.io/curlimages/curl:8.11.1
 
-# -- Additional manifests. The manifests may contain Helm templates.
+# -- Additional manifests. Manifests in `extraObjects` may use Helm template syntax.
 extraObjects: []

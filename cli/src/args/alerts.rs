@@ -107,12 +107,12 @@ pub(crate) struct RuleArgs {
     /// metric for the whole network
     #[arg(long, value_name = "DIMENSION")]
     pub(crate) by: Option<String>,
-    /// Fire when the metric exceeds this value. With --kind anomaly, the value is a multiple of the metric's normal
-    /// variation. With --kind pattern, the value is a number of audit log entries
+    /// Fire when the metric exceeds this value. With --kind anomaly, N is the number of standard deviations above the
+    /// metric's usual value. With --kind pattern, the value is a number of audit log entries
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub(crate) above: Option<f64>,
-    /// Fire when the metric falls below this value. With --kind anomaly, the value is a multiple of the metric's normal
-    /// variation
+    /// Fire when the metric falls below this value. With --kind anomaly, N is the number of standard deviations below
+    /// the metric's usual value
     #[arg(long, value_name = "N", allow_negative_numbers = true, conflicts_with = "above")]
     pub(crate) below: Option<f64>,
     /// How long the condition must hold before the alert fires. With --kind trend, the duration is how far ahead to
@@ -180,8 +180,8 @@ pub(crate) struct ChannelArgs {
     /// Channel type, which determines the NAME=VALUE settings to provide; required for a new channel
     #[arg(long, value_enum)]
     pub(crate) kind: Option<ChannelWord>,
-    /// Channel settings, such as url=https://…. To keep a secret out of the shell history, use NAME=@FILE to read it
-    /// from a file, or NAME=@- for standard input
+    /// Channel settings, such as url=https://…. To keep a secret out of the shell history, read the secret from a file
+    /// (NAME=@FILE) or from standard input (NAME=@-)
     #[arg(value_name = "NAME=VALUE", value_parser = parse_setting)]
     pub(crate) settings: Vec<(String, String)>,
     /// Lowest severity that is sent to this channel [default for a new channel: notice]
@@ -199,7 +199,8 @@ pub(crate) struct ChannelArgs {
 pub(crate) enum KindWord {
     /// Fires when the metric is above or below a fixed value
     Threshold,
-    /// Fires when the metric differs from its usual value at that hour in the last four weeks; needs two weeks of data
+    /// Fires when the metric is unusual for the hour of the week, compared with the last four weeks. Anomaly rules need
+    /// at least two weeks of data
     Anomaly,
     /// Fires when the last hour's trend predicts that the metric will cross the threshold
     Trend,

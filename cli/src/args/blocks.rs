@@ -21,7 +21,7 @@ pub(crate) enum BlocksCommand {
     /// code is 2. You can safely rerun an interrupted import, because existing blocks and their reasons are kept.
     ///
     /// Blocks are sent to the edges in batches of 10,000 IDs. To check that the edges have applied the whole import,
-    /// run `wcdn receipt` with the last batch's change ID.
+    /// run `wcdn receipt` with the last change ID (chg_…) that the import prints.
     #[command(after_long_help = examples(&[
         "wcdn blocks import denylist.txt --dry-run",
         "curl -s https://example.com/denylist.txt | wcdn blocks import - --reason 'partner list'",

@@ -8,8 +8,8 @@ use clap::Args as ClapArgs;
 pub(crate) struct DownloadArgs {
     /// File ID or VAULT/NAME
     pub(crate) file: String,
-    /// File or existing folder to write to, or "-" for standard output. In a folder, the download keeps its base name,
-    /// such as cat.jpg [default: the current directory]
+    /// File or existing folder to write to, or "-" for standard output. If PATH is a folder, a file such as
+    /// photos/cat.jpg is saved as PATH/cat.jpg [default: the current directory]
     #[arg(long, short, value_name = "PATH")]
     pub(crate) output: Option<PathBuf>,
     /// Write only this byte range: 0-99 is the first 100 bytes, and 100- is everything after them

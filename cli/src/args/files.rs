@@ -62,7 +62,7 @@ pub(crate) enum FilesCommand {
         /// File ID or VAULT/NAME
         file: String,
     },
-    /// Roll a file back, or forward, by making another version the current one
+    /// Make an older or newer version of a file the current version
     #[command(name = "rollback", alias = "use")]
     #[command(after_long_help = examples(&["wcdn files rollback photos/cat.jpg 2 --wait"]))]
     Use {

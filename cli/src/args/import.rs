@@ -40,7 +40,7 @@ pub(crate) enum MoveInCommand {
 /// An account, and how its vaults are called here.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct AccountArgs {
-    /// Tusky account to import, by the name of its publisher entry in the control plane's configuration
+    /// Name of the Tusky account to import, as set in a `[[publisher]]` section of the control plane's configuration
     #[arg(value_name = "PUBLISHER")]
     pub(crate) publisher: String,
     /// Show what would be imported, without importing it

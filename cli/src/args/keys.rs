@@ -64,7 +64,8 @@ pub(crate) enum KeysCommand {
         /// plane's keys.grace setting, normally 1d]
         #[arg(long, value_name = "DURATION")]
         grace: Option<Span>,
-        /// When the old secret's grace period (--grace) starts, such as 2026-12-31T00:00:00Z [default: now]
+        /// Start time of the grace period, such as 2026-12-31T00:00:00Z. The old secret stays valid until this time
+        /// plus --grace [default: now]
         #[arg(long, value_name = "TIME", value_parser = text::parse_moment)]
         at: Option<Moment>,
     },
@@ -160,7 +161,7 @@ pub(crate) struct HooksArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum HooksCommand {
-    /// Create a purge hook, and print its path and signing secret, which are shown only once
+    /// Create a purge hook (a URL that triggers a purge). The hook's URL path and signing secret are printed only once
     #[command(after_long_help = examples(&["wcdn hooks create cms"]) + help::HOOK_REQUESTS)]
     Create {
         /// Unique name for the hook

@@ -21,13 +21,13 @@ pub(crate) enum MembersCommand {
     /// For an existing member, settings that you omit are unchanged.
     #[command(after_long_help = examples(&["wcdn members photos add ann --role contributor --until 90d"]))]
     Add {
-        /// Name or ID of the API key to add. If your own API key is restricted to certain vaults, you must identify the
-        /// new member by key ID
+        /// Name or ID of the API key to add. If you are logged in with an API key that is restricted to certain vaults,
+        /// KEY must be an ID, not a name
         key: String,
         #[command(flatten)]
         share: ShareArgs,
-        /// The member's public key (age1…), from `wcdn identity` on their machine. With this flag, the vault's
-        /// encryption keys are shared with the public key that you give, instead of one that the control plane supplies
+        /// The member's public key (age1…), from `wcdn identity` on their machine. The vault's keys are encrypted for
+        /// this public key. Without --recipient, the control plane supplies the member's public key
         #[arg(long, value_name = "PUBLIC_KEY")]
         recipient: Option<String>,
     },

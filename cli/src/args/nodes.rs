@@ -21,7 +21,8 @@ pub(crate) enum NodesCommand {
     /// Return a cordoned node to service
     #[command(after_long_help = examples(&["wcdn nodes uncordon us-west-1"]))]
     Uncordon(CordonArgs),
-    /// Remove an offline ("lost") node from the node list, receipts and alerts, until it connects again
+    /// Stop showing an offline node in the node list, alerts and results of changes (receipts), until the node
+    /// reconnects
     #[command(after_long_help = examples(&["wcdn nodes forget us-west-1"]))]
     Forget {
         /// Node name

@@ -52,9 +52,9 @@ pub(crate) enum OriginsCommand {
     Get,
     /// Replace all origins with an edited copy of the output of `wcdn origins get --json`
     ///
-    /// If the origins were modified after the file was exported, the command fails and changes nothing. Commands that
-    /// update a single origin, such as `wcdn origins add`, retry automatically after a concurrent edit and preserve
-    /// that edit.
+    /// If the origins were modified after the file was exported, the command fails and changes nothing. To change one
+    /// origin without conflicting with other users' edits, use a command such as `wcdn origins add`, which retries
+    /// automatically.
     #[command(after_long_help = examples(&["wcdn origins set origins.json --wait"]))]
     Set {
         /// JSON file, or "-" for standard input
@@ -97,8 +97,8 @@ pub(crate) enum OriginsCommand {
         /// Add a publisher (for uploads) instead of an aggregator (for reads)
         #[arg(long)]
         publisher: bool,
-        /// API version to use if the publisher is a Tusky storage service. A Tusky publisher and its API key must also
-        /// be listed in the control plane's configuration
+        /// Version of the Tusky API, if the publisher that you are adding is an account at the Tusky storage service. A
+        /// Tusky publisher and its API key must also be listed in the control plane's configuration
         #[arg(long, value_parser = ["tusky-v1", "tusky-v2"], requires = "publisher")]
         dialect: Option<String>,
         /// URL for reading files from Tusky, if it differs from the publisher's URL

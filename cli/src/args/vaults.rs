@@ -47,8 +47,8 @@ pub(crate) enum VaultsCommand {
     Create {
         /// Unique name for the vault
         name: String,
-        /// Tenant that owns the vault. API keys can be restricted to one tenant's vaults [default: the tenant of your
-        /// API key]
+        /// Tenant that owns the vault. A tenant is a customer or team, and an API key can be restricted to the vaults
+        /// that one tenant owns [default: the tenant of your API key]
         #[arg(long, value_name = "OWNER", default_value = "", hide_default_value = true)]
         owner: String,
         /// Encrypt files locally before upload, so that only the vault's members can read them. Encryption cannot be
@@ -144,8 +144,8 @@ pub(crate) enum VaultsCommand {
         #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
         owner: Option<String>,
     },
-    /// Let any tenant use the former names of renamed or deleted vaults; requires an API key that has access to all
-    /// vaults
+    /// Make the old names of renamed or deleted vaults available to every tenant. This command requires an API key that
+    /// has access to all vaults
     #[command(after_long_help = examples(&["wcdn vaults release old-photos"]))]
     Release {
         /// Vault names, from `wcdn vaults reserved`
@@ -174,8 +174,9 @@ pub(crate) struct VaultChangeArgs {
     /// Quota for the total size of all file versions in the vault, such as 50GiB. The default, 0, means no quota
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<ByteSize>,
-    /// Store the vault's files through the Tusky service with this publisher name. Tusky does not support --epochs,
-    /// --renew or --batch. The default, an empty name, stores files through Walrus publishers
+    /// Name of the publisher to store the vault's files through, which must be an account at the Tusky storage service.
+    /// Tusky does not support --epochs, --renew or --batch. The default, an empty name, stores files through Walrus
+    /// publishers
     #[arg(long, value_name = "NAME")]
     pub(crate) backend: Option<String>,
     /// Who can fetch the vault's files by name. In every access mode, anyone who knows a file's blob ID can read it,

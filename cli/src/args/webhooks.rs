@@ -104,7 +104,7 @@ pub(crate) enum WebhooksCommand {
     /// Send a custom event to the webhooks that subscribe to it
     #[command(after_long_help = examples(&["wcdn webhooks send deployed '{\"version\": \"1.4.0\"}' --vault site"]))]
     Send {
-        /// Event name. Webhooks receive the event with the type custom.NAME
+        /// Event name. The event's type is this name with the prefix "custom.", such as custom.deploy
         name: String,
         /// Event payload, as JSON
         #[arg(default_value = "{}")]
