@@ -45,7 +45,8 @@ pub enum CommandError {
     },
     /// It is no name.
     #[error(
-        "invalid API key name {name:?}; use 1 to 100 visible characters, and do not mix alphabets within a word"
+        "invalid API key name {name:?}; use 1 to 100 visible characters, and do not mix alphabets (such as \
+         Latin and Cyrillic) within a word"
     )]
     Name {
         /// The name.

@@ -160,7 +160,8 @@ pub enum StoreError {
     },
     /// The database was brought back, or another server was promoted: it may lack what was acknowledged.
     #[error(
-        "the database was restored or failed over, so the control plane must start a new generation of the event log"
+        "the database was restored or failed over and may have lost recent changes, so the control plane must \
+         start a new event log"
     )]
     Replaced,
     /// Another control plane has taken over what only one may do.

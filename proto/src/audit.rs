@@ -138,9 +138,7 @@ pub enum BrokenChain {
         seq: u64,
     },
     /// Numbers follow each other, but hashes do not.
-    #[error(
-        "audit entry {seq} does not match the previous entry's hash: one of the two was replaced"
-    )]
+    #[error("audit entry {seq} does not match the previous entry's hash: an entry was replaced")]
     Replaced {
         /// Which.
         seq: u64,
@@ -154,7 +152,9 @@ pub enum BrokenChain {
         expected: u64,
     },
     /// It does not begin behind what was forgotten.
-    #[error("audit entry {seq} does not match the last expired entry's hash: one was replaced")]
+    #[error(
+        "audit entry {seq} does not match the last expired entry's hash: entry {seq} or that hash was replaced"
+    )]
     Floor {
         /// The first entry there is.
         seq: u64,
@@ -167,7 +167,8 @@ pub enum BrokenChain {
     },
     /// It ends before what was seen.
     #[error(
-        "the audit log is stale or was truncated: it ends at entry {last}, but entry {known} was seen before"
+        "the audit log is stale or was truncated: it ends at entry {last}, but is known to have reached entry \
+         {known}"
     )]
     Old {
         /// The last entry there is; 0 for none.
@@ -184,7 +185,7 @@ pub enum BrokenChain {
         head: u64,
     },
     /// The head is of another history.
-    #[error("the audit log's signature does not match entry {seq}: one of the two was replaced")]
+    #[error("the audit log's signature or last entry ({seq}) was replaced: they do not match")]
     Head {
         /// The last entry.
         seq: u64,

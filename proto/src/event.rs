@@ -98,13 +98,15 @@ pub enum InvalidEvents {
     #[error(transparent)]
     Key(#[from] InvalidKey),
     /// A digest has another length.
-    #[error("a digest must be 32 bytes long")]
+    #[error("the content hash of a certified blob must be 32 bytes long")]
     Digest,
     /// The key of a name has another length.
     #[error("the hash of a file name must be 16 bytes long")]
     NameKey,
     /// A change names nothing, or everything and something.
-    #[error("a change must apply either to a non-empty list of IDs or to all content")]
+    #[error(
+        "a change (such as a purge) must either list at least one ID or apply to all content, but not both"
+    )]
     Selector,
 }
 

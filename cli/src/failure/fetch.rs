@@ -14,8 +14,8 @@ pub(crate) enum FetchError {
         cause: io::Error,
     },
     #[error(
-        "the download of {file} failed its integrity check and was discarded; an edge, origin or proxy \
-         returned corrupt data; purge the file and try again"
+        "the download of {file} failed its integrity check and was discarded, because an edge, origin or \
+         proxy returned corrupt data; purge the file and try again"
     )]
     Mismatch { file: String },
     #[error(
@@ -48,8 +48,8 @@ pub(crate) enum Restriction {
     )]
     Trashed,
     #[error(
-        "this imported file cannot be verified through a signed URL, because verification needs the whole \
-         quilt (the Walrus bundle that holds the file); download {id} from a Walrus aggregator instead"
+        "this imported file is stored in a quilt (a Walrus bundle of small files), so a download through a \
+         signed URL cannot be verified; download {id} from a Walrus aggregator instead"
     )]
     Quilt { id: String },
     #[error("the edges serve only pinned content; pin the file with `wcdn pin {id}`")]
@@ -59,10 +59,10 @@ pub(crate) enum Restriction {
     )]
     Rules { id: String },
     #[error(
-        "the download from the file's signed URL failed its integrity check and was discarded; possible \
-         causes are a newly replaced file, a website rewrite rule or corrupt data"
+        "the download from the file's signed URL failed its integrity check and was discarded; the file may \
+         have just been replaced, a website rule may have rewritten the URL, or the data may be corrupt"
     )]
     Mismatch,
-    #[error("the download from the file's signed URL also failed")]
+    #[error("the fallback download through a signed URL failed")]
     Failed(#[source] io::Error),
 }

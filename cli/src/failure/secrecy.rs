@@ -28,7 +28,7 @@ pub(crate) enum SecrecyError {
          {vault}`"
     )]
     NoKeys { vault: String },
-    #[error("vault {vault:?} is not encrypted, according to this control plane")]
+    #[error("the control plane reports that vault {vault:?} is not encrypted")]
     NotEncrypted { vault: String },
     #[error("the current encryption key of vault {vault:?} is invalid")]
     Unusable { vault: String },
@@ -47,8 +47,8 @@ pub(crate) enum SecrecyError {
     #[error("the recovery code does not belong to vault {vault:?}")]
     WrongCode { vault: String },
     #[error(
-        "the recovery code is correct, but a vault owner must register your new public key with: wcdn members \
-         {vault} add KEY --recipient {recipient}"
+        "the recovery code is correct, but your new public key is not registered with the vault; ask a vault \
+         owner to run: wcdn members {vault} add KEY --recipient {recipient}"
     )]
     NewIdentity { vault: String, recipient: String },
     #[error("invalid invitation code; check that you copied all of it")]

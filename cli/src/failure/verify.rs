@@ -25,8 +25,8 @@ pub(crate) enum VerifyError {
     #[error("line {line} of {file} follows the signature, which must be the last line")]
     AfterHead { file: String, line: u64 },
     #[error(
-        "{file} has no signature line, so the audit log export may be incomplete; export the log again \
-         without a filter"
+        "the audit log export {file} has no signature line and may be incomplete; export the log again \
+         without a filter, because filtered exports are not signed"
     )]
     NoHead { file: String },
     #[error("{file} was signed at {at}, more than {most} ago; export the log again")]

@@ -191,7 +191,10 @@ async fn what_must_be_encrypted_goes_to_no_other_vault() {
     let (control_plane, shell, _) = safe().await;
     shell.run("vaults create open -q").await.done();
     let told = shell.run("upload film.mp4 --vault open --encrypt").await.failed(2);
-    assert!(told.starts_with("vault \"open\" is not encrypted"), "{told}");
+    assert!(
+        told.starts_with("the control plane reports that vault \"open\" is not encrypted"),
+        "{told}"
+    );
     shell.run("upload film.mp4 --vault nowhere --encrypt").await.failed(1);
     assert!(control_plane.state().shelf.heads.is_empty());
     shell.run("upload film.mp4 --vault safe --encrypt -q").await.done();

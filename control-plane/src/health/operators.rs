@@ -47,7 +47,8 @@ pub(crate) enum ListError {
     Empty(Network),
     /// It would take most of them away.
     #[error(
-        "the new operator list would remove {leaving} of your {all} origins; use the force option to confirm"
+        "applying the new list of Walrus operators would remove {leaving} of your {all} origins; use the \
+         force option to confirm"
     )]
     TooMany {
         /// Origins that would leave.

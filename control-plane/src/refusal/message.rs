@@ -11,14 +11,14 @@ impl Refusal {
         match self {
             Self::NoCall { name } => format!("unknown method {name:?}"),
             Self::KeyMissing => "an API key is required: send it in \"x-api-key\" or as \"authorization: Bearer …\"; create a key \
-                with `wcdn keys create` or ask the operator for one; if no key exists yet, run \
-                `wcdn-control-plane create-key NAME` with this control plane's configuration"
+                with `wcdn keys create` or ask the operator for one; to create the first key, run \
+                `wcdn-control-plane create-key NAME` with this control plane's configuration file"
                 .into(),
             Self::KeyDamaged => "the API key is malformed: characters are missing or changed; copy it again"
                 .into(),
             Self::KeyUnknown => "the API key is unknown to this control plane; create a key with `wcdn keys create` or ask the \
-                operator for one; if no key exists yet, run `wcdn-control-plane create-key NAME` with this \
-                control plane's configuration"
+                operator for one; to create the first key, run `wcdn-control-plane create-key NAME` with this \
+                control plane's configuration file"
                 .into(),
             Self::KeyRevoked { key } => format!("the API key {key:?} was revoked; use another key"),
             Self::KeyExpired { key } => format!("the API key {key:?} has expired; use another key"),
@@ -42,7 +42,8 @@ impl Refusal {
                 let names: Vec<&str> = any_of.iter().map(|scope| scope.as_str()).collect();
                 let names = names.join(" or ");
                 format!(
-                    "the API key {key:?} lacks the scope {names}; a key with keys:admin can add the scope"
+                    "the API key {key:?} lacks the scope {names}; ask an administrator whose key has the \
+                     keys:admin scope to grant the missing scope"
                 )
             }
             Self::VaultsOnly { key } => {
@@ -66,8 +67,8 @@ impl Refusal {
                     was revoked; create a new hook")
             }
             Self::HookMayNotForce { hook } => format!(
-                "the purge hook {hook:?} is not allowed to purge pinned content; omit \"force\", or create a \
-                 hook that allows it"
+                "the purge hook {hook:?} is not allowed to purge pinned content; omit \"force\" from the \
+                 request, or create a hook that is allowed to force purges"
             ),
             Self::NoWebhook { webhook } => {
                 format!("webhook {webhook:?} not found for this API key; `wcdn webhooks` lists your webhooks")
@@ -107,8 +108,8 @@ impl Refusal {
             Self::List { problem } => format!("the origin pool was not updated: {problem}"),
             Self::NoChange { id } => {
                 format!(
-                    "change {id:?} not found; it may have expired from the event log; if a database failover \
-                     or restore lost the change, submit it again"
+                    "change {id:?} not found; the change may have expired from the event log, or been lost in \
+                     a database failover or restore; submit a lost change again"
                 )
             }
             Self::LogTruncated { after, oldest } => format!(
@@ -134,8 +135,8 @@ impl Refusal {
             Self::Pinned { spared } => pinned(spared),
             Self::NotPinned { id } => format!("{id} is not pinned"),
             Self::NoPreload { id } => format!(
-                "preload {id:?} not found; a preload's status is available only from the control plane that \
-                 started it, for an hour or until that control plane restarts"
+                "preload {id:?} not found; only the control plane that started a preload keeps its status, \
+                 and the status is lost after an hour or a restart"
             ),
             Self::NoNodes { region: Some(region), known } => {
                 let known: Vec<&str> = known.iter().map(Region::as_str).collect();
@@ -154,8 +155,8 @@ impl Refusal {
                 )
             }
             Self::VaultNameReserved { name } => format!(
-                "the vault name {name:?} is reserved for its previous owner; choose another name, or have an operator \
-                run `wcdn vaults release`"
+                "the vault name {name:?} is reserved for the tenant that last used it; choose another name, \
+                 or have an operator run `wcdn vaults release`"
             ),
             Self::NameNotReserved { name } => {
                 format!("the vault name {name:?} is not reserved; `wcdn vaults reserved` lists the reserved names")
@@ -197,8 +198,8 @@ impl Refusal {
                     .into()
             }
             Self::SecretChanged { latest } => format!(
-                "the vault's encryption keys have changed (the latest is key {latest}); fetch the keys again \
-                 and retry"
+                "the vault's encryption keys have changed (the latest key version is {latest}); fetch the \
+                 keys again and retry"
             ),
             Self::NotEncrypted { vault } => format!(
                 "vault {vault:?} only accepts encrypted files; upload with `wcdn upload`, or encrypt the file \
@@ -252,8 +253,8 @@ impl Refusal {
                 format!("cannot check whether {id} exists on Walrus, because no edge or aggregator responded; try again")
             }
             Self::NoCopy => {
-                "no matching Walrus blob ID or IPFS CID was found; the content was not uploaded through this \
-                 CDN, or is not stored on Walrus as a separate blob"
+                "no Walrus blob ID is known for this IPFS CID, or no CID for this blob ID; only files \
+                 uploaded through this CDN and stored as their own Walrus blob have both"
                     .into()
             }
             Self::FileTooLarge { most } => {
@@ -281,8 +282,8 @@ impl Refusal {
             }
             Self::SpoolFull => {
                 "the queue of pending uploads (the spool) is full, or your share of it is used up; wait for \
-                 uploads to finish, retry (`wcdn files retry`) or delete failed uploads, or raise \
-                 uploads.max_spool"
+                 pending uploads to finish, or clear failed uploads by deleting them or running `wcdn files \
+                 retry`; an operator can also raise uploads.max_spool"
                     .into()
             }
             Self::NoUpload => "upload not found; start a new upload".into(),
@@ -292,13 +293,14 @@ impl Refusal {
             Self::ChecksumDiffers => {
                 "the received data does not match the checksum; send it again".into()
             }
-            Self::UploadJoined => "the upload was concatenated from partial uploads and cannot accept more data".into(),
+            Self::UploadJoined => "this upload cannot accept more data, because it was created by joining partial uploads".into(),
             Self::UploadBroken => "the upload was interrupted or incomplete; send the file again, or resume the upload if it is \
                 resumable"
                 .into(),
             Self::Unproven { applied, head } => format!(
-                "the node's unverified event log position ({}:{}) is ahead of the control plane's ({}:{}); \
-                 check that the node uses the right control plane and that the database has not lost data",
+                "the node claims to be at event log position {}:{}, but the control plane's log ends at \
+                 {}:{}; check that the node uses the right control plane and that the database has not lost \
+                 data",
                 applied.epoch, applied.seq, head.epoch, head.seq
             ),
             Self::NameTaken { node } => {
@@ -308,9 +310,10 @@ impl Refusal {
             Self::Superseded => "this session was closed because the node opened a newer session".into(),
             Self::EpochRaised => "the control plane started a new log epoch (a new generation of the event log); reconnect".into(),
             Self::AuditRewritten { seq } => format!(
-                "cannot sign the audit log, because entry {seq} is missing or has changed; the log was \
-                 rewritten or restored from an incomplete backup; compare a filtered or CSV export with your \
-                 earlier exports; to accept the current log, restart the control plane"
+                "cannot sign the audit log, because entry {seq} is missing or has changed (the log was \
+                 rewritten, or restored from an incomplete backup); export the log unsigned (filtered or as \
+                 CSV) and compare it with your earlier exports; to accept the current log, restart the \
+                 control plane"
             ),
             Self::AuditBroken { broken } => format!(
                 "cannot sign the audit log: {broken}; compare the log with your earlier exports"
@@ -337,7 +340,7 @@ fn pinned(Spared { some, count }: &Spared) -> String {
     let colon = if some.is_empty() { "" } else { ": " };
     format!(
         "nothing was purged, because {count} of the blobs are pinned{colon}{}; unpin them, or purge with the \
-         force option, which keeps the pins and fetches the content again",
+         force option (the blobs stay pinned, and the edges fetch them again)",
         named.join(", ")
     )
 }

@@ -82,8 +82,8 @@ pub enum MigrationError {
     },
     /// The source has a table or column that this version does not create.
     #[error(
-        "this version of wcdn-control-plane cannot copy {0}; run migrate with the newest version that has \
-         used the SQLite database"
+        "this version of wcdn-control-plane does not recognize {0} in the SQLite database; run migrate with \
+         the newest wcdn-control-plane version that has opened this database"
     )]
     UnknownSchema(String),
     /// A value cannot be converted without losing its meaning.
@@ -98,8 +98,9 @@ pub enum MigrationError {
     },
     /// The bytes of an acknowledged upload are not in the spool directory.
     #[error(
-        "the pending upload {} has only {found} of {expected} bytes; restore the spool directory, or start \
-         the control plane once on SQLite to mark lost uploads as failed",
+        "the pending upload {} has only {found} of {expected} bytes; restore the directory of pending uploads \
+         (the spool), or start the control plane once with the SQLite database so that it marks lost uploads \
+         as failed",
         path.display()
     )]
     SpoolIncomplete {

@@ -32,8 +32,8 @@ pub enum AllowedOrigin {
 pub enum NoOrigin {
     /// `null`.
     #[error(
-        "\"null\" is not allowed as a CORS origin, because any local file or sandboxed frame sends it; list \
-         origins such as https://app.example, or allow \"*\""
+        "\"null\" is not allowed as a CORS origin, because browsers send that origin for every local file and \
+         sandboxed frame; list origins such as https://app.example, or allow \"*\""
     )]
     Null,
     /// There is more to it.

@@ -139,7 +139,9 @@ pub enum InvalidMessage {
     #[error("invalid sequence number ranges")]
     Ranges,
     /// A note is empty or longer than notes are.
-    #[error("a note in a gossip message must be 1 to {MAX_NOTE} bytes long, not {length}")]
+    #[error(
+        "the payload of a one-way gossip message between edges must be 1 to {MAX_NOTE} bytes long, not {length}"
+    )]
     Note {
         /// Bytes given.
         length: usize,

@@ -41,7 +41,9 @@ pub enum Reason {
     Condition(String),
     #[error("proxying to another host is not supported; use a redirect status such as 302")]
     Proxy,
-    #[error("the header is not listed under a valid URL path")]
+    #[error(
+        "the header has no valid path line above it; put a URL path such as /assets/* before the header"
+    )]
     NoPath,
     #[error("the header line {0:?} has no colon; write Name: value")]
     NoColon(String),

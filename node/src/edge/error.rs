@@ -350,7 +350,7 @@ impl From<QuiltServeError> for ServeError {
                 "the file was not found in the quilt (a Walrus bundle of small files)",
             ),
             QuiltServeError::NotAQuilt(cause) => {
-                let mut message = "the blob is not a quilt".to_owned();
+                let mut message = "the blob is not a quilt (Walrus file bundle)".to_owned();
                 write!(message, ": {cause}").expect("writing to a string succeeds");
                 Self::new(Code::NotAQuilt, message)
             }

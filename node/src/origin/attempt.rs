@@ -39,7 +39,8 @@ pub enum AttemptError {
     Broken(#[from] BodyError),
     /// It says that the blob has another length than the bytes so far came with.
     #[error(
-        "the origin reported a blob size of {says} bytes, but the transfer started with a size of {began}"
+        "the origin reported a blob size of {says} bytes, but the size reported at the start of the transfer \
+         was {began} bytes"
     )]
     OtherLength {
         /// The length said now.

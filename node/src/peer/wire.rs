@@ -82,7 +82,7 @@ pub enum Refusal {
     #[error("the peer edge has not yet applied the latest changes from the event log")]
     Behind,
     /// It cannot be held as a whole.
-    #[error("the blob is too large to cache in one piece ({total} bytes)")]
+    #[error("the blob ({total} bytes) is too large for the peer edge to cache as a single entry")]
     Large {
         /// Bytes of the blob.
         total: u64,

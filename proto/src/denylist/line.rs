@@ -90,7 +90,8 @@ pub enum InvalidLine {
     IdInReason,
     /// The id stands behind something else.
     #[error(
-        "the line does not start with an ID; put the ID first, or add a header row such as reason,id"
+        "the line does not start with an ID; put the ID first, or start the list with a row of column names, \
+         such as \"reason,id\""
     )]
     Column,
     /// A quote is open where the line ends.
@@ -107,7 +108,8 @@ pub enum InvalidLine {
     Control,
     /// A header ends where there can be none.
     #[error(
-        "misplaced header separator (---); a header must come before all entries and be at most 1 MiB"
+        "misplaced header separator (---); the list's header must end before the first entry and within the \
+         first 1 MiB"
     )]
     Mark,
     /// The header says that the format is another one.

@@ -117,7 +117,9 @@ async fn a_chain_that_lies_costs_time_and_never_a_wrong_byte() {
     let operator = fleet.operator();
     eventually("the operator is told that nobody is left", || async {
         let known = operator.status().await.committee.expect("it is read");
-        known.problem.contains("lists no usable storage node (2 lack a valid key or an address")
+        known
+            .problem
+            .contains("lists no usable storage node (2 nodes have an invalid public key or address")
     })
     .await;
     fetch(&fleet, 0, 2).await;

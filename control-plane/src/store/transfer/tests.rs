@@ -149,7 +149,7 @@ async fn a_source_in_use_a_newer_schema_and_a_target_with_data_are_rejected() {
     assert!(error(&source, &used).await.contains("is not empty"));
     assert_eq!(dump(&used.open().await, "secrets").await, secrets);
     store.run("ALTER TABLE pins ADD COLUMN newer TEXT").await;
-    assert!(error(&source, &target).await.contains("cannot copy column pins.newer"));
+    assert!(error(&source, &target).await.contains("does not recognize column pins.newer"));
 
     let absent = Backend::Sqlite.fresh().await;
     assert!(error(&absent, &target).await.contains("there is no SQLite database"));

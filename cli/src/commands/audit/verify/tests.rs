@@ -98,7 +98,9 @@ fn a_later_file_goes_on_where_an_earlier_one_ended() {
         assert!(told_if(text, &after(other)).is_err());
     }
     let later = link(&log(7), 6);
-    assert!(told_if(&text, &after(later)).unwrap_err().contains("entry 7 was seen before"));
+    assert!(
+        told_if(&text, &after(later)).unwrap_err().contains("is known to have reached entry 7")
+    );
 }
 
 #[test]
