@@ -94,7 +94,7 @@ export const words = translated({
       below: "is below",
       for: (span: string) => ` for ${span}`,
       unusual: (figure: string, side: string, spreads: string) =>
-        `${figure} ${side} its usual value by ${spreads} standard deviations`,
+        `${figure} ${side} its usual value for the hour by ${spreads} standard deviations`,
       forecast: (figure: string, isBelow: boolean, threshold: string, span: string) =>
         `${figure} is forecast to ${isBelow ? "fall below" : "exceed"} ${threshold} within ${span}`,
       entries: (count: string, action: string, span: string) =>
@@ -158,7 +158,7 @@ export const words = translated({
       allRules: "All rules",
       subject: "Subject",
       subjectHint:
-        "Silences only alerts about this node, region, origin or channel. Leave empty to match any subject.",
+        "Enter a node, region, origin or channel to silence only its alerts. Leave empty to silence alerts for all nodes, regions, origins and channels.",
       reason: "Reason",
       reasonHint: "The reason is shown with the silence and recorded in the audit log.",
       silence: "Create silence",

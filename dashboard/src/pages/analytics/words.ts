@@ -58,7 +58,7 @@ export const words = translated({
     sent: "Data transfer",
     share: "% of requests",
     none: "none",
-    sampled: "estimated from a sample of 1 in 64 requests",
+    sampled: "counts are estimated by sampling 1 in 64 requests",
     nothing: "No requests in this time range.",
     explore: (name: string) => `Open ${name} in Explorer`,
     usage: "Monthly usage",
@@ -78,7 +78,7 @@ export const words = translated({
     openUnknown: "Usage for this month is not final.",
     noUsage: "No usage recorded for this month.",
     storedNote:
-      "The Storage column shows the total stored at the end of the month. For the current month, it shows the total so far.",
+      "The Storage column shows the total stored at the end of the month. For the current month, the Storage column shows the total stored so far.",
     say: {
       ranges: {
         "15m": "in the last 15 minutes",

@@ -98,7 +98,7 @@ export const words = translated({
       read: (entries: number) => `${plural(entries, "# entry", "# entries")} checked…`,
       whole: (seq: number) => `Verified up to entry ${number(seq)}`,
       wholeDetail: (first: number, at: string) =>
-        `No entry since ${number(first)} was modified, removed or reordered. The audit log was signed on ${at}.`,
+        `From entry ${number(first)} onward, no entries were modified, removed or reordered. The audit log was signed on ${at}.`,
       signature:
         "Your browser does not verify the audit log's signature. To verify the signature offline, export the log as JSON Lines and run:",
       broken: "Verification failed",
@@ -114,7 +114,7 @@ export const words = translated({
       begins: (seq: number) =>
         `The log begins at entry ${number(seq)}: earlier entries were removed`,
       ends: (seq: number) =>
-        `The log ends at entry ${number(seq)}, but its signature is for a different last entry`,
+        `The log ends at entry ${number(seq)}, which is not the final entry recorded in the log's signature`,
       noHead: "The log was truncated: its final signature is missing",
       line: (line: number) => `Line ${line.toLocaleString("en")} is not a valid audit entry`,
     },

@@ -37,9 +37,9 @@ export const words = translated({
     levelNotes: {
       full: "An edge verified that the content matches its ID.",
       attested:
-        "Another node verified the content, and the nodes that cache it checked that their copy has the same hash.",
+        "One node verified the content against its ID. Nodes that cache the content checked that their copy has the same hash as the verified copy.",
       origin:
-        "Edges serve this content from the origin unverified, and revalidate it after one minute.",
+        "Edges serve this content without verifying it against its ID. Edges revalidate their cached copy after one minute.",
     } as Record<string, string>,
     fetched: "Last fetched",
     pinned: "Pinned",
@@ -158,7 +158,7 @@ export const words = translated({
       thisPatch: "This quilt patch",
       reading: "Loading…",
       unreadable: "Lookup failed",
-      change: "This is the ID of a purge, block or other change",
+      change: "You entered the ID of an operation, such as a purge or block",
       request: "This is a request ID",
       cid: "This is an IPFS CID",
       matches: (many: number, isAll: boolean, sought: string) =>

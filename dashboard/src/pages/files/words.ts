@@ -80,7 +80,7 @@ export const words = translated({
     clearSelection: "Clear selection",
     trashEmpty: "The trash is empty",
     trashEmptyDetail:
-      "Files in the trash cannot be downloaded by name. They are deleted permanently after 30 days.",
+      "Files in the trash cannot be downloaded by name. Files are deleted permanently after 30 days in the trash.",
     copyLinks: "Copy URLs",
     copyUrl: (label: string) => `Copy URL: ${label}`,
     move: "Move…",
@@ -105,7 +105,7 @@ export const words = translated({
     toVault: "Destination vault",
     toFolder: "Destination folder",
     toFolderHint:
-      "The selected files move directly into this folder, and their subfolders are not kept. Leave empty to keep each file's current path.",
+      "All selected files are placed directly in this folder, even if they are now in different subfolders. Leave empty to keep each file's current path.",
     moveDetail:
       "Moving a file changes the URL that contains its name. The URL that contains its blob ID stays the same.",
     open: "Open in Explorer",

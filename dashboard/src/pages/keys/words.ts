@@ -94,7 +94,7 @@ export const words = translated({
         "The key works only from the IP ranges that you list, such as 192.0.2.0/24. Leave empty to allow any address.",
       ends: "Expires",
       rotate: "Rotation due",
-      endsIfNot: "Expire the key if it is not rotated on time",
+      endsIfNot: "Expire the API key if it is not rotated by the due date",
       spans: { "": "Never", "30": "In 30 days", "90": "In 90 days", "365": "In 1 year" },
       everySpans: {
         "": "Never",

@@ -43,7 +43,8 @@ export const words = translated({
     allRegions: "Show all regions",
     unknown: (node: string) => `Node ${node} not found`,
     unknownDetail: "The node was removed, or the URL is incomplete.",
-    notNow: "Waiting for this node's load metrics. Connected nodes report them every second.",
+    notNow:
+      "Waiting for this node's load metrics. Connected nodes report load metrics every second.",
     facts: {
       address: "URL",
       confirmed: "Last seen",
@@ -60,7 +61,7 @@ export const words = translated({
     ask: {
       title: (node: string) => `Cordon ${node}?`,
       detail:
-        "Load balancers will stop sending new traffic to this node. The node continues to serve existing connections. To send it traffic again, uncordon it at any time.",
+        "Load balancers will stop sending new traffic to this node. The node continues to serve existing connections. You can put the node back in service (uncordon it) at any time.",
       last: (region: string) => `This is the last node serving traffic in ${region}.`,
       reason: "Reason",
       reasonHint: "Other operators see this reason next to the node's status.",

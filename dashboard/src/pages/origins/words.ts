@@ -31,7 +31,7 @@ export const words = translated({
     stripGood: "all probes passed",
     stripUnknown: "no data",
     stripBad: (bad: number, known: number) =>
-      `health probes failed in ${bad} of ${known} intervals (15 minutes each)`,
+      `health probes failed during ${bad} of ${known} fifteen-minute periods`,
     probeAll: "Probe all origins",
     probe: "Probe origin",
     eject: "Eject…",
@@ -82,7 +82,7 @@ export const words = translated({
       operator: "Operator",
       lie: "Last corrupt data",
       trust: "Trusted",
-      trusted: "Yes, edges accept this origin's “not found” responses as final",
+      trusted: "Yes: if this origin returns “not found”, edges treat the content as missing",
       weight: "Weight",
       by: "Ejected",
       automatic: "Automatically, until the origin is healthy again",

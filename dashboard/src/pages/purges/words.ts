@@ -47,7 +47,7 @@ export const words = translated({
     again: "Recheck",
     until: (most: string) => `0 to ${most}`,
     filesMarked:
-      "The Memory and Redis columns show how many cache entries were removed. “Clean” means that a recheck after the purge found no cached copy.",
+      "The Memory and Redis columns show how many cache entries were removed. A node is marked “Clean” if it checked its cache again after the purge and found no copy.",
     download: "Download receipt",
     asked: "Change details",
     change: "Change ID",
@@ -135,7 +135,7 @@ export const words = translated({
         purge: "Nodes that have not responded may still serve the purged content.",
         block: "Nodes that have not responded may still serve the blocked content.",
         fenced:
-          "Nodes marked “fenced” are out of contact and have stopped serving cached content, so viewers get no outdated copies.",
+          "Nodes marked “fenced” are disconnected and have stopped serving cached content. Viewers cannot get outdated copies from a fenced node.",
         other: "Nodes that missed this change apply it when they reconnect.",
         browsers: "A purge does not clear browser caches.",
       },

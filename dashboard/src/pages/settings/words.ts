@@ -34,7 +34,7 @@ export const words = translated({
       noCommittee: "Not loaded. Edges verify each blob by recomputing its ID from its content.",
       checks: "Blobs verified",
       ofChecks: (proofs: string, ids: string) =>
-        `${proofs} verified against storage node hashes, ${ids} by recomputing the blob ID`,
+        `${proofs} verified with hashes from Walrus storage nodes, ${ids} verified by recomputing the blob ID from the content`,
       docs: "API documentation",
     },
     developers: {

@@ -164,7 +164,7 @@ describe("the page of uploads", () => {
 
   it("keeps the folder's name in other vaults, unless the option is selected", async () => {
     await visit("/uploads?vault=releases");
-    const option = await screen.findByLabelText(/^Leave the top folder's name out/);
+    const option = await screen.findByLabelText(/^Omit the uploaded folder's name/);
     await userEvent.upload(input("folder"), inFolder("dist/a"));
     await userEvent.click(option);
     await userEvent.upload(input("folder"), inFolder("dist/b"));

@@ -10,7 +10,7 @@ export const words = translated({
     vault: "Vault",
     folder: "Folder",
     folderHint: "Folder (optional)",
-    contentsOnly: "Leave the top folder's name out of file paths",
+    contentsOnly: "Omit the uploaded folder's name from file paths",
     contentsExample: (path: string) => `Example: dist/index.html is stored as ${path}`,
     chooseVault: "Choose a vault",
     noVaults: "Files are stored in vaults. Create a vault before you upload.",

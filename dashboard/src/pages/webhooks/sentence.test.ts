@@ -31,7 +31,7 @@ describe("the sentence of webhooks", () => {
       tone: "warn",
       sentence: "0 active, 1 failing, 1 auto-disabled",
       detail:
-        "Webhook cms was disabled automatically; its last successful delivery was 3 days ago. 12 deliveries are on hold until you enable the webhook.",
+        "Webhook cms was disabled automatically; its last successful delivery was 3 days ago. 12 deliveries are queued and will be sent when you enable the webhook.",
     });
     expect(webhooksSaid([failing], NOW).detail).toBe(
       "Webhook late has failed 3 times in a row. 1 delivery is pending. Retries continue for 3 days.",

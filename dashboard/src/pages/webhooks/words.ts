@@ -134,7 +134,7 @@ export const words = translated({
       tries: "Attempts",
       next: "Next attempt",
       resend: "Resend event",
-      resent: (event: string) => `${event} will be sent again with the same ID`,
+      resent: (event: string) => `The ${event} event will be resent with its original message ID`,
       notResent: "Could not resend the event",
       close: "Close",
     },
@@ -180,7 +180,8 @@ export const words = translated({
       failing: (name: string, count: number) =>
         `Webhook ${name} has failed ${plural(count, "once", "# times in a row")}.`,
       waiting: (count: number) => `${pending(count)} pending. Retries continue for 3 days.`,
-      disabledWaiting: (count: number) => `${pending(count)} on hold until you enable the webhook.`,
+      disabledWaiting: (count: number) =>
+        `${pending(count)} queued and will be sent when you enable the webhook.`,
     },
   },
 });
