@@ -40,6 +40,9 @@ it("rejects streams, promises and other objects before any request", async () =>
     await expect(upload).rejects.toThrow(TypeError);
     await expect(upload).rejects.toThrow("pass a Blob, ArrayBuffer");
   }
+  for (const name of [undefined, "", { wait: 10 }]) {
+    await expect(client.upload("v", "./a.txt", name as never)).rejects.toThrow("name is missing");
+  }
   expect(requests).toBe(0);
 });
 

@@ -36,6 +36,9 @@ export async function upload(
   { tags = [], epochs, contentType, wait, signal }: UploadOptions,
 ): Promise<File> {
   checkContent(content);
+  if (typeof name !== "string" || name === "") {
+    throw new TypeError("the file name is missing; call upload(vault, content, name)");
+  }
   const body = new FormData();
   body.append("vault", vault);
   for (const tag of tags) body.append("tag", tag);
