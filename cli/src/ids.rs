@@ -2,14 +2,13 @@
 
 use std::{collections::HashSet, fmt};
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_proto::{Denylist, InvalidLine, ListedUrl, Removable, VaultUrl};
 
 use crate::{
     args::IdArgs,
     list::{self, InvalidList},
     output::complain,
-    text::{count, plain},
+    text::{count, named_url, plain},
 };
 
 /// Why there are no ids to send.
@@ -61,22 +60,6 @@ pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, Inva
     leave_out(list.cids.len() as u64, "IPFS content, which must be uploaded first");
     list.cids.clear();
     checked(&args.ids, named_blobs, (&list, &urls), most)
-}
-
-/// Converts a `VAULT/NAME` argument to the file's named URL. Returns `None` for a folder, and for text that looks like an ID or
-/// a URL, so that a mistake in it is still reported as such.
-pub(crate) fn named_url(text: &str) -> Option<String> {
-    const ENCODED: &AsciiSet =
-        &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
-    let (vault, name) = text.split_once('/')?;
-    let is_file = !matches!(vault, "" | "." | "..") && !name.is_empty() && !name.ends_with('/');
-    // A name may contain the characters that separate IDs.
-    let word = text.replace(|c: char| c.is_whitespace() || ",;|".contains(c), "_");
-    let is_other = text.contains("://")
-        || text.contains("/cdn/")
-        || Removable::named(vault).is_ok()
-        || !matches!(Removable::named(&word), Err(InvalidLine::Unknown));
-    (is_file && !is_other).then(|| format!("/cdn/n/{}", utf8_percent_encode(text, ENCODED)))
 }
 
 /// All that an argument names.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_proto::{
     ContentId, InvalidLine, InvalidMoment, Position, Removable, Span, VaultUrl, moment_ms,
     pb::event::v1 as event, written::is_invisible,
@@ -17,9 +18,25 @@ pub(crate) fn parse_id(text: &str) -> Result<String, InvalidLine> {
         Some(url) => Ok(url.expose().to_owned()),
         None => match Removable::named(text) {
             Ok(id) => Ok(id.to_string()),
-            Err(problem) => crate::ids::named_url(text).ok_or(problem),
+            Err(problem) => named_url(text).ok_or(problem),
         },
     }
+}
+
+/// Converts a `VAULT/NAME` argument to the file's named URL. Returns `None` for a folder, and for text that looks like an ID or
+/// a URL, so that a mistake in it is still reported as such.
+pub(crate) fn named_url(text: &str) -> Option<String> {
+    const ENCODED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
+    let (vault, name) = text.split_once('/')?;
+    let is_file = !matches!(vault, "" | "." | "..") && !name.is_empty() && !name.ends_with('/');
+    // A name may contain the characters that separate IDs.
+    let word = text.replace(|c: char| c.is_whitespace() || ",;|".contains(c), "_");
+    let is_other = text.contains("://")
+        || text.contains("/cdn/")
+        || Removable::named(vault).is_ok()
+        || !matches!(Removable::named(&word), Err(InvalidLine::Unknown));
+    (is_file && !is_other).then(|| format!("/cdn/n/{}", utf8_percent_encode(text, ENCODED)))
 }
 
 /// A text that is no position.
