@@ -139,6 +139,8 @@ impl Replicated {
             topology.control_ports = Some(quiet_ports());
             topology.control.store.url = url.parse().ok();
             topology.control.store.keep_epoch_on_failover = true;
+            // A restarted control plane would preload the blobs for which the tests expect a cache miss.
+            topology.control.healing.warm = false;
             topology.control.receipts.lease = Span::secs(30);
             topology.control.receipts.lost_after = Span::secs(60);
         })
@@ -226,6 +228,7 @@ async fn edges_reveal_a_lossy_failover_after_other_events_took_the_lost_position
     let mut seat = Seat::of(system.fleet.cluster.control_plane().unwrap(), system.data.path());
     seat.set("WCDN_STORE__URL", &system.url);
     seat.set("WCDN_STORE__KEEP_EPOCH_ON_FAILOVER", "true");
+    seat.set("WCDN_HEALING__WARM", "false");
     let (lost, seq) = system.lose_a_purge(true).await;
     // The edges do not know these ports.
     let mut hidden = seat.clone();
