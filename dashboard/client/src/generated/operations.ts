@@ -90,8 +90,8 @@ export interface Operations {
   /**
    * Stream live traffic (server-sent events)
    *
-   * Sends the latest traffic metrics once per second, in an event named "second". The traffic stream closes for the same
-   * reasons as the `/live` event stream, such as a shutdown or a revoked API key.
+   * Sends the latest traffic metrics once per second, in an event named "second". Like `GET /live`, this stream closes
+   * when, for example, the control plane shuts down or the API key is revoked.
    *
    * Requires an API key with the scope `analytics:read`.
    */
@@ -250,7 +250,7 @@ export interface Operations {
    * Requires an API key with the scope `cache:read`.
    */
   getBlob: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
   }; gives: Api.Blob };
   /**
@@ -261,7 +261,7 @@ export interface Operations {
    * Requires an API key with the scope `cache:read`.
    */
   explain: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
   }; gives: Api.Explanation };
   /**
@@ -300,7 +300,7 @@ export interface Operations {
    * Requires an API key with the scope `blocks:write`.
    */
   unblock: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
@@ -313,7 +313,7 @@ export interface Operations {
    * Requires an API key with the scope `blocks:write`.
    */
   block: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
@@ -325,7 +325,7 @@ export interface Operations {
    * Requires an API key with the scope `cache:purge`.
    */
   purgeOne: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
+    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Purge the content even if it is pinned. */
     force?: boolean;
@@ -343,8 +343,9 @@ export interface Operations {
     /** Change ID. */
     id: string;
     /**
-     * Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
-     * or at one second less than the server's `limits.call_timeout` if that is shorter.
+     * Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
+     * nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+     * timeout (`limits.call_timeout`) minus one second.
      */
     wait?: string;
   }; gives: Api.Receipt };
@@ -412,9 +413,9 @@ export interface Operations {
     /** Only return files whose names start with this prefix. */
     prefix?: string;
     /**
-     * Set to "/" to list one folder level. Subfolders of `prefix` are returned in `folders`, instead of the files that
-     * they contain. Each subfolder counts as one item towards `limit`. `delimiter` requires `vault`, and cannot be
-     * combined with `q`, `tag` or `blobId`.
+     * Set to "/" to list one folder level. With `delimiter` set, the response lists the subfolders of `prefix` in
+     * `folders` and omits the files inside those subfolders. Each subfolder counts as one item towards `limit`.
+     * `delimiter` requires `vault`, and cannot be combined with `q`, `tag` or `blobId`.
      */
     delimiter?: string;
     /** Only return files whose names contain this text (case-insensitive). */
@@ -440,9 +441,9 @@ export interface Operations {
   uploadFiles: { takes: {
     /**
      * Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
-     * file cannot be stored. The wait is capped at 25 seconds, or at one second less than the server's
-     * `limits.call_timeout` if that is shorter. The response status is 201 even if the wait times out or a file cannot
-     * be stored.
+     * file cannot be stored. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+     * timeout (`limits.call_timeout`) minus one second. The response status is 201 even if the wait times out or a
+     * file cannot be stored.
      */
     wait?: string;
     body: FormData;
@@ -502,8 +503,9 @@ export interface Operations {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
     /**
-     * Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
-     * or at one second less than the server's `limits.call_timeout` if that is shorter.
+     * Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
+     * nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+     * timeout (`limits.call_timeout`) minus one second.
      */
     wait?: string;
   }; gives: Api.File };
@@ -546,8 +548,8 @@ export interface Operations {
   /**
    * Retry a failed upload
    *
-   * Queues every failed version of the file again, using the content that the control plane has retained. Normal storage
-   * costs apply.
+   * Queues every failed version of the file for another upload to Walrus, using the copy saved on the control plane.
+   * Normal storage costs apply.
    *
    * Requires an API key with the scope `files:write`.
    */
@@ -797,8 +799,9 @@ export interface Operations {
    * Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
    * store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
    *
-   * If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. With
-   * such a key, a signed URL also cannot outlast the key's own access to the vault.
+   * If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. If
+   * your API key cannot revoke signed URLs, its signed URLs also cannot remain valid after the key's access to the vault
+   * expires.
    *
    * Requires an API key with the scope `files:read`.
    */
@@ -812,8 +815,8 @@ export interface Operations {
    * The stream opens with a "begin" event that gives its starting position in the event log.
    *
    * The stream closes if the control plane shuts down, the API key expires or is revoked, or the client stops reading.
-   * The stream also closes if the event log restarts, such as after a database restore or failover. Before the stream
-   * closes, an "end" event gives the reason.
+   * The stream also closes when a new generation of the event log begins, such as after a database restore or failover.
+   * Before the stream closes, an "end" event gives the reason.
    *
    * Requires an API key with the scope `events:read`.
    */
@@ -960,7 +963,7 @@ export interface Operations {
    * Requires an API key with the scope `pins:write`.
    */
   unpin: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
+    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
@@ -971,7 +974,7 @@ export interface Operations {
    * Requires an API key with the scope `pins:read`.
    */
   getPin: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
+    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
   }; gives: Api.Pin };
   /**
@@ -982,7 +985,7 @@ export interface Operations {
    * Requires an API key with the scope `pins:write`.
    */
   pin: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted. */
+    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
@@ -1019,8 +1022,9 @@ export interface Operations {
     /** Purge ID. */
     id: string;
     /**
-     * Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
-     * or at one second less than the server's `limits.call_timeout` if that is shorter.
+     * Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
+     * nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+     * timeout (`limits.call_timeout`) minus one second.
      */
     wait?: string;
   }; gives: Api.Receipt };
@@ -1286,8 +1290,8 @@ export interface Operations {
    * List a vault's encryption keys
    *
    * Returns the vault's key pairs, newest first. New files are encrypted with the vault's newest key pair. The list is
-   * empty if the vault is not encrypted. An API key without the scope `files:read` receives only the newest key pair,
-   * and only its public keys.
+   * empty if the vault is not encrypted. If your API key lacks the scope `files:read`, the response contains only the
+   * public keys of the vault's newest key pair.
    *
    * Requires an API key with one of these scopes: `files:read`, `files:upload`.
    */
@@ -1295,8 +1299,8 @@ export interface Operations {
     /** Vault ID or name. */
     id: string;
     /**
-     * Public key of a recipient. The response includes the copies of the vault's private keys that were encrypted for
-     * this recipient.
+     * Public key of a recipient. Set `recipient` to your public key to receive the copies of the vault's private keys
+     * that you can decrypt.
      */
     recipient?: string;
   }; gives: Api.Page<Api.Secret> };
@@ -1316,8 +1320,8 @@ export interface Operations {
    * Share a vault's encryption keys
    *
    * Stores copies of the vault's private keys, each encrypted with a recipient's public key. A vault owner with the
-   * scope `files:write` can replace existing key copies. All other members can only add key copies that are encrypted
-   * with their own public key.
+   * scope `files:write` can replace existing key copies. Unless you are a vault owner with the scope `files:write`, you
+   * can only add key copies encrypted with your own public key.
    *
    * Requires an API key with the scope `files:read`.
    */

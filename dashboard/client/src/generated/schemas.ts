@@ -69,8 +69,8 @@ export type AlertRule = {
   channels?: string[];
   enabled?: boolean;
   /**
-   * Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set this
-   * field to the audit log action to count.
+   * Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set
+   * `figure` to the name of the audit log action whose occurrences the rule counts.
    */
   figure: string;
   /**
@@ -158,7 +158,7 @@ export type Block = {
   by: string;
   /** IPFS content identifier (CID) of the blocked content, if the content is from IPFS. */
   cid?: string | null;
-  /** ID of the blocked content, in the form that edges use internally. */
+  /** ID of the blocked content: a Walrus ID, or for IPFS content an internal ID derived from the CID. */
   id: string;
   reason?: string | null;
 };
@@ -179,7 +179,7 @@ export type Change = {
   first?: string | null;
   /** Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change. */
   id: string;
-  /** Number of IDs that the change affects, or 0 if the change applies to all content. */
+  /** Number of content IDs (such as blob IDs) that the change affects, or 0 if the change applies to all content. */
   ids: number;
   /** Type of the change, such as "purge". */
   kind: string;
@@ -271,8 +271,8 @@ export type DeletedFiles = {
   purge?: Change | null;
   results: FileResult[];
   /**
-   * True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
-   * finishes.
+   * True if the deletion continues in the background. While `running` is true, the purge's status report (its
+   * receipt) shows "pending".
    */
   running?: boolean;
 };
@@ -288,8 +288,8 @@ export type Delivery = {
   /** Delivery ID, sent in the `webhook-id` header. The delivery ID stays the same across retries. */
   id: string;
   /**
-   * Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. Events
-   * about the same file or API key are delivered in order.
+   * Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. A
+   * delivery waits for earlier deliveries about the same file or API key, so that events arrive in order.
    */
   nextTryAt?: string | null;
   /** Reason why the last attempt failed. */
@@ -310,8 +310,9 @@ export type Denylist = string;
 /** Options for the deployment checks. */
 export type DiagnoseRequest = {
   /**
-   * ID of a blob to download as a test, which must be no larger than 16 MiB. The default test blob is the one in the
-   * `health.known_blob` setting, or else a known blob on the public Walrus network.
+   * ID of a blob to download as a test, which must be no larger than 16 MiB. If `blobId` is omitted, the test
+   * downloads the blob set in `health.known_blob`. If `health.known_blob` is also unset, the test downloads a known
+   * blob from the public Walrus network.
    */
   blobId?: string;
 };
@@ -319,7 +320,7 @@ export type DiagnoseRequest = {
 /** The results of all checks. */
 export type Diagnosis = {
   checks: Check[];
-  /** Whether no check failed. Checks that end with a warning do not count as failed. */
+  /** Whether no check failed. `ok` is still true if some checks only report warnings. */
   ok: boolean;
 };
 
@@ -332,8 +333,8 @@ export type Emptied = {
   changes: Change[];
   files: number;
   /**
-   * True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
-   * finishes.
+   * True if the deletion continues in the background. While `running` is true, the purge's status report (its
+   * receipt) shows "pending".
    */
   running?: boolean;
 };
@@ -416,8 +417,8 @@ export type File = Version & {
   trashedAt?: string | null;
   /**
    * URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
-   * Each URL serves the file's current version. Until a new version is stored on Walrus, the URLs serve the previous
-   * stored version. Empty for a file in the trash.
+   * Each URL serves the file's current version. While a newly uploaded version is being written to Walrus, the
+   * file's URLs continue to serve the last stored version. Empty for a file in the trash.
    */
   urlsByName: Record<string, string>;
   /** Name of the vault that contains the file. */
@@ -539,23 +540,26 @@ export type Hook = {
 export type Import = {
   begunAt?: string | null;
   begunBy: string;
-  /** Files that were not on Walrus yet, so the import copied them from the Tusky account. */
+  /** Count and total size of the files that were copied from the Tusky account because they were not on Walrus. */
   copied: ImportCount;
   /** Whether the import is a dry run, which only counts the files that a real import would add. */
   dryRun: boolean;
   endedAt?: string | null;
-  /** Files that could not be imported. */
+  /** Count and total size of the files that could not be imported. */
   failed: ImportCount;
   id: string;
-  /** Files that an earlier import already added. */
+  /** Count and total size of the files that an earlier import already added. */
   known: ImportCount;
-  /** Files that are waiting to be imported. */
+  /** Count and total size of the files that are waiting to be imported. */
   left: ImportCount;
-  /** Files that were already on Walrus and were added without copying. */
+  /** Count and total size of the files that were imported without copying, because they were already on Walrus. */
   linked: ImportCount;
   /** Reason why the import failed or is waiting. */
   problem?: string | null;
-  /** Name of the `publisher` configuration entry that holds the Tusky account's URL and API key. */
+  /**
+   * Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
+   * set in a `publisher` entry of the control plane's configuration.
+   */
   publisher: string;
   /**
    * State of the import: `reading` (listing the account's files), `moving` (importing the files), `done`, `failed`
@@ -627,12 +631,12 @@ export type Invalidation = {
   all?: boolean | null;
   /** Count the matching blobs without purging them. */
   dryRun?: boolean;
-  /** Also purge pinned content. Pinned content stays pinned after a purge, so edges fetch it again. */
+  /** Also purge pinned content. A forced purge does not remove pins, so edges fetch the pinned content again. */
   force?: boolean;
   /**
-   * Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. Named URLs
-   * (`/cdn/n/`) and signed URLs are also accepted. Purging one file of a quilt (a blob that holds many small files)
-   * purges all files in that quilt.
+   * Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. You can also
+   * identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). Purging one file of a
+   * quilt (a blob that holds many small files) purges all files in that quilt.
    */
   ids?: string[] | null;
   /** Purge files in the vaults of this owner (tenant). */
@@ -674,22 +678,25 @@ export type Joined = {
 export type Key = {
   createdAt?: string | null;
   createdBy?: string | null;
-  /** Whether the key expires if it is not rotated by the due date. */
+  /** Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed. */
   endsIfNotRotated: boolean;
   expiresAt?: string | null;
   /** Ten-character key ID, which is also part of the key's secret. */
   id: string;
   /** Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit. */
   maxBytes?: number | null;
-  /** Maximum size of an uploaded file, in bytes. Null for the control plane's default. */
+  /** Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies. */
   maxFile?: number | null;
-  /** Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`. */
+  /**
+   * Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
+   * `owners` field allows.
+   */
   memberOnly: boolean;
   /** Key name, unique among all API keys, including revoked and expired ones. */
   name: string;
   networks: string[];
   owners: string[];
-  /** Rate limit in requests per minute. Null for the control plane's default. */
+  /** Rate limit in requests per minute. If null, the control plane's default rate limit applies. */
   perMinute?: number | null;
   /** Time when the key's old secret stops working after a rotation. */
   previousUntil?: string | null;
@@ -780,9 +787,10 @@ export type ListedResult = {
   name: string;
   problem?: string | null;
   /**
-   * Estimated cost of the storage that WCDN buys after the import, if the vault renews storage automatically. The
-   * renewal cost is in FROST (1 WAL is 10⁹ FROST). For a file that shares a blob with other files (a quilt), the
-   * cost covers the whole blob and is paid only once. Omitted if the import does not require buying storage.
+   * Estimated cost of renewing the file's Walrus storage after the import, if the storage is about to expire and the
+   * vault has automatic renewal enabled. The renewal cost is in FROST (1 WAL is 10⁹ FROST). If several files are
+   * stored in one blob (a quilt), each file shows the renewal cost of the whole blob, but that cost is paid only
+   * once. Omitted if the import does not require buying storage.
    */
   renewalCostFrost?: number;
   /** Size in bytes, as reported by Walrus. Null if the file was not added. */
@@ -890,10 +898,7 @@ export type Member = {
 
 /** Usage per vault for one month. */
 export type MonthlyUsage = {
-  /**
-   * Time up to which the usage data is complete, because every live edge has reported it. Usage after
-   * `completeUntil` may be undercounted.
-   */
+  /** Time up to which every live edge has reported its usage data. Usage after `completeUntil` may be undercounted. */
   completeUntil?: string | null;
   month: string;
   usages: Usage[];
@@ -938,7 +943,10 @@ export type NewHook = {
 export type NewImport = {
   /** Preview the import without adding any vaults or files. */
   dryRun?: boolean;
-  /** Name of the `publisher` configuration entry that holds the Tusky account's URL and API key. */
+  /**
+   * Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
+   * set in a `publisher` entry of the control plane's configuration.
+   */
   publisher: string;
   /** Prefix to add to the names of the imported vaults. */
   vaultPrefix?: string;
@@ -951,7 +959,8 @@ export type NewInvitation = {
   /**
    * Public key of a key pair created for this invitation, in age (X25519) format. Only encrypted vaults need an
    * invitation key pair. Give the invitation's private key to the invitee along with the invitation code. Until the
-   * invitation expires, the invitee can use that private key to decrypt the vault keys shared with the invitation.
+   * invitation expires, its private key lets the invitee decrypt the vault's encryption keys that were shared
+   * through the invitation.
    */
   recipient?: string | null;
   /** Role that the invitation grants: "viewer", "contributor" or "owner". */
@@ -964,26 +973,29 @@ export type NewInvitation = {
 
 /** Settings for a new API key. */
 export type NewKey = {
-  /** Whether the key expires if it is not rotated by the due date. Replaces `expiresAt`. */
+  /** Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed. Replaces `expiresAt`. */
   endsIfNotRotated?: boolean;
   /** Time when the key expires. Null for no expiry. */
   expiresAt?: string | null;
   /** Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit. */
   maxBytes?: number | null;
-  /** Maximum size of an uploaded file, in bytes. Null for the control plane's default. */
+  /** Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies. */
   maxFile?: number | null;
-  /** Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`. */
+  /**
+   * Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
+   * `owners` field allows.
+   */
   memberOnly?: boolean;
   name: string;
   /** IP ranges that the key can be used from, such as "192.0.2.0/24". Empty for any address. */
   networks?: string[];
   /** Owners (tenants) whose vaults the key can access. */
   owners?: string[];
-  /** Rate limit in requests per minute. Null for the control plane's default. */
+  /** Rate limit in requests per minute. If null, the control plane's default rate limit applies. */
   perMinute?: number | null;
   /**
-   * Rotation interval in days, counted from the key's creation or last rotation. Webhooks receive a reminder before
-   * a rotation is due. Null for no schedule.
+   * Rotation interval in days, counted from the key's creation or last rotation. Before the API key is due for
+   * rotation, WCDN sends a reminder event to webhooks. Null for no schedule.
    */
   rotateEveryDays?: number | null;
   /** Scopes to grant, such as "cache:purge". "*" grants all scopes. */
@@ -1017,8 +1029,8 @@ export type NewLink = {
 /** A request to share a vault with an API key in a given role. */
 export type NewMember = {
   /**
-   * ID or name of the member's API key. If your own API key is restricted to specific vaults, identify the member by
-   * key ID, not by name.
+   * ID or name of the member's API key. If the API key that sends this request is restricted to specific vaults,
+   * `key` must be a key ID, not a name.
    */
   key: string;
   /** The member's public key for encrypted vaults, in age (X25519) format, if known. */
@@ -1053,7 +1065,10 @@ export type NewPreload = {
 export type NewSecret = {
   /** Version number of the vault's current key pair, or 0 if the vault has no key pair yet. */
   after: number;
-  /** Encrypted copies of the new private key: one for each authorized recipient, and one for the recovery key. */
+  /**
+   * Copies of the vault's new private key, each encrypted with the public key of one recipient. One copy must be
+   * encrypted with the public key in `recovery`.
+   */
   copies: SealedCopy[];
   /** Public key of the new key pair. */
   recipient: string;
@@ -1227,13 +1242,13 @@ export type Nodes = {
   items: Node[];
 };
 
-/** Number of denylist lines that were skipped because edges do not serve that type of content, by type. */
+/** Counts of skipped denylist lines, for each type of content that edges do not serve. */
 export type NotServed = {
   /** Number of denylist lines that contain only the hash of an IPFS path. */
   hashed: number;
   /**
-   * Number of denylist lines that name a path inside an IPFS directory. The control plane cannot resolve a path
-   * inside an IPFS directory to a content ID.
+   * Number of denylist lines that name a path inside an IPFS directory. Lines with an IPFS directory path are
+   * skipped, because the control plane cannot look up the path's content ID.
    */
   ipfs: number;
   ipns: number;
@@ -1242,8 +1257,8 @@ export type NotServed = {
 /** An origin: a server that reads from Walrus (an aggregator) or writes to Walrus (a publisher). */
 export type Origin = {
   /**
-   * Whether the origin was taken out of rotation automatically, rather than by an operator. An origin that was
-   * removed automatically returns to rotation when it recovers.
+   * Whether the origin was taken out of rotation automatically, rather than by an operator. If WCDN itself took the
+   * origin out of rotation, WCDN puts the origin back when it recovers.
    */
   automatic?: boolean;
   /** URL for downloading files from the Tusky storage service, if different from `url`. */
@@ -1313,7 +1328,10 @@ export type OriginsHealth = {
 
 /** The effect of a change on one node. */
 export type Outcome = {
-  /** Number of in-progress fetches that the change invalidated, so that their content is not cached. */
+  /**
+   * Number of fetches that were in progress when the node applied the change, and whose content will therefore not
+   * be cached.
+   */
   fillsMarked: number;
   /** Number of entries removed from the memory cache. */
   memoryRemoved: number;
@@ -1437,12 +1455,15 @@ export type ProblemDocument = {
 
 /** The result of a purge. */
 export type Purged = {
-  /** Number of blobs purged. Only present if the purge selected files with a filter, such as `vault` or `prefix`. */
+  /**
+   * Number of blobs purged. `matched` is only present if the purge request used a file filter, such as `vault` or
+   * `prefix`.
+   */
   matched?: number | null;
   purge: Change;
   /**
-   * True if the operation continues in the background. The purge's receipt shows "pending" until the background work
-   * finishes.
+   * True if the operation continues in the background. While `running` is true, the purge's status report (its
+   * receipt) shows "pending".
    */
   running?: boolean;
 };
@@ -1453,7 +1474,7 @@ export type Receipt = {
   /** Whether every node has applied the change. */
   complete: boolean;
   nodes: NodeReceipt[];
-  /** Whether the wait is over: every node has either applied the change or stopped responding. */
+  /** Whether every node has either applied the change or stopped responding. */
   settled: boolean;
 };
 
@@ -1509,8 +1530,8 @@ export type RetriedUploads = {
 export type Revoked = {
   change: Change;
   /**
-   * Names of the alert channels whose destination was set by the revoked key, or by a key that it created. The
-   * listed channels continue to receive alerts. Omitted if empty.
+   * Names of the alert channels whose destination was configured using the revoked API key, or using an API key
+   * created by the revoked key. The listed channels continue to receive alerts. Omitted if empty.
    */
   channels?: string[];
   /**
@@ -1541,8 +1562,8 @@ export type Rotation = {
 /** A copy of a vault's private key, encrypted for one recipient. */
 export type SealedCopy = {
   /**
-   * Version number of the key pair that this copy belongs to. The number is ignored in a request that adds a new key
-   * pair.
+   * Version number of the key pair that this copy belongs to. `POST /vaults/{id}/secrets` ignores `number`, because
+   * every copy in that request belongs to the new key pair.
    */
   number?: number;
   recipient: string;
@@ -1561,13 +1582,13 @@ export type Secret = {
   /** Public key of the vault's recovery key pair. */
   recovery: string;
   /**
-   * The vault's private key, encrypted with the public key in the request's `recipient` parameter. The encrypted key
-   * is in the age file format, encoded as base64.
+   * The vault's private key, encrypted for the recipient whose public key you passed in the `recipient` query
+   * parameter. The encrypted key is in the age file format, encoded as base64.
    */
   sealed?: string | null;
   /**
-   * Public keys of the recipients that this private key has been shared with. Only the vault's newest key pair lists
-   * its recipients.
+   * Public keys of the recipients that this private key has been shared with. `sealedTo` is empty for all of the
+   * vault's key pairs except the newest.
    */
   sealedTo: string[];
 };
@@ -1636,8 +1657,9 @@ export type StateChange = {
 /** The status of the control plane. */
 export type Status = {
   /**
-   * Number of blobs that connected edges verified by the slow method, which recomputes the blob ID. For small blobs,
-   * recomputing the ID is about 100 times slower than using hashes from Walrus storage nodes.
+   * Number of blobs verified by recomputing the blob ID from the content, summed over all connected edges. Verifying
+   * a small blob by recomputing its ID is about 100 times slower than checking the blob against hashes from Walrus
+   * storage nodes.
    */
   checksById: number;
   /**
@@ -1669,7 +1691,7 @@ export type Top = {
 export type Traffic = {
   /** Traffic totals for the previous period of the same length, for comparison. */
   before: Figures;
-  /** Time up to which the traffic data is complete, because every live edge has reported it. */
+  /** Time up to which every live edge has reported its traffic data. */
   completeUntil?: string | null;
   points: TrafficPoint[];
   /** Interval between data points, in seconds. */
@@ -1764,7 +1786,10 @@ export type Vault = {
   maxBytes?: number | null;
   /** Unique name of the vault. */
   name: string;
-  /** Owner (tenant) of the vault. An API key can be restricted to the vaults of specific owners. */
+  /**
+   * Owner (tenant) of the vault. To limit an API key to one owner's vaults, add that owner to the key's `owners`
+   * field.
+   */
   owner: string;
   /** Whether WCDN automatically renews the Walrus storage for each file's current version before it expires. */
   renew: boolean;
@@ -1787,8 +1812,8 @@ export type VaultPatch = {
    */
   access?: string | null;
   /**
-   * Name of a configured Tusky account to store files through, or null to store files directly on Walrus. A new
-   * backend also applies to pending uploads.
+   * Name of a configured Tusky account to store files through, or null to store files directly on Walrus. Changing
+   * `backend` also changes where the vault's pending uploads will be stored.
    */
   backend?: string | null;
   batch?: boolean | null;
@@ -1827,20 +1852,20 @@ export type Version = {
    */
   costFrost: number;
   /**
-   * Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends when that
-   * epoch starts.
+   * Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends at the
+   * start of epoch `endEpoch`, not at the end.
    */
   endEpoch?: number | null;
   /** Approximate time when the storage expires. */
   endsAt?: string | null;
   /**
-   * Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN estimates the cost when a
-   * Walrus publisher may have paid without reporting the amount. Omitted if 0.
+   * Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN uses an estimate when the
+   * upload server (a Walrus publisher) may have paid for storage but did not report the price. Omitted if 0.
    */
   estimatedCostFrost?: number;
   /**
-   * True if the upload cannot succeed until an operator fixes the error described in `problem`. Omitted if the error
-   * is temporary, such as a busy, slow or unreachable Walrus publisher.
+   * True if the upload cannot succeed until an operator fixes the error described in `problem`. `needsOperator` is
+   * omitted for temporary upload errors, such as a busy, slow or unreachable upload server (Walrus publisher).
    */
   needsOperator?: boolean;
   /** Time of the next attempt to store the version. Null if no retry is scheduled. */

@@ -111,8 +111,8 @@ class Operations(Calls):
     def watch_traffic(self) -> Generator[Message, None, None]:
         """Stream live traffic (server-sent events)
 
-        Sends the latest traffic metrics once per second, in an event named "second". The traffic stream closes for the same
-        reasons as the `/live` event stream, such as a shutdown or a revoked API key.
+        Sends the latest traffic metrics once per second, in an event named "second". Like `GET /live`, this stream closes
+        when, for example, the control plane shuts down or the API key is revoked.
 
         Requires an API key with the scope `analytics:read`.
         """
@@ -404,7 +404,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `cache:read`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         """
         answer: api.Blob = self._call("GET", f"/blobs/{quoted(id)}")
         return answer
@@ -416,7 +416,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `cache:read`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         """
         answer: api.Explanation = self._call("GET", f"/blobs/{quoted(id)}/explain")
         return answer
@@ -470,7 +470,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `blocks:write`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
@@ -493,7 +493,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `blocks:write`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
@@ -515,7 +515,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `cache:purge`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `force`: Purge the content even if it is pinned.
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
@@ -535,8 +535,9 @@ class Operations(Calls):
         Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
 
         - `id`: Change ID.
-        - `wait`: Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
-        or at one second less than the server's `limits.call_timeout` if that is shorter.
+        - `wait`: Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
+        nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+        timeout (`limits.call_timeout`) minus one second.
         """
         answer: api.Receipt = self._call("GET", f"/changes/{quoted(id)}", query={"wait": wait})
         return answer
@@ -618,9 +619,9 @@ class Operations(Calls):
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
         - `vault`: Filter by vault ID or name. Default: all vaults that the API key can access.
         - `prefix`: Only return files whose names start with this prefix.
-        - `delimiter`: Set to "/" to list one folder level. Subfolders of `prefix` are returned in `folders`, instead of the files that
-        they contain. Each subfolder counts as one item towards `limit`. `delimiter` requires `vault`, and cannot be
-        combined with `q`, `tag` or `blobId`.
+        - `delimiter`: Set to "/" to list one folder level. With `delimiter` set, the response lists the subfolders of `prefix` in
+        `folders` and omits the files inside those subfolders. Each subfolder counts as one item towards `limit`.
+        `delimiter` requires `vault`, and cannot be combined with `q`, `tag` or `blobId`.
         - `q`: Only return files whose names contain this text (case-insensitive).
         - `blob_id`: Only return files that have a version with this Walrus ID (blob ID or quilt patch ID). The ID of a quilt (a blob
         that holds many small files) matches every file in that quilt.
@@ -642,9 +643,9 @@ class Operations(Calls):
         Requires an API key with the scope `files:upload`.
 
         - `wait`: Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
-        file cannot be stored. The wait is capped at 25 seconds, or at one second less than the server's
-        `limits.call_timeout` if that is shorter. The response status is 201 even if the wait times out or a file cannot
-        be stored.
+        file cannot be stored. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+        timeout (`limits.call_timeout`) minus one second. The response status is 201 even if the wait times out or a
+        file cannot be stored.
         """
         answer: api.UploadedFiles = self._call("POST", "/files", query={"wait": wait}, body=body)
         return answer
@@ -705,8 +706,9 @@ class Operations(Calls):
         Requires an API key with the scope `files:read`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
-        - `wait`: Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
-        or at one second less than the server's `limits.call_timeout` if that is shorter.
+        - `wait`: Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
+        nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+        timeout (`limits.call_timeout`) minus one second.
         """
         answer: api.File = self._call("GET", f"/files/{quoted(id)}", query={"wait": wait})
         return answer
@@ -755,8 +757,8 @@ class Operations(Calls):
     def retry_file(self, id: str) -> api.File:
         """Retry a failed upload
 
-        Queues every failed version of the file again, using the content that the control plane has retained. Normal storage
-        costs apply.
+        Queues every failed version of the file for another upload to Walrus, using the copy saved on the control plane.
+        Normal storage costs apply.
 
         Requires an API key with the scope `files:write`.
 
@@ -1065,8 +1067,9 @@ class Operations(Calls):
         Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
         store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
 
-        If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. With
-        such a key, a signed URL also cannot outlast the key's own access to the vault.
+        If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. If
+        your API key cannot revoke signed URLs, its signed URLs also cannot remain valid after the key's access to the vault
+        expires.
 
         Requires an API key with the scope `files:read`.
         """
@@ -1085,8 +1088,8 @@ class Operations(Calls):
         The stream opens with a "begin" event that gives its starting position in the event log.
 
         The stream closes if the control plane shuts down, the API key expires or is revoked, or the client stops reading.
-        The stream also closes if the event log restarts, such as after a database restore or failover. Before the stream
-        closes, an "end" event gives the reason.
+        The stream also closes when a new generation of the event log begins, such as after a database restore or failover.
+        Before the stream closes, an "end" event gives the reason.
 
         Requires an API key with the scope `events:read`.
 
@@ -1253,7 +1256,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `pins:write`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
@@ -1268,7 +1271,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `pins:read`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         """
         answer: api.Pin = self._call("GET", f"/pins/{quoted(id)}")
         return answer
@@ -1286,7 +1289,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `pins:write`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. Named URLs (`/cdn/n/`) and signed URLs are also accepted.
+        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
@@ -1326,8 +1329,9 @@ class Operations(Calls):
         Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
 
         - `id`: Purge ID.
-        - `wait`: Maximum time to wait for the change or file to reach all nodes, such as `2s`. The wait is capped at 25 seconds,
-        or at one second less than the server's `limits.call_timeout` if that is shorter.
+        - `wait`: Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
+        nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+        timeout (`limits.call_timeout`) minus one second.
         """
         answer: api.Receipt = self._call("GET", f"/purges/{quoted(id)}", query={"wait": wait})
         return answer
@@ -1640,14 +1644,14 @@ class Operations(Calls):
         """List a vault's encryption keys
 
         Returns the vault's key pairs, newest first. New files are encrypted with the vault's newest key pair. The list is
-        empty if the vault is not encrypted. An API key without the scope `files:read` receives only the newest key pair,
-        and only its public keys.
+        empty if the vault is not encrypted. If your API key lacks the scope `files:read`, the response contains only the
+        public keys of the vault's newest key pair.
 
         Requires an API key with one of these scopes: `files:read`, `files:upload`.
 
         - `id`: Vault ID or name.
-        - `recipient`: Public key of a recipient. The response includes the copies of the vault's private keys that were encrypted for
-        this recipient.
+        - `recipient`: Public key of a recipient. Set `recipient` to your public key to receive the copies of the vault's private keys
+        that you can decrypt.
         """
         return self._list("GET", f"/vaults/{quoted(id)}/secrets", query={"recipient": recipient})
 
@@ -1667,8 +1671,8 @@ class Operations(Calls):
         """Share a vault's encryption keys
 
         Stores copies of the vault's private keys, each encrypted with a recipient's public key. A vault owner with the
-        scope `files:write` can replace existing key copies. All other members can only add key copies that are encrypted
-        with their own public key.
+        scope `files:write` can replace existing key copies. Unless you are a vault owner with the scope `files:write`, you
+        can only add key copies encrypted with your own public key.
 
         Requires an API key with the scope `files:read`.
 

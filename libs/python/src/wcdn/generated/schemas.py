@@ -79,8 +79,8 @@ AlertRule = TypedDict(
         # Names of the channels to notify. Empty for all channels.
         "channels": "NotRequired[list[str]]",
         "enabled": "NotRequired[bool]",
-        # Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set this
-        # field to the audit log action to count.
+        # Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set
+        # `figure` to the name of the audit log action whose occurrences the rule counts.
         "figure": "str",
         # How long the condition must hold before the alert fires. If `kind` is "pattern", this field is the time window
         # for counting audit log actions. If `kind` is "trend", this field is how far into the future the metric is
@@ -171,7 +171,7 @@ class Block(TypedDict):
     cid: NotRequired[str | None]
     """IPFS content identifier (CID) of the blocked content, if the content is from IPFS."""
     id: str
-    """ID of the blocked content, in the form that edges use internally."""
+    """ID of the blocked content: a Walrus ID, or for IPFS content an internal ID derived from the CID."""
     reason: NotRequired[str | None]
 
 
@@ -197,7 +197,7 @@ class Change(TypedDict):
     id: str
     """Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change."""
     ids: int
-    """Number of IDs that the change affects, or 0 if the change applies to all content."""
+    """Number of content IDs (such as blob IDs) that the change affects, or 0 if the change applies to all content."""
     kind: str
     """Type of the change, such as "purge"."""
     last: NotRequired[str | None]
@@ -230,18 +230,18 @@ class Version(TypedDict):
     was already on Walrus.
     """
     endEpoch: NotRequired[int | None]
-    """Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends when that
-    epoch starts.
+    """Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends at the
+    start of epoch `endEpoch`, not at the end.
     """
     endsAt: NotRequired[str | None]
     """Approximate time when the storage expires."""
     estimatedCostFrost: NotRequired[int]
-    """Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN estimates the cost when a
-    Walrus publisher may have paid without reporting the amount. Omitted if 0.
+    """Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN uses an estimate when the
+    upload server (a Walrus publisher) may have paid for storage but did not report the price. Omitted if 0.
     """
     needsOperator: NotRequired[bool]
-    """True if the upload cannot succeed until an operator fixes the error described in `problem`. Omitted if the error
-    is temporary, such as a busy, slow or unreachable Walrus publisher.
+    """True if the upload cannot succeed until an operator fixes the error described in `problem`. `needsOperator` is
+    omitted for temporary upload errors, such as a busy, slow or unreachable upload server (Walrus publisher).
     """
     nextTryAt: NotRequired[str | None]
     """Time of the next attempt to store the version. Null if no retry is scheduled."""
@@ -283,8 +283,8 @@ class File(Version):
     """Time when the file was moved to the trash."""
     urlsByName: dict[str, str]
     """URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
-    Each URL serves the file's current version. Until a new version is stored on Walrus, the URLs serve the previous
-    stored version. Empty for a file in the trash.
+    Each URL serves the file's current version. While a newly uploaded version is being written to Walrus, the
+    file's URLs continue to serve the last stored version. Empty for a file in the trash.
     """
     vault: str
     """Name of the vault that contains the file."""
@@ -335,7 +335,9 @@ class Vault(TypedDict):
     name: str
     """Unique name of the vault."""
     owner: str
-    """Owner (tenant) of the vault. An API key can be restricted to the vaults of specific owners."""
+    """Owner (tenant) of the vault. To limit an API key to one owner's vaults, add that owner to the key's `owners`
+    field.
+    """
     renew: bool
     """Whether WCDN automatically renews the Walrus storage for each file's current version before it expires."""
     site: bool
@@ -427,8 +429,8 @@ class DeletedFiles(TypedDict):
     purge: NotRequired[Change | None]
     results: list[FileResult]
     running: NotRequired[bool]
-    """True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
-    finishes.
+    """True if the deletion continues in the background. While `running` is true, the purge's status report (its
+    receipt) shows "pending".
     """
 
 
@@ -444,8 +446,8 @@ class Delivery(TypedDict):
     id: str
     """Delivery ID, sent in the `webhook-id` header. The delivery ID stays the same across retries."""
     nextTryAt: NotRequired[str | None]
-    """Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. Events
-    about the same file or API key are delivered in order.
+    """Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. A
+    delivery waits for earlier deliveries about the same file or API key, so that events arrive in order.
     """
     problem: NotRequired[str | None]
     """Reason why the last attempt failed."""
@@ -467,8 +469,9 @@ class DiagnoseRequest(TypedDict):
     """Options for the deployment checks."""
 
     blobId: NotRequired[str]
-    """ID of a blob to download as a test, which must be no larger than 16 MiB. The default test blob is the one in the
-    `health.known_blob` setting, or else a known blob on the public Walrus network.
+    """ID of a blob to download as a test, which must be no larger than 16 MiB. If `blobId` is omitted, the test
+    downloads the blob set in `health.known_blob`. If `health.known_blob` is also unset, the test downloads a known
+    blob from the public Walrus network.
     """
 
 
@@ -477,7 +480,7 @@ class Diagnosis(TypedDict):
 
     checks: list[Check]
     ok: bool
-    """Whether no check failed. Checks that end with a warning do not count as failed."""
+    """Whether no check failed. `ok` is still true if some checks only report warnings."""
 
 
 class Emptied(TypedDict):
@@ -489,8 +492,8 @@ class Emptied(TypedDict):
     """
     files: int
     running: NotRequired[bool]
-    """True if the deletion continues in the background. The purge's receipt shows "pending" until the background work
-    finishes.
+    """True if the deletion continues in the background. While `running` is true, the purge's status report (its
+    receipt) shows "pending".
     """
 
 
@@ -684,23 +687,25 @@ class Import(TypedDict):
     begunAt: NotRequired[str | None]
     begunBy: str
     copied: ImportCount
-    """Files that were not on Walrus yet, so the import copied them from the Tusky account."""
+    """Count and total size of the files that were copied from the Tusky account because they were not on Walrus."""
     dryRun: bool
     """Whether the import is a dry run, which only counts the files that a real import would add."""
     endedAt: NotRequired[str | None]
     failed: ImportCount
-    """Files that could not be imported."""
+    """Count and total size of the files that could not be imported."""
     id: str
     known: ImportCount
-    """Files that an earlier import already added."""
+    """Count and total size of the files that an earlier import already added."""
     left: ImportCount
-    """Files that are waiting to be imported."""
+    """Count and total size of the files that are waiting to be imported."""
     linked: ImportCount
-    """Files that were already on Walrus and were added without copying."""
+    """Count and total size of the files that were imported without copying, because they were already on Walrus."""
     problem: NotRequired[str | None]
     """Reason why the import failed or is waiting."""
     publisher: str
-    """Name of the `publisher` configuration entry that holds the Tusky account's URL and API key."""
+    """Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
+    set in a `publisher` entry of the control plane's configuration.
+    """
     state: str
     """State of the import: `reading` (listing the account's files), `moving` (importing the files), `done`, `failed`
     or `stopped`.
@@ -771,11 +776,11 @@ class Invalidation(TypedDict):
     dryRun: NotRequired[bool]
     """Count the matching blobs without purging them."""
     force: NotRequired[bool]
-    """Also purge pinned content. Pinned content stays pinned after a purge, so edges fetch it again."""
+    """Also purge pinned content. A forced purge does not remove pins, so edges fetch the pinned content again."""
     ids: NotRequired[list[str] | None]
-    """Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. Named URLs
-    (`/cdn/n/`) and signed URLs are also accepted. Purging one file of a quilt (a blob that holds many small files)
-    purges all files in that quilt.
+    """Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. You can also
+    identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). Purging one file of a
+    quilt (a blob that holds many small files) purges all files in that quilt.
     """
     owner: NotRequired[str | None]
     """Purge files in the vaults of this owner (tenant)."""
@@ -820,22 +825,24 @@ class Key(TypedDict):
     createdAt: NotRequired[str | None]
     createdBy: NotRequired[str | None]
     endsIfNotRotated: bool
-    """Whether the key expires if it is not rotated by the due date."""
+    """Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed."""
     expiresAt: NotRequired[str | None]
     id: str
     """Ten-character key ID, which is also part of the key's secret."""
     maxBytes: NotRequired[int | None]
     """Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit."""
     maxFile: NotRequired[int | None]
-    """Maximum size of an uploaded file, in bytes. Null for the control plane's default."""
+    """Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies."""
     memberOnly: bool
-    """Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`."""
+    """Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
+    `owners` field allows.
+    """
     name: str
     """Key name, unique among all API keys, including revoked and expired ones."""
     networks: list[str]
     owners: list[str]
     perMinute: NotRequired[int | None]
-    """Rate limit in requests per minute. Null for the control plane's default."""
+    """Rate limit in requests per minute. If null, the control plane's default rate limit applies."""
     previousUntil: NotRequired[str | None]
     """Time when the key's old secret stops working after a rotation."""
     revokedAt: NotRequired[str | None]
@@ -928,9 +935,10 @@ class ListedResult(TypedDict):
     name: str
     problem: NotRequired[str | None]
     renewalCostFrost: NotRequired[int]
-    """Estimated cost of the storage that WCDN buys after the import, if the vault renews storage automatically. The
-    renewal cost is in FROST (1 WAL is 10⁹ FROST). For a file that shares a blob with other files (a quilt), the
-    cost covers the whole blob and is paid only once. Omitted if the import does not require buying storage.
+    """Estimated cost of renewing the file's Walrus storage after the import, if the storage is about to expire and the
+    vault has automatic renewal enabled. The renewal cost is in FROST (1 WAL is 10⁹ FROST). If several files are
+    stored in one blob (a quilt), each file shows the renewal cost of the whole blob, but that cost is paid only
+    once. Omitted if the import does not require buying storage.
     """
     size: NotRequired[int | None]
     """Size in bytes, as reported by Walrus. Null if the file was not added."""
@@ -1045,9 +1053,7 @@ class MonthlyUsage(TypedDict):
     """Usage per vault for one month."""
 
     completeUntil: NotRequired[str | None]
-    """Time up to which the usage data is complete, because every live edge has reported it. Usage after
-    `completeUntil` may be undercounted.
-    """
+    """Time up to which every live edge has reported its usage data. Usage after `completeUntil` may be undercounted."""
     month: str
     usages: list[Usage]
 
@@ -1096,7 +1102,9 @@ class NewImport(TypedDict):
     dryRun: NotRequired[bool]
     """Preview the import without adding any vaults or files."""
     publisher: str
-    """Name of the `publisher` configuration entry that holds the Tusky account's URL and API key."""
+    """Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
+    set in a `publisher` entry of the control plane's configuration.
+    """
     vaultPrefix: NotRequired[str]
     """Prefix to add to the names of the imported vaults."""
 
@@ -1109,7 +1117,8 @@ class NewInvitation(TypedDict):
     recipient: NotRequired[str | None]
     """Public key of a key pair created for this invitation, in age (X25519) format. Only encrypted vaults need an
     invitation key pair. Give the invitation's private key to the invitee along with the invitation code. Until the
-    invitation expires, the invitee can use that private key to decrypt the vault keys shared with the invitation.
+    invitation expires, its private key lets the invitee decrypt the vault's encryption keys that were shared
+    through the invitation.
     """
     role: str
     """Role that the invitation grants: "viewer", "contributor" or "owner"."""
@@ -1123,25 +1132,27 @@ class NewKey(TypedDict):
     """Settings for a new API key."""
 
     endsIfNotRotated: NotRequired[bool]
-    """Whether the key expires if it is not rotated by the due date. Replaces `expiresAt`."""
+    """Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed. Replaces `expiresAt`."""
     expiresAt: NotRequired[str | None]
     """Time when the key expires. Null for no expiry."""
     maxBytes: NotRequired[int | None]
     """Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit."""
     maxFile: NotRequired[int | None]
-    """Maximum size of an uploaded file, in bytes. Null for the control plane's default."""
+    """Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies."""
     memberOnly: NotRequired[bool]
-    """Whether the key is limited to vaults that are shared with it or granted through `vaults` or `owners`."""
+    """Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
+    `owners` field allows.
+    """
     name: str
     networks: NotRequired[list[str]]
     """IP ranges that the key can be used from, such as "192.0.2.0/24". Empty for any address."""
     owners: NotRequired[list[str]]
     """Owners (tenants) whose vaults the key can access."""
     perMinute: NotRequired[int | None]
-    """Rate limit in requests per minute. Null for the control plane's default."""
+    """Rate limit in requests per minute. If null, the control plane's default rate limit applies."""
     rotateEveryDays: NotRequired[int | None]
-    """Rotation interval in days, counted from the key's creation or last rotation. Webhooks receive a reminder before
-    a rotation is due. Null for no schedule.
+    """Rotation interval in days, counted from the key's creation or last rotation. Before the API key is due for
+    rotation, WCDN sends a reminder event to webhooks. Null for no schedule.
     """
     scopes: list[str]
     """Scopes to grant, such as "cache:purge". "*" grants all scopes."""
@@ -1174,8 +1185,8 @@ class NewMember(TypedDict):
     """A request to share a vault with an API key in a given role."""
 
     key: str
-    """ID or name of the member's API key. If your own API key is restricted to specific vaults, identify the member by
-    key ID, not by name.
+    """ID or name of the member's API key. If the API key that sends this request is restricted to specific vaults,
+    `key` must be a key ID, not a name.
     """
     recipient: NotRequired[str | None]
     """The member's public key for encrypted vaults, in age (X25519) format, if known."""
@@ -1214,7 +1225,9 @@ class NewSecret(TypedDict):
     after: int
     """Version number of the vault's current key pair, or 0 if the vault has no key pair yet."""
     copies: list[SealedCopy]
-    """Encrypted copies of the new private key: one for each authorized recipient, and one for the recovery key."""
+    """Copies of the vault's new private key, each encrypted with the public key of one recipient. One copy must be
+    encrypted with the public key in `recovery`.
+    """
     recipient: str
     """Public key of the new key pair."""
     recovery: str
@@ -1388,13 +1401,13 @@ class Nodes(TypedDict):
 
 
 class NotServed(TypedDict):
-    """Number of denylist lines that were skipped because edges do not serve that type of content, by type."""
+    """Counts of skipped denylist lines, for each type of content that edges do not serve."""
 
     hashed: int
     """Number of denylist lines that contain only the hash of an IPFS path."""
     ipfs: int
-    """Number of denylist lines that name a path inside an IPFS directory. The control plane cannot resolve a path
-    inside an IPFS directory to a content ID.
+    """Number of denylist lines that name a path inside an IPFS directory. Lines with an IPFS directory path are
+    skipped, because the control plane cannot look up the path's content ID.
     """
     ipns: int
 
@@ -1403,8 +1416,8 @@ class Origin(TypedDict):
     """An origin: a server that reads from Walrus (an aggregator) or writes to Walrus (a publisher)."""
 
     automatic: NotRequired[bool]
-    """Whether the origin was taken out of rotation automatically, rather than by an operator. An origin that was
-    removed automatically returns to rotation when it recovers.
+    """Whether the origin was taken out of rotation automatically, rather than by an operator. If WCDN itself took the
+    origin out of rotation, WCDN puts the origin back when it recovers.
     """
     cdn: NotRequired[str]
     """URL for downloading files from the Tusky storage service, if different from `url`."""
@@ -1473,7 +1486,9 @@ class Outcome(TypedDict):
     """The effect of a change on one node."""
 
     fillsMarked: int
-    """Number of in-progress fetches that the change invalidated, so that their content is not cached."""
+    """Number of fetches that were in progress when the node applied the change, and whose content will therefore not
+    be cached.
+    """
     memoryRemoved: int
     """Number of entries removed from the memory cache."""
     readBack: str
@@ -1604,11 +1619,13 @@ class Purged(TypedDict):
     """The result of a purge."""
 
     matched: NotRequired[int | None]
-    """Number of blobs purged. Only present if the purge selected files with a filter, such as `vault` or `prefix`."""
+    """Number of blobs purged. `matched` is only present if the purge request used a file filter, such as `vault` or
+    `prefix`.
+    """
     purge: Change
     running: NotRequired[bool]
-    """True if the operation continues in the background. The purge's receipt shows "pending" until the background work
-    finishes.
+    """True if the operation continues in the background. While `running` is true, the purge's status report (its
+    receipt) shows "pending".
     """
 
 
@@ -1620,7 +1637,7 @@ class Receipt(TypedDict):
     """Whether every node has applied the change."""
     nodes: list[NodeReceipt]
     settled: bool
-    """Whether the wait is over: every node has either applied the change or stopped responding."""
+    """Whether every node has either applied the change or stopped responding."""
 
 
 class RefreshRequest(TypedDict):
@@ -1681,8 +1698,8 @@ class Revoked(TypedDict):
 
     change: Change
     channels: NotRequired[list[str]]
-    """Names of the alert channels whose destination was set by the revoked key, or by a key that it created. The
-    listed channels continue to receive alerts. Omitted if empty.
+    """Names of the alert channels whose destination was configured using the revoked API key, or using an API key
+    created by the revoked key. The listed channels continue to receive alerts. Omitted if empty.
     """
     made: list[str]
     """Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
@@ -1713,8 +1730,8 @@ class SealedCopy(TypedDict):
     """A copy of a vault's private key, encrypted for one recipient."""
 
     number: NotRequired[int]
-    """Version number of the key pair that this copy belongs to. The number is ignored in a request that adds a new key
-    pair.
+    """Version number of the key pair that this copy belongs to. `POST /vaults/{id}/secrets` ignores `number`, because
+    every copy in that request belongs to the new key pair.
     """
     recipient: str
     sealed: str
@@ -1733,12 +1750,12 @@ class Secret(TypedDict):
     recovery: str
     """Public key of the vault's recovery key pair."""
     sealed: NotRequired[str | None]
-    """The vault's private key, encrypted with the public key in the request's `recipient` parameter. The encrypted key
-    is in the age file format, encoded as base64.
+    """The vault's private key, encrypted for the recipient whose public key you passed in the `recipient` query
+    parameter. The encrypted key is in the age file format, encoded as base64.
     """
     sealedTo: list[str]
-    """Public keys of the recipients that this private key has been shared with. Only the vault's newest key pair lists
-    its recipients.
+    """Public keys of the recipients that this private key has been shared with. `sealedTo` is empty for all of the
+    vault's key pairs except the newest.
     """
 
 
@@ -1815,8 +1832,9 @@ class Status(TypedDict):
     """The status of the control plane."""
 
     checksById: int
-    """Number of blobs that connected edges verified by the slow method, which recomputes the blob ID. For small blobs,
-    recomputing the ID is about 100 times slower than using hashes from Walrus storage nodes.
+    """Number of blobs verified by recomputing the blob ID from the content, summed over all connected edges. Verifying
+    a small blob by recomputing its ID is about 100 times slower than checking the blob against hashes from Walrus
+    storage nodes.
     """
     checksByProof: int
     """Number of blobs verified by the fast method, which uses hashes from Walrus storage nodes. The count covers all
@@ -1849,7 +1867,7 @@ class Traffic(TypedDict):
     before: Figures
     """Traffic totals for the previous period of the same length, for comparison."""
     completeUntil: NotRequired[str | None]
-    """Time up to which the traffic data is complete, because every live edge has reported it."""
+    """Time up to which every live edge has reported its traffic data."""
     points: list[TrafficPoint]
     stepS: int
     """Interval between data points, in seconds."""
@@ -1921,8 +1939,8 @@ class VaultPatch(TypedDict):
     - `private`: downloads require a signed URL.
     """
     backend: NotRequired[str | None]
-    """Name of a configured Tusky account to store files through, or null to store files directly on Walrus. A new
-    backend also applies to pending uploads.
+    """Name of a configured Tusky account to store files through, or null to store files directly on Walrus. Changing
+    `backend` also changes where the vault's pending uploads will be stored.
     """
     batch: NotRequired[bool | None]
     epochs: NotRequired[int | None]
