@@ -62,7 +62,7 @@ pub(super) struct TrafficQuery {
     #[serde(default)]
     #[param(required = false)]
     vault: String,
-    /// Filter by blob ID or quilt patch ID.
+    /// Only count traffic for the content with this Walrus ID.
     #[serde(default)]
     #[param(required = false)]
     content: String,

@@ -41,7 +41,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Block>>, Problem> {
 ///
 /// Edges return HTTP 451 for blocked content, and abort any downloads of it that are in progress.
 #[utoipa::path(put, path = "/blocks/{id}", tag = "blocks", operation_id = "block",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. \
+    params(("id" = String, Path, description = "The content's Walrus ID, IPFS CID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     request_body(content = Option<NewBlock>),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
@@ -58,7 +58,7 @@ pub(super) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response,
 
 /// Unblock content
 #[utoipa::path(delete, path = "/blocks/{id}", tag = "blocks", operation_id = "unblock",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. \
+    params(("id" = String, Path, description = "The content's Walrus ID, IPFS CID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> {

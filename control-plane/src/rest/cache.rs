@@ -42,9 +42,9 @@ const ANSWER: Duration = Duration::from_secs(1);
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub(super) struct Invalidation {
-    /// Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. You can also
-    /// identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). Purging one file of a
-    /// quilt (a blob that holds many small files) purges all files in that quilt.
+    /// Content to purge, as up to 100,000 Walrus IDs, IPFS CIDs or URLs. You can also identify content by a signed URL,
+    /// or by a URL that contains the file's name (`/cdn/n/…`). If several small files are stored together in one blob,
+    /// purging one of them purges them all.
     #[schema(example = json!(["AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc"]))]
     ids: Option<Vec<String>>,
     /// Purge all cached content.
@@ -77,9 +77,9 @@ pub(super) struct Matched {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Wait {
-    /// Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
-    /// nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
-    /// timeout (`limits.call_timeout`) minus one second.
+    /// How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+    /// `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
+    /// second.
     #[param(value_type = Option<String>, example = "2s")]
     pub(super) wait: Option<Span>,
 }
@@ -112,7 +112,7 @@ pub(super) async fn invalidate(call: ApiCall, body: Body) -> Result<Response, Pr
 
 /// Purge one blob from every edge
 #[utoipa::path(delete, path = "/cache/{id}", tag = "cache", operation_id = "purgeOne",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. \
+    params(("id" = String, Path, description = "The content's Walrus ID, IPFS CID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`)."), Force),
     responses((status = 202, body = Purged, headers(("location" = String)))))]
 pub(super) async fn forget(call: ApiCall, id: Id) -> Result<Response, Problem> {
@@ -210,7 +210,7 @@ pub(super) fn patience(asked: Option<Span>, call_timeout: Span) -> Duration {
 
 /// Get the cache status of a blob
 #[utoipa::path(get, path = "/blobs/{id}", tag = "blobs", operation_id = "getBlob",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. \
+    params(("id" = String, Path, description = "The content's Walrus ID, IPFS CID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     responses((status = 200, body = Blob)))]
 pub(super) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
@@ -221,7 +221,7 @@ pub(super) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
 ///
 /// Shows whether each node has the blob cached, blocked or pinned.
 #[utoipa::path(get, path = "/blobs/{id}/explain", tag = "blobs", operation_id = "explain",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. \
+    params(("id" = String, Path, description = "The content's Walrus ID, IPFS CID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     responses((status = 200, body = Explanation)))]
 pub(super) async fn explain(call: ApiCall, id: Id) -> Result<Json<Explanation>, Problem> {

@@ -79,8 +79,8 @@ pub(super) struct FilesQuery {
     #[serde(default)]
     #[param(required = false)]
     tag: String,
-    /// Only return files that have a version with this Walrus ID (blob ID or quilt patch ID). The ID of a quilt (a blob
-    /// that holds many small files) matches every file in that quilt.
+    /// Only return files that have a version with this Walrus ID. If several small files are stored together in one
+    /// blob, that blob's ID matches all of them.
     #[serde(default)]
     #[param(required = false)]
     blob_id: String,

@@ -45,7 +45,7 @@ pub(super) struct ImportFilesQuery {
 
 /// List account imports
 ///
-/// Returns the latest import of each Tusky account, newest first.
+/// Returns the latest import of each account at the Tusky storage service, newest first.
 #[utoipa::path(get, path = "/imports", tag = "imports", operation_id = "listImports",
     responses((status = 200, body = Page<Import>)))]
 pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Import>>, Problem> {
@@ -56,9 +56,9 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Import>>, Problem> {
 
 /// Start an account import
 ///
-/// Imports the vaults, folders and files of a Tusky account in the background. If the account is already being
-/// imported, the response describes the running import instead of starting a new one. Files that were imported earlier
-/// are skipped.
+/// Imports an account's vaults, folders and files from Tusky, a third-party storage service. The import runs in the
+/// background. If the account is already being imported, the response describes the running import instead of starting
+/// a new one. Files that were imported earlier are skipped.
 #[utoipa::path(post, path = "/imports", tag = "imports", operation_id = "beginImport",
     request_body = NewImport,
     responses((status = 202, body = Import, headers(("location" = String)))))]
@@ -98,7 +98,7 @@ pub(super) async fn stop(call: ApiCall, id: Id) -> Result<Json<Import>, Problem>
 
 /// List the files of an import
 ///
-/// Returns the import result of each file in the Tusky account.
+/// Returns the result for each file in the account being imported.
 #[utoipa::path(get, path = "/imports/{id}/files", tag = "imports", operation_id = "listImportFiles",
     params(("id" = String, Path, description = "Import ID."), ImportFilesQuery),
     responses((status = 200, body = Page<ImportFile>)))]

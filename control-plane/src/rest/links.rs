@@ -23,9 +23,8 @@ use crate::{auth::Operation, calls::links, services::Services};
 /// Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
 /// store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
 ///
-/// If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. If
-/// your API key cannot revoke signed URLs, its signed URLs also cannot remain valid after the key's access to the vault
-/// expires.
+/// If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours.
+/// Without permission to revoke signed URLs, you also cannot create a URL that outlasts your own access to the vault.
 #[utoipa::path(post, path = "/links", tag = "links", operation_id = "createLink",
     request_body = NewLink,
     responses((status = 200, body = Link)))]

@@ -155,6 +155,8 @@ pub(super) fn about() -> OpenApi {
              as `X-API-Key` or as `Authorization: Bearer …`. Timestamps use RFC 3339. A position in the event \
              log has the form `epoch:seq`. In a log position, `epoch` is the log's generation number (unrelated \
              to Walrus epochs) and `seq` is the event's sequence number. \
+             A Walrus ID identifies stored content, and is either a blob ID or a quilt patch ID. Walrus gives a \
+             quilt patch ID to each small file that is stored together with others in one blob. \
              Lists are paginated: send a response's `next` value as `cursor` to get the next page. To retry a \
              purge, block or pin without applying it twice, send the same `Idempotency-Key` header. Errors \
              use `application/problem+json`, and `/docs/errors` explains every error code.",

@@ -135,7 +135,7 @@ pub(super) async fn probe(call: ApiCall, body: Body) -> Result<Json<Probed>, Pro
     Ok(Json(Probed { items }))
 }
 
-/// Update the origins from a public list of Walrus operators
+/// Update the origins from a list of public Walrus servers
 #[utoipa::path(post, path = "/origins/refresh", tag = "origins", operation_id = "refreshOrigins",
     request_body = RefreshRequest,
     responses((status = 200, body = Refreshed)))]

@@ -72,7 +72,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Pin>>, Problem> {
 ///
 /// Keeps the blob cached in every region.
 #[utoipa::path(put, path = "/pins/{id}", tag = "pins", operation_id = "pin",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. \
+    params(("id" = String, Path, description = "The content's Walrus ID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     request_body(content = Option<NewPin>),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
@@ -88,7 +88,7 @@ pub(super) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, P
 
 /// Get the status of a pin
 #[utoipa::path(get, path = "/pins/{id}", tag = "pins", operation_id = "getPin",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. \
+    params(("id" = String, Path, description = "The content's Walrus ID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     responses((status = 200, body = Pin)))]
 pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Pin>, Problem> {
@@ -102,7 +102,7 @@ pub(super) async fn get(call: ApiCall, id: Id) -> Result<Json<Pin>, Problem> {
 ///
 /// An unpinned blob can be evicted from the cache like any other content.
 #[utoipa::path(delete, path = "/pins/{id}", tag = "pins", operation_id = "unpin",
-    params(("id" = String, Path, description = "The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. \
+    params(("id" = String, Path, description = "The content's Walrus ID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(super) async fn unpin(call: ApiCall, id: Id) -> Result<Response, Problem> {

@@ -100,7 +100,7 @@ pub(in crate::rest) struct AlertRule {
     #[schema(value_type = String, example = "threshold")]
     kind: Look,
     /// Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set
-    /// `figure` to the name of the audit log action whose occurrences the rule counts.
+    /// `figure` to the audit log action to count, such as "purge".
     #[schema(example = "error_rate")]
     figure: String,
     /// Dimension to group the metric by, such as "region" or "node". The rule is evaluated separately for each group.

@@ -22,10 +22,10 @@ pub(in crate::rest) struct Change {
     /// Type of the change, such as "purge".
     #[schema(example = "purge")]
     kind: String,
-    /// Position in the event log of the first event that this change wrote.
+    /// Position in the event log where the record of this change begins.
     #[schema(example = "1764000000000:41")]
     first: Option<String>,
-    /// Position in the event log of the last event that this change wrote.
+    /// Position in the event log where the record of this change ends.
     #[schema(example = "1764000000000:42")]
     last: Option<String>,
     #[schema(format = DateTime)]
@@ -49,8 +49,8 @@ pub(in crate::rest) struct Revoked {
     /// Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
     /// automatically.
     pub(in crate::rest) made: Vec<String>,
-    /// Names of the alert channels whose destination was configured using the revoked API key, or using an API key
-    /// created by the revoked key. The listed channels continue to receive alerts. Omitted if empty.
+    /// Names of the alert channels whose destination was set by the revoked API key, or by a key that it created. The
+    /// listed channels continue to receive alerts. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     pub(in crate::rest) channels: Vec<String>,

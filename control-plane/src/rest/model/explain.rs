@@ -65,14 +65,14 @@ struct Holding {
     /// - `origin`: the content came from an origin and was not verified.
     verified: Option<String>,
     content_type: Option<String>,
-    /// Position in the event log that the node had reached when it fetched the blob.
+    /// The node's position in the event log (the ordered record of purges and other changes) when it fetched the blob.
     token: Option<String>,
     /// Position in the event log of the most recent purge that applies to this blob.
     removed: Option<String>,
     /// Time when the content was fetched from its origin.
     #[schema(format = DateTime)]
     inserted_at: Option<String>,
-    /// Latest event log position that the node has applied.
+    /// Log position of the latest change, such as a purge, that the node has applied.
     applied: Option<String>,
 }
 

@@ -49,8 +49,8 @@ pub(in crate::rest) struct File {
 pub(in crate::rest) struct Version {
     /// Version number, starting at 1.
     version: u32,
-    /// Walrus ID of the content: a blob ID, or a quilt patch ID if the file was batched with others. Null while a small
-    /// file waits to be batched with others.
+    /// ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
+    /// patch ID). Null while a small file waits to be stored together with other files.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     blob_id: Option<String>,
     /// Storage status of the version:

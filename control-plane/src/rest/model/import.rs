@@ -18,7 +18,7 @@ pub(in crate::rest) struct Denylist(String);
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Imported {
     /// The changes that the import sent to the edges. Empty if nothing changed. To confirm that edges have applied the
-    /// whole import, check the receipt of the last change.
+    /// whole import, pass the last change's ID to `GET /changes/{id}`.
     changes: Vec<Change>,
     /// Number of lines in the imported denylist.
     lines: u64,
@@ -43,7 +43,7 @@ struct NotServed {
     /// skipped, because the control plane cannot look up the path's content ID.
     ipfs: u64,
     ipns: u64,
-    /// Number of denylist lines that contain only the hash of an IPFS path.
+    /// Number of denylist lines that were skipped because they give a hash of an IPFS path instead of the path itself.
     hashed: u64,
 }
 

@@ -6,14 +6,14 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{some, time, word};
 
-/// A job that imports the vaults and files of an account at Tusky, a Walrus storage service.
+/// A job that imports the vaults and files of an account at Tusky, a third-party storage service.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Import {
     #[schema(example = "imp_01jd8m5x2q9v7k3w4r6t8y0z")]
     pub(in crate::rest) id: String,
-    /// Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
-    /// set in a `publisher` entry of the control plane's configuration.
+    /// Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
+    /// `publisher` in the control plane's configuration, with its URL and API key.
     publisher: String,
     /// Prefix added to the names of the imported vaults.
     vault_prefix: String,
@@ -26,7 +26,7 @@ pub(in crate::rest) struct Import {
     problem: Option<String>,
     /// Count and total size of the files that were imported without copying, because they were already on Walrus.
     linked: ImportCount,
-    /// Count and total size of the files that were copied from the Tusky account because they were not on Walrus.
+    /// Count and total size of the files that the import had to copy, because they were not on Walrus yet.
     copied: ImportCount,
     /// Count and total size of the files that an earlier import already added.
     known: ImportCount,
@@ -51,8 +51,8 @@ struct ImportCount {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewImport {
-    /// Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
-    /// set in a `publisher` entry of the control plane's configuration.
+    /// Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
+    /// `publisher` in the control plane's configuration, with its URL and API key.
     #[schema(example = "tusky")]
     publisher: String,
     /// Prefix to add to the names of the imported vaults.
@@ -64,22 +64,22 @@ pub(in crate::rest) struct NewImport {
     dry_run: bool,
 }
 
-/// The result of importing one file from a Tusky account.
+/// The result of importing one file from the Tusky storage service.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct ImportFile {
-    /// ID of the file in the Tusky account.
+    /// ID of the file in the account that it is imported from.
     remote_id: String,
     vault: String,
     name: String,
     size: u64,
-    /// Walrus ID of the content. Null if the file is stored only at Tusky, and not on Walrus.
+    /// Walrus ID of the content. Null if the source account does not store the file on Walrus.
     blob_id: Option<String>,
     /// Result of importing the file:
     ///
     /// - `left`: the file is waiting to be imported.
     /// - `linked`: the file was already on Walrus, and was added without copying.
-    /// - `copied`: the file was copied from the Tusky account.
+    /// - `copied`: the file was copied from the source account.
     /// - `known`: an earlier import already added the file.
     /// - `failed`: the file could not be imported.
     result: String,
@@ -107,7 +107,8 @@ pub(in crate::rest) struct LinkList {
 struct ListedFile {
     #[schema(example = "2026/cat.jpg")]
     name: String,
-    /// Walrus ID of the content: a blob ID, or a quilt patch ID for a file that was batched with others.
+    /// ID of the content on Walrus. For a file that was batched with others, use the file's own ID (its quilt patch
+    /// ID).
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     blob_id: String,
     #[serde(default)]
@@ -130,10 +131,10 @@ struct ListedResult {
     id: Option<String>,
     /// Size in bytes, as reported by Walrus. Null if the file was not added.
     size: Option<u64>,
-    /// Estimated cost of renewing the file's Walrus storage after the import, if the storage is about to expire and the
-    /// vault has automatic renewal enabled. The renewal cost is in FROST (1 WAL is 10⁹ FROST). If several files are
-    /// stored in one blob (a quilt), each file shows the renewal cost of the whole blob, but that cost is paid only
-    /// once. Omitted if the import does not require buying storage.
+    /// Estimated cost of renewing the imported file's storage on Walrus. The cost applies if the storage is about to
+    /// expire and the vault has automatic renewal. The cost is in FROST, the smallest unit of the Walrus token (1 WAL
+    /// is 10⁹ FROST). If several files are stored in one blob, each file shows the renewal cost of the whole blob, but
+    /// that cost is paid only once. Omitted if the import does not require buying storage.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     renewal_cost_frost: Option<u64>,

@@ -35,12 +35,12 @@ pub(in crate::rest) struct Key {
     max_bytes: Option<u64>,
     /// Total size of all file versions uploaded with this key, in bytes.
     uploaded_bytes: u64,
-    /// Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
-    /// `owners` field allows.
+    /// Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
+    /// `owners` field remain accessible.
     member_only: bool,
     /// Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule.
     rotate_every_days: Option<u32>,
-    /// Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed.
+    /// Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`).
     ends_if_not_rotated: bool,
     /// Time when the next rotation is due.
     #[schema(format = DateTime)]
@@ -85,8 +85,8 @@ pub(in crate::rest) struct Me {
     /// default duration. Older servers omit this field.
     #[schema(required = false, example = 26)]
     pub(in crate::rest) default_epochs: u32,
-    /// Length of a Walrus epoch (storage period) in seconds. Omitted on networks other than Walrus mainnet and testnet,
-    /// where the epoch length is unknown.
+    /// Length of a Walrus epoch (storage period) in seconds. Omitted if the epoch length is unknown. For a local Walrus
+    /// network with a Sui full node, the control plane assumes one day.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, example = 1_209_600)]
     pub(in crate::rest) epoch_seconds: Option<u64>,
@@ -124,15 +124,15 @@ pub(in crate::rest) struct NewKey {
     /// Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit.
     #[serde(default)]
     max_bytes: Option<u64>,
-    /// Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
-    /// `owners` field allows.
+    /// Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
+    /// `owners` field remain accessible.
     #[serde(default)]
     member_only: bool,
     /// Rotation interval in days, counted from the key's creation or last rotation. Before the API key is due for
     /// rotation, WCDN sends a reminder event to webhooks. Null for no schedule.
     #[serde(default)]
     rotate_every_days: Option<u32>,
-    /// Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed. Replaces `expiresAt`.
+    /// Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). Replaces `expiresAt`.
     #[serde(default)]
     ends_if_not_rotated: bool,
 }

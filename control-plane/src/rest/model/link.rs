@@ -80,8 +80,7 @@ pub(in crate::rest) struct RotatedLinks {
     /// Version number of the new signing secret.
     number: u32,
     /// The notification sent to the edges about the new signing secret. Null if the edges could not be notified yet
-    /// (WCDN retries automatically). When `change` is null, there is no receipt to show which edges have the new
-    /// secret.
+    /// (WCDN retries automatically). When `change` is null, you cannot check which edges have the new secret.
     change: Option<Change>,
 }
 

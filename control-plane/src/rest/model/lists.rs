@@ -47,7 +47,7 @@ struct Standing {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::rest) struct Block {
-    /// ID of the blocked content: a Walrus ID, or for IPFS content an internal ID derived from the CID.
+    /// ID of the blocked content. For IPFS content, this field is an internal ID, so use `cid` to identify the content.
     id: String,
     /// IPFS content identifier (CID) of the blocked content, if the content is from IPFS.
     #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]
@@ -80,7 +80,7 @@ pub(in crate::rest) struct NewBlock {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewPreload {
-    /// Walrus IDs of the content to preload (blob IDs or quilt patch IDs), up to 10,000.
+    /// Walrus IDs of the content to preload, up to 10,000.
     #[schema(example = json!(["AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc"]))]
     pub(in crate::rest) ids: Vec<String>,
     /// Regions to preload the blobs in. Default: all regions.

@@ -139,13 +139,13 @@ pub(in crate::rest) struct Secret {
     number: u32,
     /// Public key used to encrypt the vault's files.
     recipient: String,
-    /// Public key of the vault's recovery key pair.
+    /// Public key for the vault's recovery code, a backup key that can decrypt every file in the vault.
     recovery: String,
     /// Public keys of the recipients that this private key has been shared with. `sealedTo` is empty for all of the
     /// vault's key pairs except the newest.
     sealed_to: Vec<String>,
-    /// The vault's private key, encrypted for the recipient whose public key you passed in the `recipient` query
-    /// parameter. The encrypted key is in the age file format, encoded as base64.
+    /// The vault's private key, encrypted with the public key that you passed in the `recipient` query parameter. The
+    /// encrypted key is in the age file format, encoded as base64.
     sealed: Option<String>,
     #[schema(format = DateTime)]
     created_at: Option<String>,
@@ -162,11 +162,11 @@ pub(in crate::rest) struct NewSecret {
     /// Public key of the new key pair.
     #[schema(example = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudzgtsysamjnxz")]
     recipient: String,
-    /// Public key of the vault's recovery key pair.
+    /// Public key for the vault's recovery code, a backup key that can decrypt every file in the vault.
     #[schema(example = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudzgtsysamjnxz")]
     recovery: String,
-    /// Copies of the vault's new private key, each encrypted with the public key of one recipient. One copy must be
-    /// encrypted with the public key in `recovery`.
+    /// Copies of the vault's new private key, each encrypted with the public key of one recipient. `copies` must
+    /// include a copy of the new private key that is encrypted with the public key in `recovery`.
     #[schema(example = json!([]))]
     copies: Vec<SealedCopy>,
 }

@@ -24,7 +24,7 @@ pub(in crate::rest) struct Node {
     version: String,
     /// Public URL at which viewers reach the node.
     edge_url: String,
-    /// Latest event log position that the node has applied.
+    /// Log position of the latest change, such as a purge, that the node has applied.
     applied: Option<String>,
     /// State of the node:
     ///
@@ -62,8 +62,8 @@ pub(in crate::rest) struct Status {
     /// send a storage node list to edges.
     #[serde(skip_serializing_if = "Option::is_none")]
     committee: Option<Committee>,
-    /// Number of blobs verified by the fast method, which uses hashes from Walrus storage nodes. The count covers all
-    /// connected edges since each edge started.
+    /// Number of blobs that edges verified by comparing the content with hashes supplied by Walrus storage nodes. The
+    /// count covers all connected edges since each edge started.
     checks_by_proof: u64,
     /// Number of blobs verified by recomputing the blob ID from the content, summed over all connected edges. Verifying
     /// a small blob by recomputing its ID is about 100 times slower than checking the blob against hashes from Walrus
@@ -71,7 +71,7 @@ pub(in crate::rest) struct Status {
     checks_by_id: u64,
 }
 
-/// Status of the list of Walrus storage nodes, which edges query for hashes to verify blobs.
+/// Status of the list of Walrus storage nodes, which supply the hashes that edges use to check downloaded content.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Committee {

@@ -53,7 +53,7 @@ struct Origin {
     /// origin out of rotation, WCDN puts the origin back when it recovers.
     #[serde(default)]
     automatic: bool,
-    /// Organization that runs the origin, if the origin was added from a public list of Walrus operators.
+    /// Organization that runs the origin, if the origin was added from a list of public Walrus servers.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     operator: String,
     /// API version to use if the origin is the Tusky storage service: "tusky-v1" or "tusky-v2".
@@ -192,11 +192,11 @@ pub(in crate::rest) struct NamedProbe {
     probe: Option<Probe>,
 }
 
-/// Options for updating the origins from a public list of Walrus operators.
+/// Options for updating the origins from a list of public Walrus servers.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct RefreshRequest {
-    /// URL from which the control plane downloads the list of Walrus operators.
+    /// URL from which the control plane downloads the list of public Walrus servers and their operators.
     #[schema(example = "https://docs.wal.app/operators.json")]
     pub(in crate::rest) url: String,
     /// Preview how the list of origins would change, without updating it.
@@ -208,7 +208,7 @@ pub(in crate::rest) struct RefreshRequest {
     pub(in crate::rest) force: bool,
 }
 
-/// The result of updating the origins from a public list of Walrus operators.
+/// The result of updating the origins from a list of public Walrus servers.
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Refreshed {
     change: Option<super::change::Change>,

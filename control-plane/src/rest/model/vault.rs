@@ -35,10 +35,10 @@ pub(in crate::rest) struct Vault {
     renew: bool,
     /// Quota for the total size of all file versions, in bytes. Null for no limit.
     max_bytes: Option<u64>,
-    /// Whether small files are batched into a shared blob (a quilt).
+    /// Whether small files are stored together in one Walrus blob, which costs less.
     batch: bool,
-    /// Name of the configured Tusky account, if the vault stores its files through the Tusky storage service. Null if
-    /// the vault stores its files directly on Walrus.
+    /// Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
+    /// stores its files directly on Walrus.
     backend: Option<String>,
     /// Whether clients must encrypt files before uploading them.
     encrypted: bool,
@@ -89,12 +89,13 @@ pub(in crate::rest) struct NewVault {
     /// Quota for the total size of all file versions, in bytes. Null for no limit.
     #[serde(default)]
     max_bytes: Option<u64>,
-    /// Whether to batch small files into a shared blob (a quilt). Batched files cost much less to store, but receive
+    /// Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
     /// their Walrus IDs slightly later than other files.
     #[serde(default)]
     batch: bool,
-    /// Name of a configured Tusky account, to store the vault's files through the Tusky storage service. A vault that
-    /// uses Tusky cannot set `epochs`, `renew` or `batch`, because Tusky manages storage itself.
+    /// To store the vault's files at Tusky, a third-party storage service, set `backend` to the name of a configured
+    /// account. `backend` cannot be combined with `epochs`, `renew` or `batch`, because the external service manages
+    /// storage itself.
     #[serde(default)]
     backend: Option<String>,
     /// Whether the vault only accepts encrypted files. Encryption cannot be turned on or off after the vault is
@@ -138,8 +139,9 @@ pub(in crate::rest) struct VaultPatch {
     max_bytes: Option<Option<u64>>,
     #[serde(default)]
     batch: Option<bool>,
-    /// Name of a configured Tusky account to store files through, or null to store files directly on Walrus. Changing
-    /// `backend` also changes where the vault's pending uploads will be stored.
+    /// To store files at Tusky, a third-party storage service, set `backend` to the name of a configured account. Set
+    /// `backend` to null to store files directly on Walrus. Changing `backend` also changes where the vault's pending
+    /// uploads will be stored.
     #[serde(default, with = "given")]
     backend: Option<Option<String>>,
     /// Who can download the vault's files by name:
@@ -171,8 +173,8 @@ pub(in crate::rest) struct ChangedVault {
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct Emptied {
     files: u64,
-    /// The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, check
-    /// the receipt of the last purge.
+    /// The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, pass
+    /// the last purge's ID to `GET /purges/{id}`.
     changes: Vec<Change>,
     /// True if the deletion continues in the background. While `running` is true, the purge's status report (its
     /// receipt) shows "pending".
