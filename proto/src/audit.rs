@@ -153,7 +153,7 @@ pub enum BrokenChain {
     },
     /// It does not begin behind what was forgotten.
     #[error(
-        "audit entry {seq} does not match the last expired entry's hash: entry {seq} or that hash was replaced"
+        "the audit log was altered: its oldest entry ({seq}) does not match the last expired entry's hash"
     )]
     Floor {
         /// The first entry there is.
@@ -185,7 +185,7 @@ pub enum BrokenChain {
         head: u64,
     },
     /// The head is of another history.
-    #[error("the audit log's signature or last entry ({seq}) was replaced: they do not match")]
+    #[error("the audit log was altered: its signature does not match its last entry ({seq})")]
     Head {
         /// The last entry.
         seq: u64,

@@ -44,7 +44,7 @@ pub enum InvalidPatchId {
     },
     /// The columns are no range: a patch begins after the index and holds at least one column.
     #[error(
-        "the ID is malformed: it gives an impossible position ({start}..{end}) for the file within its Walrus quilt"
+        "the ID of this bundled file is malformed: it contains the invalid range {start}..{end}"
     )]
     Columns {
         /// First column.

@@ -48,8 +48,8 @@ pub(crate) enum Restriction {
     )]
     Trashed,
     #[error(
-        "this imported file is stored in a quilt (a Walrus bundle of small files), so a download through a \
-         signed URL cannot be verified; download {id} from a Walrus aggregator instead"
+        "cannot verify a signed URL download of this imported file, because Walrus stores it in a bundle with \
+         other files; download {id} from a Walrus aggregator instead"
     )]
     Quilt { id: String },
     #[error("the edges serve only pinned content; pin the file with `wcdn pin {id}`")]
@@ -63,6 +63,8 @@ pub(crate) enum Restriction {
          have just been replaced, a website rule may have rewritten the URL, or the data may be corrupt"
     )]
     Mismatch,
-    #[error("the fallback download through a signed URL failed")]
+    #[error(
+        "the edges refused to serve the file by ID, and downloading it through a signed URL also failed"
+    )]
     Failed(#[source] io::Error),
 }

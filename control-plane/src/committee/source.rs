@@ -49,7 +49,7 @@ pub(super) enum SourceError {
     #[error(transparent)]
     FullNode(#[from] FullNodeError),
     /// Several stand behind one address, and not all are up to date.
-    #[error("the Sui full node returned older data than in a previous response")]
+    #[error("the Sui blockchain node is lagging: it returned older data than it did before")]
     Behind,
     /// It is of another network.
     #[error("walrus.n_shards is set to {expected}, but the Walrus network has {found} shards")]

@@ -43,7 +43,7 @@ pub(crate) enum ListError {
     #[error("cannot load the operator list")]
     Invalid(#[from] InvalidOperators),
     /// There is nobody in it.
-    #[error("the list of Walrus operators has no working {0} aggregator")]
+    #[error("the list of Walrus operators has no working aggregator (origin server) for {0}")]
     Empty(Network),
     /// It would take most of them away.
     #[error(

@@ -253,8 +253,8 @@ impl Refusal {
                 format!("cannot check whether {id} exists on Walrus, because no edge or aggregator responded; try again")
             }
             Self::NoCopy => {
-                "no Walrus blob ID is known for this IPFS CID, or no CID for this blob ID; only files \
-                 uploaded through this CDN and stored as their own Walrus blob have both"
+                "cannot convert between this content's IPFS CID and Walrus blob ID; conversion works only for \
+                 files that were uploaded through this CDN and not bundled with other files"
                     .into()
             }
             Self::FileTooLarge { most } => {
@@ -276,7 +276,7 @@ impl Refusal {
                     .into()
             }
             Self::TuskyFailed => {
-                "the Tusky endpoint is unreachable or dropped the connection; check its health with `wcdn \
+                "the Tusky storage service is unreachable or dropped the connection; check its health with `wcdn \
                  origins`"
                     .into()
             }
@@ -308,7 +308,7 @@ impl Refusal {
                     same name")
             }
             Self::Superseded => "this session was closed because the node opened a newer session".into(),
-            Self::EpochRaised => "the control plane started a new log epoch (a new generation of the event log); reconnect".into(),
+            Self::EpochRaised => "the control plane started a new event log; reconnect".into(),
             Self::AuditRewritten { seq } => format!(
                 "cannot sign the audit log, because entry {seq} is missing or has changed (the log was \
                  rewritten, or restored from an incomplete backup); export the log unsigned (filtered or as \

@@ -74,9 +74,9 @@ enum RemoteError {
     Tusky(#[from] TuskyError),
     #[error(transparent)]
     Spool(#[from] SpoolError),
-    #[error("the data that Tusky stored differs from the uploaded data")]
+    #[error("the copy in the Tusky storage service differs from the uploaded file")]
     Other(Verdict),
-    #[error("the file no longer belongs to a vault that uses this Tusky endpoint")]
+    #[error("the file is no longer in a vault that uploads to this Tusky storage service")]
     Unwanted,
 }
 
@@ -237,8 +237,9 @@ impl Turn {
             }
             RemoteError::Unwanted => {
                 // If a vault has them at all, it wants them elsewhere, which the next look finds.
-                let problem = "the file no longer belongs to a vault that uses this Tusky endpoint"
-                    .to_owned();
+                let problem =
+                    "the file is no longer in a vault that uploads to this Tusky storage service"
+                        .to_owned();
                 let failure =
                     Failure { problem, next: Next::Soon, needs_operator: false, asked: 0 };
                 return self.put_off(&blob.id.blob(), &[blob], &failure).await;

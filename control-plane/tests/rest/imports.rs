@@ -81,7 +81,7 @@ async fn a_damaged_list_is_refused_line_by_line_unless_such_lines_are_left_out()
     assert_eq!((refused.status.as_u16(), refused.code()), (400, "INVALID_REQUEST".into()));
     let fields = refused.json()["error"]["fields"].clone();
     assert_eq!((&fields[0]["field"], &fields[1]["field"]), (&json!("line 2"), &json!("line 3")));
-    assert!(fields[1]["problem"].as_str().unwrap().contains("quilt patch ID"), "{fields}");
+    assert!(fields[1]["problem"].as_str().unwrap().contains("by its own ID"), "{fields}");
     assert!(blocks(&stage).await.is_empty());
     let taken = import(&stage, "?lenient=true", &list).await;
     assert_eq!(taken.status, 202);

@@ -37,7 +37,10 @@ pub enum Reason {
     Target(String),
     #[error("unsupported status {0:?}; use 200, 301, 302, 303, 307, 308, 404, 410 or 451")]
     Status(String),
-    #[error("conditions and query parameters such as {0:?} are not supported")]
+    #[error(
+        "{0:?} is not supported; a redirect rule can match only the path, not a query parameter, country or \
+         other condition"
+    )]
     Condition(String),
     #[error("proxying to another host is not supported; use a redirect status such as 302")]
     Proxy,

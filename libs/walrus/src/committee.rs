@@ -42,7 +42,7 @@ pub enum InvalidCommittee {
     Json(#[source] serde_json::Error),
     /// It names no storage node that can be asked.
     #[error(
-        "the Walrus committee lists no usable storage node ({left_out} nodes have an invalid public key or \
+        "the Walrus network lists no usable storage node ({left_out} nodes have an invalid public key or \
          address); a valid address looks like storage.example.com:9185"
     )]
     Empty {

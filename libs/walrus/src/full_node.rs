@@ -77,7 +77,9 @@ pub enum FullNodeError {
         id: ObjectId,
     },
     /// An object is laid out otherwise: the contract has changed, or it is another object.
-    #[error("Sui object {id} does not have the fields expected for a Walrus network")]
+    #[error(
+        "cannot read the Walrus network's state from the Sui blockchain: object {id} has an unexpected format"
+    )]
     Layout {
         /// Which.
         id: ObjectId,

@@ -79,7 +79,7 @@ pub enum QuiltError {
     },
     /// The columns are none of this quilt's.
     #[error(
-        "the file's position (columns {start}..{end}) is outside the quilt that should contain it ({columns} columns)"
+        "the file's ID points outside its Walrus file bundle (position {start}..{end} of {columns})"
     )]
     Columns {
         /// First column.

@@ -39,8 +39,8 @@ enum Trouble {
     #[error("the control plane sent no data for {0:?}")]
     Silent(Duration),
     #[error(
-        "the control plane's snapshot is out of date: it was taken at position {epoch}.{seq} of an event log \
-         that has since been replaced"
+        "the control plane sent an outdated snapshot of its state, from an earlier event log (position \
+         {epoch}.{seq})"
     )]
     Old { epoch: u64, seq: u64 },
     #[error("the snapshot {0}")]

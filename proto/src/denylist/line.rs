@@ -52,7 +52,9 @@ pub enum InvalidLine {
     )]
     Unknown,
     /// It is no content.
-    #[error("this entry is an IPNS name or a hashed ID, which edges do not support")]
+    #[error(
+        "IPNS names and hashed blocklist entries (//HASH) are not supported; use the content's CID or blob ID"
+    )]
     Elsewhere,
     /// Its CID is damaged, or nothing can be checked by it.
     #[error(transparent)]
@@ -71,8 +73,8 @@ pub enum InvalidLine {
     Ipfs,
     /// A file of a quilt, by its name.
     #[error(
-        "a file inside a quilt (a Walrus bundle of small files) must be specified by its quilt patch ID; look \
-         up the ID at /v1/quilts/ID/patches"
+        "a file in a Walrus bundle (a quilt) must be specified by its own ID, not by name; /v1/quilts/ID/patches \
+         lists the ID of each file"
     )]
     FileName,
     /// A file by its name in a vault.
@@ -108,8 +110,8 @@ pub enum InvalidLine {
     Control,
     /// A header ends where there can be none.
     #[error(
-        "misplaced header separator (---); the list's header must end before the first entry and within the \
-         first 1 MiB"
+        "unexpected \"---\" line; it may appear only once, before the list's first entry and within the first 1 \
+         MiB"
     )]
     Mark,
     /// The header says that the format is another one.

@@ -96,7 +96,7 @@ async fn a_file_that_no_signed_url_delivers_has_a_clear_error() {
     assert!(user.run("download v/blob -o -").await.stdout == bytes(1, 9_000));
     for (file, cause) in [
         (field("trashed", "id").as_str(), "wcdn files restore"),
-        ("v/patch", "is stored in a quilt"),
+        ("v/patch", "stores it in a bundle"),
         ("v/_headers", "does not serve its _headers and _redirects"),
         ("v/blocked", "/blocked returned 451"),
     ] {

@@ -120,7 +120,7 @@ pub enum InvalidAnswer {
     #[error("the origin did not return the Sui object's blob ID in the ETag header")]
     Etag,
     /// What should be the list of a quilt's files is none.
-    #[error("the origin returned an invalid file list for the quilt: {0}")]
+    #[error("the origin returned an invalid list of the files in a Walrus bundle: {0}")]
     List(QuiltError),
 }
 

@@ -17,7 +17,7 @@ pub enum PublisherError {
         cause: Unanswered,
     },
     /// Not sent: the form in which files go would give this one another name.
-    #[error("{identifier:?} is not a valid file name in a quilt: {rule}")]
+    #[error("{identifier:?} is not a valid file name in a Walrus file bundle: {rule}")]
     Identifier {
         /// The name, or its beginning.
         identifier: String,

@@ -45,7 +45,7 @@ pub enum BuildError {
         most: usize,
     },
     /// A name that is not allowed.
-    #[error("{identifier:?} is not a valid file name in a quilt: {rule}")]
+    #[error("{identifier:?} is not a valid file name in a Walrus file bundle: {rule}")]
     Identifier {
         /// The name.
         identifier: String,
@@ -65,7 +65,7 @@ pub enum BuildError {
         identifier: String,
     },
     /// More bytes than the largest quilt holds.
-    #[error("the files are too large to bundle into one Walrus quilt")]
+    #[error("the files are too large to bundle into one Walrus blob")]
     TooLarge,
 }
 
