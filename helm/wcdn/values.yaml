@@ -59,15 +59,15 @@ configCheck:
   # -- Validate the configuration in a Job before each install, upgrade and rollback.
   enabled: true
   # -- Resource requests and limits of the chart's short-lived pods: the configuration checks, `helm test` and the cleanup after
-  # the test. By default, each pod requests 50m of CPU and 64Mi of memory, with a memory limit of 128Mi. If you set a CPU limit
-  # for the edge or control plane, the short-lived pods use that CPU limit by default. Set this value if a LimitRange in your
-  # namespace rejects the defaults.
+  # the test. By default, each pod requests 50m of CPU and 64Mi of memory, with a memory limit of 128Mi. By default, the
+  # configuration check and test pods inherit any CPU limit that you set for the edge or control plane. Set
+  # `configCheck.resources` if a LimitRange in your namespace rejects the default requests or limits.
   resources: {}
 
 keys:
   # -- Name of a Secret that contains `cluster.key` and `issuer.key`. In a region with a control plane, the Secret must also
-  # contain `signing.key` and `api.key`. If empty, the first install generates the Secret. You must provide the Secret if you run
-  # several regions or deploy with Argo CD.
+  # contain `signing.key` and `api.key`. If empty, the first install generates the Secret. You must create this Secret yourself if
+  # you run several regions or deploy with Argo CD.
   existingSecret: ""
 
 edge:
@@ -76,8 +76,8 @@ edge:
   kind: StatefulSet
   # -- Number of edges.
   replicas: 2
-  # -- Configuration of the edges (`wcdn-node`), such as `{verify: {mode: strict}}`. The chart generates the settings for
-  # addresses, TLS, Redis and keys.
+  # -- Configuration of the edges (`wcdn-node`), such as `{verify: {mode: strict}}`. You can omit listen addresses, TLS, Redis and
+  # keys, because the chart configures them.
   config: {}
   # -- Public URL of this region, used in file URLs. Defaults to the first Ingress host or the first DNS name of the TLS
   # certificate. Without an Ingress host or a certificate name, file URLs use a pod's address.
@@ -130,10 +130,10 @@ edge:
   # -- Run edges in the host network of their Kubernetes node, on ports 4510, 4511, 4513, 4519 and 4543.
   hostNetwork: false
   # -- Create a `LoadBalancer` or `NodePort` Service for each edge, so that other regions can send events such as purges to the
-  # edge over UDP (gossip). In `addresses`, list one external `IP:PORT` for each edge replica.
+  # edge over UDP (gossip). Set `edge.external.addresses` to a list with one external `IP:PORT` for each edge replica.
   external: {type: "", addresses: [], annotations: {}}
   # -- Scale the number of edges based on requests per second per pod. Autoscaling requires a Kubernetes metrics adapter that
-  # provides the metric named in `metric`.
+  # provides the request rate metric named in `edge.autoscaling.metric`.
   autoscaling: {enabled: false, minReplicas: 2, maxReplicas: 10, requestsPerSecond: 2000, metric: wcdn_requests_per_second}
 
   # -- Overrides the chart-wide `logLevel`.
@@ -228,7 +228,7 @@ controlPlane:
   # -- Run control planes in the host network of their Kubernetes node, on ports 4500, 4501 and 4600.
   hostNetwork: false
   # -- Create a `LoadBalancer` or `NodePort` Service for each control plane, so that edges in other regions can connect. To also
-  # expose UDP gossip, list one external `IP:PORT` for each replica in `addresses`.
+  # send purges to other regions over UDP, set `controlPlane.external.addresses` to one external `IP:PORT` per replica.
   external: {type: "", addresses: [], annotations: {}}
 
   # -- Overrides the chart-wide `logLevel`.
@@ -278,14 +278,15 @@ publisher:
   image: ""
   # -- Secret with a Sui wallet: `client.yaml` and `sui.keystore`. If empty, the publisher creates a wallet.
   wallet: {existingSecret: ""}
-  # -- `count` is the number of sub-wallets from which the publisher pays for storage. `balance` is the number of WAL tokens, and
-  # also of SUI tokens, that the publisher keeps in each of its paying wallets. Set `balance` higher than four times the cost of
-  # storing your largest file. If `count` is above 1, the publisher may pay twice for an upload that is retried.
+  # -- `count` is the number of wallets that the publisher uses to pay for storage. The publisher refills its paying wallets from
+  # its main wallet. `balance` is the amount that each paying wallet holds in each of two cryptocurrencies: WAL for storage and
+  # SUI for transaction fees. Set `balance` higher than four times the cost of storing your largest file. If `count` is above 1,
+  # the publisher may pay twice for an upload that is retried.
   payers: {count: 1, balance: 6}
   # -- gRPC URL of a Sui full node with higher rate limits than the public one, such as `https://sui.example.com:443`.
   fullNode: ""
-  # -- Secret whose `jwt` entry is the key that control planes use to sign requests to the publisher. If `existingSecret` is
-  # empty, the chart generates the Secret.
+  # -- Secret that authenticates control planes to the publisher. The Secret's `jwt` entry holds the JWT signing key. If
+  # `existingSecret` is empty, the chart generates the Secret.
   token: {existingSecret: ""}
   # -- Volume for the publisher's wallet. The volume is kept when you uninstall the chart.
   persistence: {size: 1Gi, storageClass: "", accessMode: ReadWriteOncePod}
@@ -309,11 +310,11 @@ scanner:
     limits: {memory: 3Gi}
 
 gossip:
-  # -- Gossip addresses of nodes in other regions, such as `[gossip-eu-west.example.com:4519]`. Gossip between regions is
-  # optional, but makes purges faster.
+  # -- Gossip addresses of nodes in other regions, such as `[gossip-eu-west.example.com:4519]`. Peer-to-peer messaging (gossip)
+  # between regions is optional, but delivers purges faster.
   seeds: []
-  # -- Annotations of the edges' headless Service. For example, add an external-dns annotation to publish a DNS name for the
-  # edges, then list that name in `gossip.seeds` in other regions.
+  # -- Annotations of the edges' headless Service. For example, an external-dns annotation can give this region's edges a DNS
+  # name. Other regions can list the edges' DNS name in `gossip.seeds` to contact this region.
   annotations: {}
 
 redis:
@@ -351,8 +352,8 @@ networkPolicy:
   # -- Additional sources that may connect to the control plane, as NetworkPolicy `from` entries. Edges and `kubectl port-forward`
   # can always connect to the control plane.
   controlPlaneFrom: []
-  # -- Additional NetworkPolicy egress rules. The chart allows egress to the private addresses that it detects in your Helm
-  # values. Add an egress rule for any other private address that pods must reach.
+  # -- Additional NetworkPolicy egress rules. The chart automatically lets pods connect to the private IP addresses that it finds
+  # in your Helm values. Add an egress rule for any other private address that pods must reach.
   extraEgress: []
 
 monitoring:
