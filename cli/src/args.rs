@@ -85,8 +85,8 @@ pub(crate) struct ConnectionArgs {
     /// Address of the control plane, as a URL or host:port. For failover, separate several addresses with commas [env:
     /// WCDN_ENDPOINT] [default: http://127.0.0.1:4501]
     ///
-    /// --endpoint accepts either the control plane's gRPC port or its dashboard port. A host:port address uses TLS only
-    /// if a CA file is set.
+    /// You can connect to either the control plane's gRPC port or its dashboard port. An address without http:// or
+    /// https:// uses TLS only if you set a CA file, for example with --ca-file.
     #[arg(long, global = true, value_name = "URL")]
     pub(crate) endpoint: Option<String>,
     /// File that contains the API key. Alternatively, set WCDN_API_KEY to the key
@@ -122,9 +122,9 @@ pub(crate) struct OutputArgs {
 pub(crate) enum Command {
     /// Verify an API key and save it, with the control plane's address, for later commands
     ///
-    /// The command looks for the API key in this order: the URL argument (after #key=), --api-key-file, WCDN_API_KEY.
-    /// If no API key is given, the command prompts for one or reads it from standard input. Nothing is saved unless the
-    /// control plane accepts the key.
+    /// If the URL ends in #key=API_KEY, that API key is used. Otherwise, the API key comes from --api-key-file or,
+    /// without that flag, from the WCDN_API_KEY environment variable. If no API key is given, the command prompts for
+    /// one or reads it from standard input. Nothing is saved unless the control plane accepts the key.
     ///
     /// Without --profile, the login is saved in the profile named "default". Other commands use the "default" profile
     /// automatically. Settings are saved in ~/.config/wcdn/config.toml, and the API key in
@@ -141,8 +141,9 @@ pub(crate) enum Command {
     Login(LoginArgs),
     /// Upload files and folders to Walrus, and serve them in every region
     ///
-    /// `wcdn upload dist/` stores dist/app.js as app.js, while `wcdn upload dist` stores it as dist/app.js. Hidden
-    /// files are included. Symbolic links to files are followed, but links to folders are not.
+    /// A trailing slash leaves the folder's name out of the uploaded file names: `wcdn upload dist/` creates app.js,
+    /// while `wcdn upload dist` creates dist/app.js. Hidden files are included. Symbolic links to files are followed,
+    /// but links to folders are not.
     ///
     /// Uploading to an existing file name creates a new version, unless the content is unchanged. To resume an
     /// interrupted upload, run the same command again; any control plane of the network can resume it.
@@ -151,10 +152,10 @@ pub(crate) enum Command {
     /// .git/, .env files or private keys to an unencrypted vault needs confirmation on a terminal. In a script,
     /// sensitive files such as .env are uploaded with a warning instead of a prompt.
     ///
-    /// Pages (HTML files, _redirects and _headers) are uploaded last, once the other files are being served. Without
-    /// --wait, HTML pages stop waiting for the other files when --timeout expires, or when one file's error lasts 20
-    /// seconds. The command warns you if it uploads HTML pages before the other files are being served. If an asset
-    /// such as an image or script fails to upload, the website keeps its old HTML pages.
+    /// Pages (HTML files, _redirects and _headers) are uploaded last, once the other files are being served. Unless you
+    /// pass --wait, the command delays uploading HTML pages only until --timeout expires or another file has been
+    /// failing for 20 seconds. The command warns you if it uploads HTML pages before the other files are being served.
+    /// If an asset such as an image or script fails to upload, the website keeps its old HTML pages.
     #[command(after_long_help = examples(&[
         "wcdn upload dist/ --vault site --wait",
         "wcdn upload dist/ --vault site --exclude '*.map' --delete --dry-run",
@@ -208,8 +209,9 @@ pub(crate) enum Command {
     Identity,
     /// Create a signed URL, which gives temporary access to a file or folder without an API key
     ///
-    /// Prints one URL per region. Relative links in pages and playlists keep working under a folder's signed URL. In a
-    /// public vault, edges ignore a signed URL's expiry and restrictions, because the files are public anyway.
+    /// Prints one URL per region. A signed URL for a folder covers every file in it, so relative links in HTML pages
+    /// and playlists work. In a public vault, edges ignore a signed URL's expiry and restrictions, because the files
+    /// are public anyway.
     ///
     /// Signed URLs are not stored, so you cannot list or revoke them individually. `wcdn links rotate VAULT` revokes
     /// all signed URLs of a vault.
@@ -221,7 +223,7 @@ pub(crate) enum Command {
     /// Revoke a vault's signed URLs, or show the secret that signs them
     #[command(after_long_help = examples(&["wcdn links rotate photos --wait"]) + help::LINKS)]
     Links(LinksArgs),
-    /// Import files from a Tusky account, or from a list of blobs that are already on Walrus
+    /// Import files from the Tusky storage service, or add files that are already on Walrus
     #[command(after_long_help = examples(&["wcdn import list files.csv --vault photos"]))]
     Import(MoveInArgs),
     /// Export a vault's files, or a list of all their versions
@@ -240,11 +242,11 @@ pub(crate) enum Command {
     /// Remove content from the cache of every edge
     ///
     /// To purge specific content, list up to 100,000 IDs, URLs or files (as VAULT/NAME). To purge in bulk, use a filter
-    /// such as --vault, or use --all. If you combine filters, a file must match all of them. Filters are evaluated when
-    /// the purge runs, and cover all versions of each file.
+    /// such as --vault, or use --all. If you combine filters, a file must match all of them. A filter purges every
+    /// version of the files that match it at the time of the purge.
     ///
-    /// Purging one file of a quilt (a blob that holds many small files) purges the whole quilt. If any of the selected
-    /// content is pinned, nothing is purged unless you pass --force.
+    /// If small files were stored together as one batch, purging one of them purges the whole batch. If any of the
+    /// selected content is pinned, nothing is purged unless you pass --force.
     #[command(after_long_help = examples(&[
         "wcdn purge https://cdn.example.com/cdn/n/photos/cat.jpg --wait",
         "wcdn purge M4hsZGQ1oCktdzegB6HnI6Mi28S2nqOPHxK-W7_4BUk",
@@ -257,8 +259,8 @@ pub(crate) enum Command {
     /// name: if you upload a new version of a blocked file, edges serve the new version. Blocked content stays
     /// available on Walrus itself.
     ///
-    /// An uploaded file can have two IDs: a Walrus blob ID and an IPFS CID. Blocking a file's blob ID also blocks its
-    /// CID, and vice versa, so the result can report more IDs than you specified.
+    /// An uploaded file can have two IDs: a Walrus blob ID and an IPFS CID. Blocking a file blocks both its Walrus ID
+    /// and its IPFS ID, so the output can count more IDs than you entered.
     #[command(after_long_help = examples(&[
         "wcdn block https://cdn.example.com/cdn/n/photos/cat.jpg --reason 'court order' --wait",
         "wcdn block --from-file takedowns.txt",
@@ -278,8 +280,8 @@ pub(crate) enum Command {
     /// content. An edge that loses a pinned blob fetches it again from Walrus or from another edge, if a copy exists.
     /// In a region with only one edge, a pinned blob has only one copy in memory.
     ///
-    /// Pinning one file of a quilt (a blob that holds many small files) pins the whole quilt. One command can pin at
-    /// most 10,000 IDs. With --wait, the exit code is 5 unless every pin reaches the state "held" (fully cached).
+    /// If small files were stored together as one batch, pinning one of them pins the whole batch. One command can pin
+    /// at most 10,000 IDs. With --wait, the exit code is 5 unless every pin reaches the state "held" (fully cached).
     #[command(after_long_help = examples(&[
         "wcdn pin https://cdn.example.com/cdn/n/films/trailer.mp4 --note 'launch week' --wait",
     ]) + help::PIN)]
@@ -295,8 +297,8 @@ pub(crate) enum Command {
     /// Fetch blobs into each region's cache before viewers request them
     ///
     /// One edge per region fetches each blob, at a lower priority than viewer requests, and shares it with the region's
-    /// other edges. Preloading one file of a quilt (a blob that holds many small files) preloads the whole quilt. One
-    /// command can preload at most 10,000 IDs.
+    /// other edges. If small files were stored together as one batch, preloading one of them preloads the whole batch.
+    /// One command can preload at most 10,000 IDs.
     ///
     /// To see the status of an earlier preload, use --job. A preload's status is kept for one hour, and only on the
     /// control plane that started the preload. The exit code is 5 if a blob could not be fetched or the preload is
@@ -305,7 +307,7 @@ pub(crate) enum Command {
         "wcdn preload --from-file launch.txt --region eu-west --wait",
     ]) + help::PRELOAD)]
     Preload(PreloadArgs),
-    /// Check that changes such as purges reach every edge, by sending a harmless test change
+    /// Send a test message to every edge, to check that purges and other changes can reach them
     #[command(after_long_help = examples(&["wcdn barrier --wait"]) + help::CHANGE)]
     Barrier(WaitArgs),
     /// Show which edges have applied a change, such as a purge, and how long each took

@@ -99,8 +99,8 @@ pub(crate) struct RuleArgs {
     /// Rule type [default for a new rule: threshold]
     #[arg(long, value_enum)]
     pub(crate) kind: Option<KindWord>,
-    /// Metric to watch, from `wcdn alerts metrics`. With --kind pattern, give the audit log action to count, such as
-    /// key.refused
+    /// Metric to watch, from `wcdn alerts metrics`. For a rule that counts audit log entries (--kind pattern), give the
+    /// action to count, such as key.refused
     #[arg(long = "metric", alias = "figure", value_name = "METRIC")]
     pub(crate) figure: Option<String>,
     /// Evaluate the metric separately for each value of this dimension, such as region or node. Use "" to evaluate the
@@ -108,16 +108,15 @@ pub(crate) struct RuleArgs {
     #[arg(long, value_name = "DIMENSION")]
     pub(crate) by: Option<String>,
     /// Fire when the metric exceeds this value. With --kind anomaly, N is the number of standard deviations above the
-    /// metric's usual value. With --kind pattern, the value is a number of audit log entries
+    /// metric's usual value. A rule with --kind pattern fires when more than N audit log entries match
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub(crate) above: Option<f64>,
     /// Fire when the metric falls below this value. With --kind anomaly, N is the number of standard deviations below
     /// the metric's usual value
     #[arg(long, value_name = "N", allow_negative_numbers = true, conflicts_with = "above")]
     pub(crate) below: Option<f64>,
-    /// How long the condition must hold before the alert fires. With --kind trend, the duration is how far ahead to
-    /// forecast. With --kind pattern, the duration is the window in which audit log entries are counted [default for a
-    /// new rule: 0s]
+    /// How long the condition must hold before the alert fires. A rule with --kind trend forecasts the metric this far
+    /// ahead. A rule with --kind pattern counts audit log entries over this period [default for a new rule: 0s]
     #[arg(long = "for", value_name = "DURATION")]
     pub(crate) time: Option<Span>,
     /// Severity of the rule's alerts [default for a new rule: warning]
@@ -199,8 +198,8 @@ pub(crate) struct ChannelArgs {
 pub(crate) enum KindWord {
     /// Fires when the metric is above or below a fixed value
     Threshold,
-    /// Fires when the metric is unusual for the hour of the week, compared with the last four weeks. Anomaly rules need
-    /// at least two weeks of data
+    /// Fires when the metric is unusual compared with the same weekday and hour in the last four weeks. Anomaly rules
+    /// need at least two weeks of data
     Anomaly,
     /// Fires when the last hour's trend predicts that the metric will cross the threshold
     Trend,

@@ -43,8 +43,8 @@ pub(crate) enum AuditCommand {
     ///
     /// Each entry contains the hash of the previous entry, so a modified, removed or reordered entry is detected. An
     /// unfiltered export ends with the control plane's signature of the last entry. This command prints the last
-    /// entry's sequence number and hash as SEQ:HASH. When you verify the next export, pass the printed SEQ:HASH to
-    /// --after.
+    /// entry's sequence number and hash as SEQ:HASH. To check that no entries are missing between two exports, pass the
+    /// earlier export's last entry to --after.
     #[command(after_long_help = examples(&[
         "wcdn audit verify audit.jsonl --issuer-key \"$ISSUER_KEY\" --max-age 24h",
     ]))]
@@ -54,8 +54,8 @@ pub(crate) enum AuditCommand {
         /// Public key that must have signed the export, from `wcdn-control-plane issuer-key`
         #[arg(long, value_name = "KEY")]
         issuer_key: Option<String>,
-        /// Last entry of an earlier export, as printed when you verified it. Verification fails unless the export
-        /// contains the entry SEQ:HASH or starts directly after that entry
+        /// Last entry of an earlier export, as printed when you verified it. Verification fails unless the new export
+        /// overlaps or directly continues the earlier export
         #[arg(long, value_name = "SEQ:HASH", value_parser = parse_end)]
         after: Option<AuditLink>,
         /// Reject an export whose signature is older than this, such as 24h

@@ -11,12 +11,12 @@ use crate::text;
 /// Which ids.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct IdArgs {
-    /// Content to act on: blob IDs, quilt patch IDs, files as VAULT/NAME, or URLs (including signed URLs). The purge,
-    /// block and unblock commands also accept IPFS CIDs
+    /// Content to act on, given as VAULT/NAME, a URL (signed or not), or the Walrus ID of a blob or batched file. The
+    /// purge, block and unblock commands also accept IPFS CIDs
     #[arg(value_name = "ID")]
     pub(crate) ids: Vec<String>,
-    /// Read IDs from this file, or "-" for standard input. The file can be a list in the format of `wcdn blocks
-    /// import`, or a table with an "id" column
+    /// Read IDs from this file, or "-" for standard input. The input can be a table with an "id" column, or any list
+    /// that `wcdn blocks import` accepts
     #[arg(long, alias = "file", value_name = "FILE")]
     pub(crate) from_file: Option<PathBuf>,
 }
@@ -106,8 +106,8 @@ pub(crate) struct ReceiptArgs {
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct EventsArgs {
-    /// Show the events after this log position, such as 1:42 [default: the last 20 events, or only new events with
-    /// --follow]
+    /// Show only the events that follow this position in the event log, such as 1:42 [default: the last 20 events, or
+    /// only new events with --follow]
     #[arg(long, value_name = "LOG_EPOCH:SEQ", value_parser = text::parse_position)]
     pub(crate) after: Option<Position>,
     /// Keep printing new events until interrupted. After a dropped connection, the command resumes without missing
@@ -118,7 +118,8 @@ pub(crate) struct EventsArgs {
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ExplainArgs {
-    /// Content to look up: a blob ID, quilt patch ID, IPFS CID, file as VAULT/NAME, or URL (including a signed URL)
+    /// Content to look up, given as VAULT/NAME, a URL (signed or not), an IPFS CID, or the Walrus ID of a blob or
+    /// batched file
     #[arg(value_parser = text::parse_id)]
     pub(crate) id: String,
 }

@@ -31,7 +31,8 @@ pub(crate) struct FilesListArgs {
     /// List only files with this tag
     #[arg(long, value_name = "TAG", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) tag: Option<String>,
-    /// List only files that have a version with this Walrus ID (a blob ID, quilt patch ID or quilt ID)
+    /// List only files that have a version stored under this Walrus ID. The ID can identify a blob, a batch of small
+    /// files, or one file in a batch
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) blob: Option<String>,
     /// List only files that are in the trash
@@ -211,8 +212,9 @@ pub(crate) struct UploadArgs {
     /// After all uploads succeed, trash the vault's files that no longer exist locally; implies --wait
     ///
     /// Files that match an exclude pattern are not trashed. Only files in the vault's destination folder are trashed.
-    /// `wcdn upload dist/ --delete` affects the whole vault, or only the --prefix folder if you set one. `wcdn upload
-    /// dist --delete` affects only the destination folder dist/.
+    /// With a trailing slash, `wcdn upload dist/ --delete` can trash files anywhere in the vault, unless you choose a
+    /// folder with --prefix. Without a trailing slash, `wcdn upload dist --delete` trashes files only in the vault's
+    /// dist/ folder.
     #[arg(long)]
     pub(crate) delete: bool,
     /// List the uploads, exclusions and deletions, without changing anything

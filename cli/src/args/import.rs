@@ -14,11 +14,11 @@ pub(crate) struct MoveInArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MoveInCommand {
-    /// Import the vaults, folders, files and versions of a Tusky account
+    /// Import the vaults, folders, files and versions from an account at the Tusky storage service
     ///
-    /// Files that are already on Walrus are added by their IDs, without transferring data. Files that exist only in
-    /// Tusky are copied. No file is imported twice, so you can rerun the command to watch a running import or to resume
-    /// an interrupted one.
+    /// Files that are already on Walrus are added by their IDs, without transferring data. Files that the Tusky storage
+    /// service has not stored on Walrus are copied. No file is imported twice, so you can rerun the command to watch a
+    /// running import or to resume an interrupted one.
     #[command(after_long_help = examples(&[
         "wcdn import tusky old-account --dry-run",
         "wcdn import tusky old-account --vault-prefix tusky-",
@@ -40,7 +40,8 @@ pub(crate) enum MoveInCommand {
 /// An account, and how its vaults are called here.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct AccountArgs {
-    /// Name of the Tusky account to import, as set in a `[[publisher]]` section of the control plane's configuration
+    /// Account to import from the Tusky storage service. Use the account's name from its `[[publisher]]` section in the
+    /// control plane's configuration file
     #[arg(value_name = "PUBLISHER")]
     pub(crate) publisher: String,
     /// Show what would be imported, without importing it

@@ -64,8 +64,8 @@ pub(crate) enum KeysCommand {
         /// plane's keys.grace setting, normally 1d]
         #[arg(long, value_name = "DURATION")]
         grace: Option<Span>,
-        /// Start time of the grace period, such as 2026-12-31T00:00:00Z. The old secret stays valid until this time
-        /// plus --grace [default: now]
+        /// When the old secret's grace period starts, such as 2026-12-31T00:00:00Z. The old secret expires when the
+        /// grace period ends [default: now]
         #[arg(long, value_name = "TIME", value_parser = text::parse_moment)]
         at: Option<Moment>,
     },
@@ -97,7 +97,8 @@ pub(crate) struct SettingsArgs {
     /// Restrict the key to this tenant's vaults; can be repeated
     #[arg(long = "owner", value_name = "OWNER")]
     pub(crate) owners: Vec<String>,
-    /// Restrict the key to the vaults that it is a member of, plus any allowed by --vault or --owner
+    /// Restrict the key to vaults that are shared with it. Vaults that you allow with --vault or --owner also stay
+    /// accessible
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) member_only: Option<bool>,
     /// Accept the key only from this IP address range, such as 10.0.0.0/8; can be repeated
@@ -112,15 +113,16 @@ pub(crate) struct SettingsArgs {
     /// Remove the key's --network restriction, so that the key works from any IP address
     #[arg(long, conflicts_with = "networks")]
     pub(crate) any_network: bool,
-    /// Maximum requests per minute for the key. The default, 0, uses the control plane's limits.key_per_minute setting
+    /// Maximum requests per minute for the key. If you omit this flag for a new key or pass 0, the rate limit is the
+    /// control plane's limits.key_per_minute setting
     #[arg(long = "rate-limit", alias = "per-minute", value_name = "N")]
     pub(crate) per_minute: Option<u32>,
     /// When the key expires: a duration such as 90d, a timestamp such as 2026-12-31T00:00:00Z, or "never" [default for
     /// a new key: never]
     #[arg(long, value_name = "TIME", value_parser = text::parse_end)]
     pub(crate) expires: Option<Moment>,
-    /// Largest file that the key can upload, such as 1GiB. The default, 0, uses the control plane's uploads.max_file
-    /// setting
+    /// Largest file that the key can upload, such as 1GiB. If you omit this flag for a new key or pass 0, the size
+    /// limit is the control plane's uploads.max_file setting
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_file: Option<ByteSize>,
     /// Quota for the total size of all file versions that the key uploads, such as 50GiB. The default, 0, means no

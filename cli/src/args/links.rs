@@ -13,8 +13,8 @@ pub(crate) struct LinkArgs {
     pub(crate) to: Linked,
     /// How long the URL stays valid, such as 30m or 7d [default: 1h]
     ///
-    /// A signed URL can be valid for up to ten years. A signed URL can be valid for more than one day only if your API
-    /// key has permission to revoke the vault's signed URLs.
+    /// A signed URL can be valid for up to ten years. To create a URL that lasts longer than one day, your API key must
+    /// also be allowed to revoke signed URLs.
     #[arg(long = "expires", alias = "for", value_name = "DURATION")]
     pub(crate) span: Option<Span>,
     /// Exact expiry time, such as 2026-12-31T14:00:00Z, as an alternative to --expires

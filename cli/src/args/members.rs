@@ -26,8 +26,9 @@ pub(crate) enum MembersCommand {
         key: String,
         #[command(flatten)]
         share: ShareArgs,
-        /// The member's public key (age1…), from `wcdn identity` on their machine. The vault's keys are encrypted for
-        /// this public key. Without --recipient, the control plane supplies the member's public key
+        /// The member's public key (age1…), from `wcdn identity` on their machine. The public key is used to share the
+        /// vault's encryption keys with the member. If you omit this flag, the member's public key is fetched from the
+        /// control plane
         #[arg(long, value_name = "PUBLIC_KEY")]
         recipient: Option<String>,
     },

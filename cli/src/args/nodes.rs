@@ -21,8 +21,8 @@ pub(crate) enum NodesCommand {
     /// Return a cordoned node to service
     #[command(after_long_help = examples(&["wcdn nodes uncordon us-west-1"]))]
     Uncordon(CordonArgs),
-    /// Stop showing an offline node in the node list, alerts and results of changes (receipts), until the node
-    /// reconnects
+    /// Hide an offline node until it reconnects. A hidden node is left out of the node list, alerts and the results of
+    /// changes such as purges
     #[command(after_long_help = examples(&["wcdn nodes forget us-west-1"]))]
     Forget {
         /// Node name

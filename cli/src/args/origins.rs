@@ -52,9 +52,9 @@ pub(crate) enum OriginsCommand {
     Get,
     /// Replace all origins with an edited copy of the output of `wcdn origins get --json`
     ///
-    /// If the origins were modified after the file was exported, the command fails and changes nothing. To change one
-    /// origin without conflicting with other users' edits, use a command such as `wcdn origins add`, which retries
-    /// automatically.
+    /// If someone has changed the origins since you ran `wcdn origins get`, the command fails and changes nothing. To
+    /// change one origin without conflicting with other users' edits, use a command such as `wcdn origins add`, which
+    /// retries automatically.
     #[command(after_long_help = examples(&["wcdn origins set origins.json --wait"]))]
     Set {
         /// JSON file, or "-" for standard input
@@ -97,11 +97,11 @@ pub(crate) enum OriginsCommand {
         /// Add a publisher (for uploads) instead of an aggregator (for reads)
         #[arg(long)]
         publisher: bool,
-        /// Version of the Tusky API, if the publisher that you are adding is an account at the Tusky storage service. A
-        /// Tusky publisher and its API key must also be listed in the control plane's configuration
+        /// API version to use, if this origin is the Tusky storage service. To upload through the Tusky storage
+        /// service, you must also add your account and its API key to the control plane's configuration
         #[arg(long, value_parser = ["tusky-v1", "tusky-v2"], requires = "publisher")]
         dialect: Option<String>,
-        /// URL for reading files from Tusky, if it differs from the publisher's URL
+        /// Download URL of the Tusky storage service, if it differs from the upload URL
         #[arg(long, value_name = "URL", requires = "dialect")]
         cdn: Option<String>,
         #[command(flatten)]
@@ -158,8 +158,8 @@ pub(crate) enum OriginsCommand {
     /// Update the origins from a published list of public Walrus aggregators and publishers
     #[command(after_long_help = examples(&["wcdn origins refresh operators.json --dry-run"]))]
     Refresh {
-        /// The operators.json file from the Walrus documentation: a path, "-" for standard input, or a URL for the
-        /// control plane to fetch
+        /// List of public Walrus servers, published as operators.json in the Walrus documentation. Give a file path,
+        /// "-" for standard input, or a URL for the control plane to fetch
         #[arg(value_name = "FILE|URL")]
         from: String,
         /// Show what would change, without changing it

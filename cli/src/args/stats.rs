@@ -52,7 +52,7 @@ pub(crate) struct StatsOfArgs {
     /// Count only traffic for this vault (name or ID)
     #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) vault: Option<String>,
-    /// Count only traffic for this content, given as a Walrus blob ID or quilt patch ID
+    /// Count only traffic for the content with this Walrus ID
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) content: Option<String>,
     /// Count only viewer requests that used this API key (name or ID)
@@ -63,7 +63,7 @@ pub(crate) struct StatsOfArgs {
 /// Dimension that `--top` ranks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum TopWord {
-    /// Rank content, by Walrus blob ID or quilt patch ID
+    /// Rank the most requested content, identified by its Walrus ID
     Content,
     /// Rank files that were requested by name
     Name,

@@ -160,27 +160,27 @@ pub(crate) struct VaultChangeArgs {
     /// Tag for the vault; can be repeated. The given tags replace the vault's existing tags
     #[arg(long = "tag", value_name = "TAG")]
     pub(crate) tags: Vec<String>,
-    /// Storage period for files, in Walrus epochs (two weeks each on mainnet), at most 53. The default, 0, uses the
-    /// control plane's storage period, normally 26 epochs
+    /// Storage period for files, in Walrus epochs (two weeks each on mainnet), at most 53. The default, 0, stores files
+    /// for the period set on the control plane, normally 26 epochs (one year on mainnet)
     #[arg(long, value_name = "N")]
     pub(crate) epochs: Option<u32>,
     /// Automatically pay to extend each file's storage before it expires [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) renew: Option<bool>,
-    /// Store small files together in shared blobs, called quilts. Batching costs much less, but files get their Walrus
-    /// IDs slightly later [default for a new vault: false]
+    /// Store small files on Walrus in batches instead of one by one. Batching costs much less, but each file takes
+    /// slightly longer to reach Walrus [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) batch: Option<bool>,
     /// Quota for the total size of all file versions in the vault, such as 50GiB. The default, 0, means no quota
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<ByteSize>,
-    /// Name of the publisher to store the vault's files through, which must be an account at the Tusky storage service.
-    /// Tusky does not support --epochs, --renew or --batch. The default, an empty name, stores files through Walrus
-    /// publishers
+    /// Store the vault's files in this account at the Tusky storage service. Use the account's name from `wcdn origins
+    /// --publishers`. You cannot combine this flag with --epochs, --renew or --batch. By default, or if NAME is empty,
+    /// files are stored on Walrus without a third-party storage service
     #[arg(long, value_name = "NAME")]
     pub(crate) backend: Option<String>,
-    /// Who can fetch the vault's files by name. In every access mode, anyone who knows a file's blob ID can read it,
-    /// unless the vault is encrypted [default for a new vault: public]
+    /// Who can fetch the vault's files by name. Even in a private vault, anyone who knows a file's Walrus ID can read
+    /// the file, unless the vault is encrypted [default for a new vault: public]
     #[arg(long, value_name = "MODE")]
     pub(crate) access: Option<AccessWord>,
     /// How long browsers may cache files that they fetch by name, such as 5m. With the default, 0, browsers revalidate
