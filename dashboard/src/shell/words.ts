@@ -64,7 +64,7 @@ export const words = translated({
       action: "Sign in",
       none: "No key yet?",
       first:
-        "If you installed with Helm, your first API key is in the wcdn-keys Secret, under api.key. Without Helm, find the first API key in the control plane's terminal output or its first.key file. To create a new API key, run this command on the control plane's host:",
+        "If you installed with Helm, your first API key is in the api.key field of the Kubernetes Secret wcdn-keys. Without Helm, find the first API key in the control plane's terminal output or its first.key file. To create a new API key, run this command on the control plane's host:",
       refused: "The control plane rejected this API key",
       ofLink: (why: string) => `Could not sign in with the link: ${why}`,
     },

@@ -64,7 +64,7 @@ describe("a rule in words", () => {
 
   it("tells kinds apart", () => {
     expect(told({ ...rule, kind: "anomaly", for: "10m" }, figures)).toBe(
-      "error_rate is above its usual value for the hour by 5 standard deviations for 10m",
+      "error_rate is above its usual value for that hour by 5 standard deviations for 10m",
     );
     expect(told({ ...rule, kind: "trend", for: "6h" }, figures)).toBe(
       "error_rate is forecast to exceed 5 % within 6h",

@@ -94,7 +94,7 @@ export const words = translated({
       below: "is below",
       for: (span: string) => ` for ${span}`,
       unusual: (figure: string, side: string, spreads: string) =>
-        `${figure} ${side} its usual value for the hour by ${spreads} standard deviations`,
+        `${figure} ${side} its usual value for that hour by ${spreads} standard deviations`,
       forecast: (figure: string, isBelow: boolean, threshold: string, span: string) =>
         `${figure} is forecast to ${isBelow ? "fall below" : "exceed"} ${threshold} within ${span}`,
       entries: (count: string, action: string, span: string) =>
@@ -158,7 +158,7 @@ export const words = translated({
       allRules: "All rules",
       subject: "Subject",
       subjectHint:
-        "Enter a node, region, origin or channel to silence only its alerts. Leave empty to silence alerts for all nodes, regions, origins and channels.",
+        "To silence only the alerts about one node, region, origin or channel, enter its name. Leave empty to silence alerts for all nodes, regions, origins and channels.",
       reason: "Reason",
       reasonHint: "The reason is shown with the silence and recorded in the audit log.",
       silence: "Create silence",
@@ -191,7 +191,7 @@ export const words = translated({
       tls: "Enter starttls (upgrade to TLS), tls (connect over TLS) or none (no encryption).",
       to: "Separate recipients with commas.",
       headers: "One header per line.",
-      body: "In the body, {to} is replaced with the recipient and {text} with the alert message.",
+      body: "In the request body, the placeholder {to} is replaced with the recipient and {text} with the alert message.",
     } as Record<string, string>,
     ask: {
       restoreTitle: (name: string) => `Reset or delete rule ${name}?`,

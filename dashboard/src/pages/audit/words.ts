@@ -37,7 +37,7 @@ export const words = translated({
       action: "Action",
       actionHint: "e.g. key.rotate",
       actionHelp:
-        "Enter an action name, such as purge. To match a group of actions, enter a prefix that ends in a dot, such as “key.”",
+        "Enter an action name, such as purge. To match related actions, enter a prefix that ends in a dot: “key.” matches all API key actions.",
       target: "Target ID",
       targetHint: "ID or node name",
       class: "Category",
@@ -91,7 +91,7 @@ export const words = translated({
       open: "Verify log…",
       title: "Verify the audit log",
       detail:
-        "Your browser downloads the whole log and recomputes its hash chain, to detect entries that were modified, removed or reordered.",
+        "Your browser downloads the whole log and checks that no entries were modified, removed or reordered.",
       action: "Verify log",
       stop: "Stop",
       close: "Close",
@@ -114,7 +114,7 @@ export const words = translated({
       begins: (seq: number) =>
         `The log begins at entry ${number(seq)}: earlier entries were removed`,
       ends: (seq: number) =>
-        `The log ends at entry ${number(seq)}, which is not the final entry recorded in the log's signature`,
+        `The log ends at entry ${number(seq)}, but its signature was made for a different last entry`,
       noHead: "The log was truncated: its final signature is missing",
       line: (line: number) => `Line ${line.toLocaleString("en")} is not a valid audit entry`,
     },

@@ -46,7 +46,7 @@ export const words = translated({
     notServed: (many: number) =>
       `${plural(many, "1 line is skipped because it refers", "# lines are skipped because they refer")} to content that edges do not serve.`,
     allowed: (many: number) =>
-      `${plural(many, "1 line is an allow rule, which exempts", "# lines are allow rules, which exempt")} IDs from being blocked by this import.`,
+      `${plural(many, "1 line in the list is an exception", "# lines in the list are exceptions")}, naming IDs that this import will not block.`,
     damaged: "Invalid lines",
     line: (number: number) => `Line ${number}`,
     lenient: (many: number) => plural(many, "Skip the invalid line", "Skip all # invalid lines"),

@@ -9,7 +9,7 @@ export const words = translated({
   en: {
     find: "Look up content",
     findHint: "ID, URL, CID or file name",
-    takes: "Enter a file name, a URL, an IPFS CID, or the ID of a file, blob or quilt patch.",
+    takes: "Enter a file name, a URL, a file ID, a Walrus ID or an IPFS CID.",
     findIt: "Look up",
     open: "Open URL",
     theBlob: "this blob",
@@ -37,9 +37,9 @@ export const words = translated({
     levelNotes: {
       full: "An edge verified that the content matches its ID.",
       attested:
-        "One node verified the content against its ID. Nodes that cache the content checked that their copy has the same hash as the verified copy.",
+        "One node verified that the content matches its ID. The other nodes compared their cached copies with the verified copy by hash.",
       origin:
-        "Edges serve this content without verifying it against its ID. Edges revalidate their cached copy after one minute.",
+        "Edges serve this content without checking that it matches the requested ID. Edges revalidate their cached copy after one minute.",
     } as Record<string, string>,
     fetched: "Last fetched",
     pinned: "Pinned",
@@ -102,7 +102,7 @@ export const words = translated({
     notPreloaded: "Could not preload the blob",
     pin: "Pin",
     pinDetail:
-      "Keeps this blob cached in every region, both in Redis and in the memory of two nodes.",
+      "Pinning keeps this blob in each region's Redis cache and in memory on two nodes per region.",
     pinDone: "Blob pinned",
     notPinned: "Could not pin the blob",
     unpin: "Unpin",
@@ -118,7 +118,7 @@ export const words = translated({
         ? `Removes this blob from Redis in ${regions}.`
         : `Removes this blob from memory on ${nodes(holding)} (${bytes}) and from Redis in ${regions}.`,
     purgePinned: "The blob is pinned, so every region will fetch it again after the purge.",
-    purgePatch: "This file is stored in a quilt (a batch of files), so the whole batch is purged.",
+    purgePatch: "This file is stored in a batch with other files, so the whole batch is purged.",
     purgeSure: "Purge this blob from every edge?",
     purgeIt: "Purge 1 blob",
     purgeBrowsers: "A purge does not clear browser caches.",
@@ -148,7 +148,7 @@ export const words = translated({
     openReceipt: "View receipt",
     openAudit: "View in audit log",
     cidNote:
-      "Edges fetch this content from IPFS gateways and verify it against its CID. Run the request path test to see whether the content is cached.",
+      "Edges fetch this content from IPFS gateways and verify it against its CID. To see whether the content is cached, run the test under “Request path”.",
     regionsOf: regions,
     say: {
       start: "Look up a blob or file",

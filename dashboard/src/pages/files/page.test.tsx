@@ -128,7 +128,7 @@ describe("the page of files", () => {
     }
     await user.click(screen.getByRole("button", { name: "Copy URLs" }));
     const items = await screen.findAllByRole("menuitem");
-    expect(items.at(-1)?.textContent).toBe("By blob ID: public and permanent");
+    expect(items.at(-1)?.textContent).toBe("URL with the blob ID: public and permanent");
     await user.click(items[0] as Element);
     const dialog = within(await screen.findByRole("dialog"));
     await user.click(dialog.getByRole("button", { name: "Create URL" }));

@@ -15,7 +15,7 @@ export const words = translated({
     newVault: "Create vault…",
     access: "Access",
     accessHint:
-      "Controls who can download this vault's files by file name. Anyone who knows a file's blob ID can download it, because Walrus storage is public.",
+      "Controls who can download this vault's files through URLs that contain the file name. Anyone who knows a file's Walrus blob ID can download the file, because Walrus storage is public.",
     accesses: {
       public: "Public",
       key: "API key or signed URL",
@@ -107,7 +107,7 @@ export const words = translated({
     toFolderHint:
       "All selected files are placed directly in this folder, even if they are now in different subfolders. Leave empty to keep each file's current path.",
     moveDetail:
-      "Moving a file changes the URL that contains its name. The URL that contains its blob ID stays the same.",
+      "Moving a file changes the URL that contains its name. URLs that use the file's Walrus blob ID stay the same.",
     open: "Open in Explorer",
     change: "Edit file…",
     changeVault: "Edit vault…",
@@ -132,7 +132,7 @@ export const words = translated({
     byId: "By blob ID",
     notPublic: "This vault is not public. To share the file, use a signed URL.",
     byIdWarning:
-      "The blob ID URL is public and permanent. Anyone who has the blob ID can read the file from Walrus without an API key.",
+      "A URL that contains the file's Walrus blob ID is public and permanent. Anyone who has the blob ID can read the file from Walrus without an API key.",
     retry: "Retry",
     retried: (name: string) => `Retrying the upload of ${name} to Walrus`,
     notRetried: "Could not retry the file",
@@ -142,7 +142,7 @@ export const words = translated({
     isCurrent: "Current",
     older: "Show older versions",
     versionsFoot:
-      "A URL with the file's name serves the current version. A blob ID URL always serves the same content.",
+      "A URL with the file's name serves the current version. A URL with a Walrus blob ID always serves the same version.",
     link: "Create signed URL…",
     linkTitle: "Create a signed URL",
     linkTo: "Grants access to",
@@ -153,7 +153,7 @@ export const words = translated({
       "An IP address or CIDR range, such as 203.0.113.0/24. Leave empty to allow any address.",
     linkAction: "Create URL",
     linkDetail:
-      "A signed URL works without an API key. To revoke one signed URL before it expires, you must revoke all of the vault's signed URLs.",
+      "A signed URL works without an API key. You cannot revoke a single signed URL, only all of a vault's signed URLs at once.",
     linkUntil: (moment: string) =>
       `Valid until ${moment}. Copy the signed URL now, because it cannot be shown again.`,
     makeVault: "Create a vault",
@@ -172,7 +172,7 @@ export const words = translated({
       links: "Revoke all signed URLs…",
       linksTitle: (name: string) => `Revoke all signed URLs for ${name}?`,
       linksDetail:
-        "This vault's existing signed URLs stop working as soon as each edge is notified. You can create new signed URLs afterwards. Unsigned URLs, by file name or blob ID, are not affected.",
+        "This vault's existing signed URLs stop working as soon as each edge is notified. You can create new signed URLs afterwards. Unsigned URLs are not affected.",
       linksAction: "Revoke signed URLs",
       linksDone: "All signed URLs revoked",
       linksFailed: "Could not revoke the signed URLs",
@@ -185,7 +185,7 @@ export const words = translated({
       vaultFailed: "Could not delete the vault",
     },
     members: "Members",
-    nobody: "No members. To share this vault, add an API key as a member.",
+    nobody: "No members. To share this vault with someone, add their API key as a member.",
     roles: {
       viewer: "Viewer (read)",
       contributor: "Contributor (read, write)",

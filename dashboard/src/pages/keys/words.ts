@@ -28,7 +28,7 @@ export const words = translated({
       "hooks:admin": "Manage webhooks and purge hooks",
       "keys:admin": "Create, edit and revoke API keys",
     },
-    everything: "All scopes, including any added in later versions",
+    everything: "All scopes, including any added in future WCDN releases",
     list: "API keys",
     ended: "Show revoked and expired keys",
     columns: {
@@ -149,7 +149,7 @@ export const words = translated({
         "0s": "None",
       },
       atOnce:
-        "The old secret stops working immediately. The key's purge hooks are deleted and its webhooks are disabled.",
+        "The old secret stops working immediately. Webhooks created with this key are disabled, and its purge hooks (URLs that trigger a purge) are deleted.",
       action: "Rotate key",
       failed: "Could not rotate the key",
     },
@@ -157,7 +157,7 @@ export const words = translated({
       open: "Revoke key…",
       title: (name: string) => `Revoke API key ${name}?`,
       detail:
-        "A revoked key stops working on every control plane and edge. The key's purge hooks are deleted and its webhooks are disabled. Other API keys created with this key stay active. This cannot be undone.",
+        "A revoked key stops working on every control plane and edge. Webhooks created with this key are disabled, and its purge hooks (URLs that trigger a purge) are deleted. Other API keys created with this key stay active. This cannot be undone.",
       own: "You are signed in with this key, so revoking it signs you out.",
       reach: {
         hooks: "Purge hooks",

@@ -76,7 +76,7 @@ describe("a strip in words", () => {
       { good: 0, bad: 0 },
     ];
     expect(summary([good, bad, unknown])).toBe(
-      "health probes failed during 1 of 2 fifteen-minute periods",
+      "health probes failed in 1 of 2 intervals of 15 minutes",
     );
     expect(summary([good])).toBe("all probes passed");
     expect(summary([unknown])).toBe("no data");

@@ -31,7 +31,7 @@ export const words = translated({
     stripGood: "all probes passed",
     stripUnknown: "no data",
     stripBad: (bad: number, known: number) =>
-      `health probes failed during ${bad} of ${known} fifteen-minute periods`,
+      `health probes failed in ${bad} of ${known} intervals of 15 minutes`,
     probeAll: "Probe all origins",
     probe: "Probe origin",
     eject: "Eject…",
@@ -82,19 +82,20 @@ export const words = translated({
       operator: "Operator",
       lie: "Last corrupt data",
       trust: "Trusted",
-      trusted: "Yes: if this origin returns “not found”, edges treat the content as missing",
+      trusted: "Yes: edges accept a “not found” response from this origin as final",
       weight: "Weight",
       by: "Ejected",
-      automatic: "Automatically, until the origin is healthy again",
-      manual: "Manually, until an operator restores the origin",
+      automatic: "Taken out of rotation automatically until the origin is healthy again",
+      manual: "Taken out of rotation manually until an operator restores the origin",
       since: "Since",
       probed: "Last probe",
     },
     ask: {
       title: (name: string) => `Eject ${name}?`,
       detail:
-        "Edges use an ejected origin only when no other origin can serve a request. The origin stays ejected until you restore it.",
-      detailPublisher: "While this publisher is ejected, uploads go through the other publishers.",
+        "Ejecting an origin takes it out of rotation: edges use it only as a last resort. The origin stays ejected until you restore it.",
+      detailPublisher:
+        "While this upload server (publisher) is out of rotation, uploads go through the other publishers.",
       share: (share: string) =>
         `This origin handles ${share} of origin requests. Other origins will take over that traffic.`,
       reason: "Reason",
@@ -122,7 +123,7 @@ export const words = translated({
       others: "Edges fetch content from the origins that are still available.",
       publishers: (serving: number, all: number) =>
         `${serving} of ${all} publishers ${serving === 1 ? "is" : "are"} available.`,
-      noPublisher: "No publisher is available, so uploads stay queued.",
+      noPublisher: "Uploads stay queued because no publisher is available to store them on Walrus.",
     },
   },
 });

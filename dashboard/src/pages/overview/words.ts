@@ -133,7 +133,7 @@ export const words = translated({
         "audit.export": () => "Audit log exported",
         "audit.lost": () => "Some audit log entries were dropped",
         "audit.pruned": () => "Old audit log entries deleted",
-        barrier: () => "Test message (barrier) sent to check that all edges respond",
+        barrier: () => "Test message sent to check that all edges respond",
         "control_plane.stop": () => "Control plane stopped",
         "doctor.run": () => "Diagnostic checks run",
         "event.send": event("Custom event", "sent"),

@@ -31,7 +31,7 @@ export const words = translated({
       `Cached on ${held} of ${plural(expected, "# node", "# nodes")}`,
     none: "No pinned blobs",
     noneDetail:
-      "A pinned blob stays cached in every region, both in Redis and in the memory of two nodes.",
+      "A pinned blob stays in each region's Redis cache and in memory on two nodes per region.",
     noneSo: "No pins have this status",
     one: "Pin details",
     notPinned: "This blob is not pinned",
@@ -48,7 +48,7 @@ export const words = translated({
     new: "Pin blobs",
     ids: "IDs (one per line)",
     idsHint:
-      "Enter the blob IDs or quilt patch IDs to pin. Pinning one file in a quilt (a batch of files) pins the whole batch.",
+      "Enter the Walrus IDs of the content to pin. If a file was stored in a batch with other files, the whole batch is pinned.",
     noteHint: "Optional. The note appears in the list of pins.",
     action: "Pin blobs",
     cancel: "Cancel",

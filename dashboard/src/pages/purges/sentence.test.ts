@@ -46,7 +46,7 @@ describe("the sentence of a receipt", () => {
       "no response from eu-west-1, eu-west-2 and 1 other",
     );
     expect(reached(receipt(["applied", "fenced"])).detail).toContain(
-      "Viewers cannot get outdated copies",
+      "cannot return outdated copies",
     );
   });
 

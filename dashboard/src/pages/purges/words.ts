@@ -47,7 +47,7 @@ export const words = translated({
     again: "Recheck",
     until: (most: string) => `0 to ${most}`,
     filesMarked:
-      "The Memory and Redis columns show how many cache entries were removed. A node is marked “Clean” if it checked its cache again after the purge and found no copy.",
+      "The Memory and Redis columns show how many entries were removed from each cache. A node is marked “Clean” if it checked its cache again after the purge and found no copy.",
     download: "Download receipt",
     asked: "Change details",
     change: "Change ID",
@@ -83,7 +83,7 @@ export const words = translated({
       files: "Files",
       all: "Everything",
       idsLabel: "IDs or URLs (one per line)",
-      idsHint: "Purging one file in a quilt (a batch of files) purges the whole batch.",
+      idsHint: "If a file was stored in a batch with other files, the whole batch is purged.",
       vault: "Vault",
       vaultHint: "Vault name or ID.",
       tag: "Tag",
@@ -135,7 +135,7 @@ export const words = translated({
         purge: "Nodes that have not responded may still serve the purged content.",
         block: "Nodes that have not responded may still serve the blocked content.",
         fenced:
-          "Nodes marked “fenced” are disconnected and have stopped serving cached content. Viewers cannot get outdated copies from a fenced node.",
+          "Nodes marked “fenced” are disconnected and have stopped serving cached content. A node that has stopped serving cannot return outdated copies.",
         other: "Nodes that missed this change apply it when they reconnect.",
         browsers: "A purge does not clear browser caches.",
       },

@@ -31,10 +31,11 @@ export const words = translated({
       committee: "Walrus committee",
       ofCommittee: (epoch: number, nodes: number) => `Epoch ${epoch}, ${nodes} storage nodes`,
       leftOut: (nodes: number) => `, ${nodes} excluded`,
-      noCommittee: "Not loaded. Edges verify each blob by recomputing its ID from its content.",
+      noCommittee:
+        "Not loaded. Edges verify each blob by hashing its content and comparing the result with its ID.",
       checks: "Blobs verified",
       ofChecks: (proofs: string, ids: string) =>
-        `${proofs} verified with hashes from Walrus storage nodes, ${ids} verified by recomputing the blob ID from the content`,
+        `${proofs} verified with checksums from Walrus storage nodes, ${ids} by hashing the whole blob`,
       docs: "API documentation",
     },
     developers: {

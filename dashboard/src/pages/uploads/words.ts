@@ -33,7 +33,7 @@ export const words = translated({
     sensitive: {
       title: "Some files may contain secrets",
       detail: (vault: string) =>
-        `Vault ${vault} is not encrypted. Anyone can read unencrypted files on Walrus, even after you delete them from the vault. The files and folders below are skipped unless you select them. Only file and folder names were checked, not contents.`,
+        `Vault ${vault} is not encrypted. Anyone can read unencrypted files on Walrus, even after you delete them from the vault. The files and folders below are skipped unless you select them. The check for sensitive files looks only at names, not contents.`,
       reasons: {
         environment: "environment variables",
         versionControl: "version control data",
@@ -76,10 +76,10 @@ export const words = translated({
     copyLink: "Copy URL",
     copyLinks: "Copy all URLs",
     signed: "Signed URL, with an expiry…",
-    byName: "By name: always the current version",
-    byNameClosed: "By name: restricted by the vault's access setting",
-    byId: "By blob ID: always this version",
-    byIdClosed: "By blob ID: public and permanent",
+    byName: "URL with the file name: always serves the current version",
+    byNameClosed: "URL with the file name: the vault's access setting applies",
+    byId: "URL with the blob ID: always serves this version",
+    byIdClosed: "URL with the blob ID: public and permanent",
     copied: (links: number) => plural(links, "URL copied", "# URLs copied"),
     notCopied: "The browser blocked access to the clipboard",
     told: {
@@ -89,7 +89,7 @@ export const words = translated({
       paused: (share: string) => `Paused at ${share}`,
       lost: "Choose the file again",
       lostDetail: (share: string) =>
-        `The page was reloaded when the upload was at ${share}. Choose the same file to resume the upload.`,
+        `The page was reloaded when the upload was ${share} complete. Choose the same file to resume the upload.`,
       refused: "Rejected",
       broken: "Connection lost",
       brokenDetail: "The control plane is not responding. Retry to resume the upload.",

@@ -56,7 +56,7 @@ export const words = translated({
       open: "Rotate secret…",
       title: (name: string) => `Rotate the signing secret of ${name}?`,
       detail:
-        "During the grace period, deliveries are signed with both the old and the new secret. Give your endpoint the new secret before the grace period ends.",
+        "During the grace period, deliveries are signed with both the old and the new secret. Switch your endpoint to the new secret before the old secret expires.",
       grace: "Grace period",
       graces: { "": "1 day", "1h": "1 hour", "168h": "7 days", "0s": "None" },
       atOnce: "Your endpoint cannot verify deliveries until you give it the new secret.",
@@ -78,7 +78,7 @@ export const words = translated({
       path: "URL path",
       why: "Your endpoint uses this secret to verify that deliveries come from WCDN. Keep the secret private: anyone who has it can forge deliveries.",
       hookWhy:
-        "To purge the cache, send a POST request to this path on the control plane. Sign the request with the secret, following the Standard Webhooks specification. Anyone who has both the path and the secret can purge the cache.",
+        "To purge the cache, send a POST request to this path on the control plane. Sign the request with the secret, following the Standard Webhooks specification. Anyone who has this hook's URL and secret can purge the cache.",
     },
     form: {
       title: "Create a webhook",
@@ -142,7 +142,7 @@ export const words = translated({
       title: "Purge hooks",
       note: "Inbound: your system calls WCDN to purge the cache",
       explanation:
-        "A purge hook is a secret URL that lets another system, such as a CMS, purge the cache without an API key. A purge hook grants no other access.",
+        "A purge hook is a secret URL that lets another system, such as a CMS, purge the cache without an API key. A purge hook can only purge the cache.",
       theHooks: "purge hooks",
       make: "Create purge hook…",
       none: "No purge hooks yet",
