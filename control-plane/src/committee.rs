@@ -166,9 +166,10 @@ impl Committees {
         Some(begins_at_ms(epoch, present, ends_at_ms, self.shared.epoch_ms()))
     }
 
-    /// Returns the length of an epoch in seconds. It is known only for mainnet and testnet.
+    /// Returns the length of an epoch in seconds. On a local network with a full node, this is the one day that
+    /// expiry dates assume.
     pub(crate) fn epoch_seconds(&self) -> Option<u64> {
-        epoch_seconds(self.shared.network)
+        epoch_seconds(self.shared.network).or(self.epoch().map(|_| self.shared.epoch_ms() / 1_000))
     }
 
     async fn follow(self, mut source: Source) {

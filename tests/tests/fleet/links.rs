@@ -55,8 +55,10 @@ async fn assert_not_good(fleet: &Fleet, path: &str, why: &str) {
 async fn ends(fleet: &Fleet, path: &str) {
     for edge in 0..fleet.cluster.edges().len() {
         let url = fleet.edge(edge, path);
-        eventually("it has ended", async || is_told(&fleet.client.get(&url).await, "URL expired at"))
-            .await;
+        eventually("it has ended", async || {
+            is_told(&fleet.client.get(&url).await, "URL expired at")
+        })
+        .await;
     }
 }
 

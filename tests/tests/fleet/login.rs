@@ -2,9 +2,10 @@
 
 use std::{fs, process::Stdio};
 
+use http::Method;
 use tempfile::TempDir;
 use tokio::process::Command;
-use wcdn_tests::{bytes, program::program};
+use wcdn_tests::{bytes, eventually, program::program};
 
 use crate::uploads::fleet;
 
@@ -73,4 +74,13 @@ async fn alerts_create_requires_a_new_name_and_update_an_existing_one() {
         run(&home, &line("update"), 0).await;
         run(&home, &line("set"), 0).await;
     }
+}
+
+#[tokio::test]
+async fn the_simulated_network_reports_one_day_epochs() {
+    let (_fleet, uploader) = fleet(|_| {}).await;
+    eventually("the control plane has read the current epoch", async || {
+        uploader.ask(Method::GET, "/me", "text/plain", "").await.json()["epochSeconds"] == 86_400
+    })
+    .await;
 }

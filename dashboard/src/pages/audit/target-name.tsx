@@ -18,7 +18,8 @@ const NAME_TTL_MS = 300_000;
 export function TargetName({ of: entry, isShort }: { of: AuditEntry; isShort?: boolean }) {
   const { text, lookup, others } = targetOf(entry);
   const name = useName(lookup) ?? text;
-  const full = others ? `${name} ${words.target.more(others)}` : name;
+  const isGroup = name?.endsWith(words.target.shared);
+  const full = others && !isGroup ? `${name} ${words.target.more(others)}` : name;
   if (!full) return null;
   return isShort ? (
     <Foreign fit="lines" of={full} className="line-clamp-1" />
