@@ -151,7 +151,7 @@ export interface Operations {
     node?: string;
     /** Filter by vault ID or name. */
     vault?: string;
-    /** Filter by blob ID or quilt patch ID. */
+    /** Only count traffic for the content with this Walrus ID. */
     content?: string;
     /** Filter by API key ID or name. */
     key?: string;
@@ -250,7 +250,7 @@ export interface Operations {
    * Requires an API key with the scope `cache:read`.
    */
   getBlob: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
+    /** The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
   }; gives: Api.Blob };
   /**
@@ -261,7 +261,7 @@ export interface Operations {
    * Requires an API key with the scope `cache:read`.
    */
   explain: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
+    /** The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
   }; gives: Api.Explanation };
   /**
@@ -300,7 +300,7 @@ export interface Operations {
    * Requires an API key with the scope `blocks:write`.
    */
   unblock: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
+    /** The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
@@ -313,7 +313,7 @@ export interface Operations {
    * Requires an API key with the scope `blocks:write`.
    */
   block: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
+    /** The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
@@ -325,7 +325,7 @@ export interface Operations {
    * Requires an API key with the scope `cache:purge`.
    */
   purgeOne: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
+    /** The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Purge the content even if it is pinned. */
     force?: boolean;
@@ -343,9 +343,9 @@ export interface Operations {
     /** Change ID. */
     id: string;
     /**
-     * Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
-     * nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
-     * timeout (`limits.call_timeout`) minus one second.
+     * How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+     * `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
+     * second.
      */
     wait?: string;
   }; gives: Api.Receipt };
@@ -422,8 +422,8 @@ export interface Operations {
     q?: string;
     tag?: string;
     /**
-     * Only return files that have a version with this Walrus ID (blob ID or quilt patch ID). The ID of a quilt (a blob
-     * that holds many small files) matches every file in that quilt.
+     * Only return files that have a version with this Walrus ID. If several small files are stored together in one
+     * blob, that blob's ID matches all of them.
      */
     blobId?: string;
     /** List the files in the trash instead of the active files. */
@@ -503,9 +503,9 @@ export interface Operations {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
     /**
-     * Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
-     * nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
-     * timeout (`limits.call_timeout`) minus one second.
+     * How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+     * `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
+     * second.
      */
     wait?: string;
   }; gives: Api.File };
@@ -620,7 +620,7 @@ export interface Operations {
   /**
    * List account imports
    *
-   * Returns the latest import of each Tusky account, newest first.
+   * Returns the latest import of each account at the Tusky storage service, newest first.
    *
    * Requires an API key with the scope `files:read`.
    */
@@ -628,9 +628,9 @@ export interface Operations {
   /**
    * Start an account import
    *
-   * Imports the vaults, folders and files of a Tusky account in the background. If the account is already being
-   * imported, the response describes the running import instead of starting a new one. Files that were imported earlier
-   * are skipped.
+   * Imports an account's vaults, folders and files from Tusky, a third-party storage service. The import runs in the
+   * background. If the account is already being imported, the response describes the running import instead of starting
+   * a new one. Files that were imported earlier are skipped.
    *
    * Requires an API key with the scope `files:write`.
    */
@@ -671,7 +671,7 @@ export interface Operations {
   /**
    * List the files of an import
    *
-   * Returns the import result of each file in the Tusky account.
+   * Returns the result for each file in the account being imported.
    *
    * Requires an API key with the scope `files:read`.
    */
@@ -799,9 +799,8 @@ export interface Operations {
    * Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
    * store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
    *
-   * If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. If
-   * your API key cannot revoke signed URLs, its signed URLs also cannot remain valid after the key's access to the vault
-   * expires.
+   * If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours.
+   * Without permission to revoke signed URLs, you also cannot create a URL that outlasts your own access to the vault.
    *
    * Requires an API key with the scope `files:read`.
    */
@@ -932,7 +931,7 @@ export interface Operations {
     body?: Api.ProbeRequest | null;
   }; gives: Api.Probed };
   /**
-   * Update the origins from a public list of Walrus operators
+   * Update the origins from a list of public Walrus servers
    *
    * Requires an API key with the scope `origins:write`.
    */
@@ -963,7 +962,7 @@ export interface Operations {
    * Requires an API key with the scope `pins:write`.
    */
   unpin: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
+    /** The content's Walrus ID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
@@ -974,7 +973,7 @@ export interface Operations {
    * Requires an API key with the scope `pins:read`.
    */
   getPin: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
+    /** The content's Walrus ID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
   }; gives: Api.Pin };
   /**
@@ -985,7 +984,7 @@ export interface Operations {
    * Requires an API key with the scope `pins:write`.
    */
   pin: { takes: {
-    /** The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
+    /** The content's Walrus ID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). */
     id: string;
     /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
@@ -1022,9 +1021,9 @@ export interface Operations {
     /** Purge ID. */
     id: string;
     /**
-     * Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
-     * nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
-     * timeout (`limits.call_timeout`) minus one second.
+     * How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+     * `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
+     * second.
      */
     wait?: string;
   }; gives: Api.Receipt };

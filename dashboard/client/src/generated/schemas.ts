@@ -70,7 +70,7 @@ export type AlertRule = {
   enabled?: boolean;
   /**
    * Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set
-   * `figure` to the name of the audit log action whose occurrences the rule counts.
+   * `figure` to the audit log action to count, such as "purge".
    */
   figure: string;
   /**
@@ -158,7 +158,7 @@ export type Block = {
   by: string;
   /** IPFS content identifier (CID) of the blocked content, if the content is from IPFS. */
   cid?: string | null;
-  /** ID of the blocked content: a Walrus ID, or for IPFS content an internal ID derived from the CID. */
+  /** ID of the blocked content. For IPFS content, this field is an internal ID, so use `cid` to identify the content. */
   id: string;
   reason?: string | null;
 };
@@ -175,7 +175,7 @@ export type Change = {
   /** Name of the API key that requested the change. */
   by: string;
   committedAt?: string | null;
-  /** Position in the event log of the first event that this change wrote. */
+  /** Position in the event log where the record of this change begins. */
   first?: string | null;
   /** Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change. */
   id: string;
@@ -183,7 +183,7 @@ export type Change = {
   ids: number;
   /** Type of the change, such as "purge". */
   kind: string;
-  /** Position in the event log of the last event that this change wrote. */
+  /** Position in the event log where the record of this change ends. */
   last?: string | null;
 };
 
@@ -218,7 +218,7 @@ export type Check = {
 /** The outcome of a check. */
 export type CheckStatus = "pass" | "warn" | "fail";
 
-/** Status of the list of Walrus storage nodes, which edges query for hashes to verify blobs. */
+/** Status of the list of Walrus storage nodes, which supply the hashes that edges use to check downloaded content. */
 export type Committee = {
   /**
    * Age of the list of Walrus storage nodes, in milliseconds. For a list loaded from a file, the age counts from
@@ -327,8 +327,8 @@ export type Diagnosis = {
 /** The result of deleting all files in a vault. */
 export type Emptied = {
   /**
-   * The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, check
-   * the receipt of the last purge.
+   * The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, pass
+   * the last purge's ID to `GET /purges/{id}`.
    */
   changes: Change[];
   files: number;
@@ -490,7 +490,7 @@ export type Health = {
 
 /** The cache status of a blob on one node. */
 export type Holding = {
-  /** Latest event log position that the node has applied. */
+  /** Log position of the latest change, such as a purge, that the node has applied. */
   applied?: string | null;
   blocked: boolean;
   contentType?: string | null;
@@ -502,7 +502,7 @@ export type Holding = {
   removed?: string | null;
   /** Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached. */
   tier?: string | null;
-  /** Position in the event log that the node had reached when it fetched the blob. */
+  /** The node's position in the event log (the ordered record of purges and other changes) when it fetched the blob. */
   token?: string | null;
   /**
    * How the node checked the integrity of its cached copy:
@@ -536,11 +536,11 @@ export type Hook = {
   usedAt?: string | null;
 };
 
-/** A job that imports the vaults and files of an account at Tusky, a Walrus storage service. */
+/** A job that imports the vaults and files of an account at Tusky, a third-party storage service. */
 export type Import = {
   begunAt?: string | null;
   begunBy: string;
-  /** Count and total size of the files that were copied from the Tusky account because they were not on Walrus. */
+  /** Count and total size of the files that the import had to copy, because they were not on Walrus yet. */
   copied: ImportCount;
   /** Whether the import is a dry run, which only counts the files that a real import would add. */
   dryRun: boolean;
@@ -557,8 +557,8 @@ export type Import = {
   /** Reason why the import failed or is waiting. */
   problem?: string | null;
   /**
-   * Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
-   * set in a `publisher` entry of the control plane's configuration.
+   * Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
+   * `publisher` in the control plane's configuration, with its URL and API key.
    */
   publisher: string;
   /**
@@ -575,21 +575,21 @@ export type ImportCount = {
   files: number;
 };
 
-/** The result of importing one file from a Tusky account. */
+/** The result of importing one file from the Tusky storage service. */
 export type ImportFile = {
-  /** Walrus ID of the content. Null if the file is stored only at Tusky, and not on Walrus. */
+  /** Walrus ID of the content. Null if the source account does not store the file on Walrus. */
   blobId?: string | null;
   name: string;
   /** Reason why the file could not be imported. */
   problem?: string | null;
-  /** ID of the file in the Tusky account. */
+  /** ID of the file in the account that it is imported from. */
   remoteId: string;
   /**
    * Result of importing the file:
    *
    * - `left`: the file is waiting to be imported.
    * - `linked`: the file was already on Walrus, and was added without copying.
-   * - `copied`: the file was copied from the Tusky account.
+   * - `copied`: the file was copied from the source account.
    * - `known`: an earlier import already added the file.
    * - `failed`: the file could not be imported.
    */
@@ -608,7 +608,7 @@ export type Imported = {
   blocked: number;
   /**
    * The changes that the import sent to the edges. Empty if nothing changed. To confirm that edges have applied the
-   * whole import, check the receipt of the last change.
+   * whole import, pass the last change's ID to `GET /changes/{id}`.
    */
   changes: Change[];
   /** Number of invalid lines that were skipped. */
@@ -634,9 +634,9 @@ export type Invalidation = {
   /** Also purge pinned content. A forced purge does not remove pins, so edges fetch the pinned content again. */
   force?: boolean;
   /**
-   * Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. You can also
-   * identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). Purging one file of a
-   * quilt (a blob that holds many small files) purges all files in that quilt.
+   * Content to purge, as up to 100,000 Walrus IDs, IPFS CIDs or URLs. You can also identify content by a signed URL,
+   * or by a URL that contains the file's name (`/cdn/n/…`). If several small files are stored together in one blob,
+   * purging one of them purges them all.
    */
   ids?: string[] | null;
   /** Purge files in the vaults of this owner (tenant). */
@@ -678,7 +678,7 @@ export type Joined = {
 export type Key = {
   createdAt?: string | null;
   createdBy?: string | null;
-  /** Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed. */
+  /** Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). */
   endsIfNotRotated: boolean;
   expiresAt?: string | null;
   /** Ten-character key ID, which is also part of the key's secret. */
@@ -688,8 +688,8 @@ export type Key = {
   /** Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies. */
   maxFile?: number | null;
   /**
-   * Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
-   * `owners` field allows.
+   * Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
+   * `owners` field remain accessible.
    */
   memberOnly: boolean;
   /** Key name, unique among all API keys, including revoked and expired ones. */
@@ -772,7 +772,10 @@ export type LinkSecret = {
 };
 
 export type ListedFile = {
-  /** Walrus ID of the content: a blob ID, or a quilt patch ID for a file that was batched with others. */
+  /**
+   * ID of the content on Walrus. For a file that was batched with others, use the file's own ID (its quilt patch
+   * ID).
+   */
   blobId: string;
   contentType?: string | null;
   name: string;
@@ -787,10 +790,10 @@ export type ListedResult = {
   name: string;
   problem?: string | null;
   /**
-   * Estimated cost of renewing the file's Walrus storage after the import, if the storage is about to expire and the
-   * vault has automatic renewal enabled. The renewal cost is in FROST (1 WAL is 10⁹ FROST). If several files are
-   * stored in one blob (a quilt), each file shows the renewal cost of the whole blob, but that cost is paid only
-   * once. Omitted if the import does not require buying storage.
+   * Estimated cost of renewing the imported file's storage on Walrus. The cost applies if the storage is about to
+   * expire and the vault has automatic renewal. The cost is in FROST, the smallest unit of the Walrus token (1 WAL
+   * is 10⁹ FROST). If several files are stored in one blob, each file shows the renewal cost of the whole blob, but
+   * that cost is paid only once. Omitted if the import does not require buying storage.
    */
   renewalCostFrost?: number;
   /** Size in bytes, as reported by Walrus. Null if the file was not added. */
@@ -874,8 +877,8 @@ export type Me = {
    */
   defaultEpochs?: number;
   /**
-   * Length of a Walrus epoch (storage period) in seconds. Omitted on networks other than Walrus mainnet and testnet,
-   * where the epoch length is unknown.
+   * Length of a Walrus epoch (storage period) in seconds. Omitted if the epoch length is unknown. For a local Walrus
+   * network with a Sui full node, the control plane assumes one day.
    */
   epochSeconds?: number;
   key?: Key | null;
@@ -944,8 +947,8 @@ export type NewImport = {
   /** Preview the import without adding any vaults or files. */
   dryRun?: boolean;
   /**
-   * Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
-   * set in a `publisher` entry of the control plane's configuration.
+   * Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
+   * `publisher` in the control plane's configuration, with its URL and API key.
    */
   publisher: string;
   /** Prefix to add to the names of the imported vaults. */
@@ -973,7 +976,7 @@ export type NewInvitation = {
 
 /** Settings for a new API key. */
 export type NewKey = {
-  /** Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed. Replaces `expiresAt`. */
+  /** Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). Replaces `expiresAt`. */
   endsIfNotRotated?: boolean;
   /** Time when the key expires. Null for no expiry. */
   expiresAt?: string | null;
@@ -982,8 +985,8 @@ export type NewKey = {
   /** Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies. */
   maxFile?: number | null;
   /**
-   * Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
-   * `owners` field allows.
+   * Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
+   * `owners` field remain accessible.
    */
   memberOnly?: boolean;
   name: string;
@@ -1055,7 +1058,7 @@ export type NewPool = {
 
 /** Blobs to load into the cache before viewers request them. */
 export type NewPreload = {
-  /** Walrus IDs of the content to preload (blob IDs or quilt patch IDs), up to 10,000. */
+  /** Walrus IDs of the content to preload, up to 10,000. */
   ids: string[];
   /** Regions to preload the blobs in. Default: all regions. */
   regions?: string[];
@@ -1066,13 +1069,13 @@ export type NewSecret = {
   /** Version number of the vault's current key pair, or 0 if the vault has no key pair yet. */
   after: number;
   /**
-   * Copies of the vault's new private key, each encrypted with the public key of one recipient. One copy must be
-   * encrypted with the public key in `recovery`.
+   * Copies of the vault's new private key, each encrypted with the public key of one recipient. `copies` must
+   * include a copy of the new private key that is encrypted with the public key in `recovery`.
    */
   copies: SealedCopy[];
   /** Public key of the new key pair. */
   recipient: string;
-  /** Public key of the vault's recovery key pair. */
+  /** Public key for the vault's recovery code, a backup key that can decrypt every file in the vault. */
   recovery: string;
 };
 
@@ -1100,12 +1103,13 @@ export type NewVault = {
    */
   access?: string | null;
   /**
-   * Name of a configured Tusky account, to store the vault's files through the Tusky storage service. A vault that
-   * uses Tusky cannot set `epochs`, `renew` or `batch`, because Tusky manages storage itself.
+   * To store the vault's files at Tusky, a third-party storage service, set `backend` to the name of a configured
+   * account. `backend` cannot be combined with `epochs`, `renew` or `batch`, because the external service manages
+   * storage itself.
    */
   backend?: string | null;
   /**
-   * Whether to batch small files into a shared blob (a quilt). Batched files cost much less to store, but receive
+   * Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
    * their Walrus IDs slightly later than other files.
    */
   batch?: boolean;
@@ -1156,7 +1160,7 @@ export type NewWebhook = {
 
 /** An edge node. */
 export type Node = {
-  /** Latest event log position that the node has applied. */
+  /** Log position of the latest change, such as a purge, that the node has applied. */
   applied?: string | null;
   /** Milliseconds since the node last confirmed that it had received all changes, such as purges. */
   confirmedAgoMs: number;
@@ -1244,7 +1248,7 @@ export type Nodes = {
 
 /** Counts of skipped denylist lines, for each type of content that edges do not serve. */
 export type NotServed = {
-  /** Number of denylist lines that contain only the hash of an IPFS path. */
+  /** Number of denylist lines that were skipped because they give a hash of an IPFS path instead of the path itself. */
   hashed: number;
   /**
    * Number of denylist lines that name a path inside an IPFS directory. Lines with an IPFS directory path are
@@ -1271,7 +1275,7 @@ export type Origin = {
    */
   ejected?: boolean;
   name: string;
-  /** Organization that runs the origin, if the origin was added from a public list of Walrus operators. */
+  /** Organization that runs the origin, if the origin was added from a list of public Walrus servers. */
   operator?: string;
   /** Reason why the origin was taken out of rotation (ejected). */
   reason?: string;
@@ -1478,17 +1482,17 @@ export type Receipt = {
   settled: boolean;
 };
 
-/** Options for updating the origins from a public list of Walrus operators. */
+/** Options for updating the origins from a list of public Walrus servers. */
 export type RefreshRequest = {
   /** Preview how the list of origins would change, without updating it. */
   dryRun?: boolean;
   /** Update the pool even if more than half of its origins would be removed. */
   force?: boolean;
-  /** URL from which the control plane downloads the list of Walrus operators. */
+  /** URL from which the control plane downloads the list of public Walrus servers and their operators. */
   url: string;
 };
 
-/** The result of updating the origins from a public list of Walrus operators. */
+/** The result of updating the origins from a list of public Walrus servers. */
 export type Refreshed = {
   added: string[];
   altered: string[];
@@ -1530,8 +1534,8 @@ export type RetriedUploads = {
 export type Revoked = {
   change: Change;
   /**
-   * Names of the alert channels whose destination was configured using the revoked API key, or using an API key
-   * created by the revoked key. The listed channels continue to receive alerts. Omitted if empty.
+   * Names of the alert channels whose destination was set by the revoked API key, or by a key that it created. The
+   * listed channels continue to receive alerts. Omitted if empty.
    */
   channels?: string[];
   /**
@@ -1579,11 +1583,11 @@ export type Secret = {
   number: number;
   /** Public key used to encrypt the vault's files. */
   recipient: string;
-  /** Public key of the vault's recovery key pair. */
+  /** Public key for the vault's recovery code, a backup key that can decrypt every file in the vault. */
   recovery: string;
   /**
-   * The vault's private key, encrypted for the recipient whose public key you passed in the `recipient` query
-   * parameter. The encrypted key is in the age file format, encoded as base64.
+   * The vault's private key, encrypted with the public key that you passed in the `recipient` query parameter. The
+   * encrypted key is in the age file format, encoded as base64.
    */
   sealed?: string | null;
   /**
@@ -1663,8 +1667,8 @@ export type Status = {
    */
   checksById: number;
   /**
-   * Number of blobs verified by the fast method, which uses hashes from Walrus storage nodes. The count covers all
-   * connected edges since each edge started.
+   * Number of blobs that edges verified by comparing the content with hashes supplied by Walrus storage nodes. The
+   * count covers all connected edges since each edge started.
    */
   checksByProof: number;
   committee?: Committee | null;
@@ -1760,11 +1764,11 @@ export type Vault = {
    */
   access: string;
   /**
-   * Name of the configured Tusky account, if the vault stores its files through the Tusky storage service. Null if
-   * the vault stores its files directly on Walrus.
+   * Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
+   * stores its files directly on Walrus.
    */
   backend?: string | null;
-  /** Whether small files are batched into a shared blob (a quilt). */
+  /** Whether small files are stored together in one Walrus blob, which costs less. */
   batch: boolean;
   /** Total size of all file versions, in bytes. */
   bytes: number;
@@ -1812,8 +1816,9 @@ export type VaultPatch = {
    */
   access?: string | null;
   /**
-   * Name of a configured Tusky account to store files through, or null to store files directly on Walrus. Changing
-   * `backend` also changes where the vault's pending uploads will be stored.
+   * To store files at Tusky, a third-party storage service, set `backend` to the name of a configured account. Set
+   * `backend` to null to store files directly on Walrus. Changing `backend` also changes where the vault's pending
+   * uploads will be stored.
    */
   backend?: string | null;
   batch?: boolean | null;
@@ -1832,8 +1837,8 @@ export type VaultPatch = {
 /** A version of a file. The content of a version never changes. */
 export type Version = {
   /**
-   * Walrus ID of the content: a blob ID, or a quilt patch ID if the file was batched with others. Null while a small
-   * file waits to be batched with others.
+   * ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
+   * patch ID). Null while a small file waits to be stored together with other files.
    */
   blobId?: string | null;
   /**

@@ -249,7 +249,7 @@ class Operations(Calls):
         - `until`: End of the time range, exclusive. Default: now.
         - `step`: Interval between data points: "1m", "1h" or "1d". By default the interval is chosen to suit the time range.
         - `vault`: Filter by vault ID or name.
-        - `content`: Filter by blob ID or quilt patch ID.
+        - `content`: Only count traffic for the content with this Walrus ID.
         - `key`: Filter by API key ID or name.
         - `format`: Response format: "json", or "csv" for one row per data point.
         """
@@ -404,7 +404,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `cache:read`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
+        - `id`: The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         """
         answer: api.Blob = self._call("GET", f"/blobs/{quoted(id)}")
         return answer
@@ -416,7 +416,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `cache:read`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
+        - `id`: The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         """
         answer: api.Explanation = self._call("GET", f"/blobs/{quoted(id)}/explain")
         return answer
@@ -470,7 +470,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `blocks:write`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
+        - `id`: The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
@@ -493,7 +493,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `blocks:write`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
+        - `id`: The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
@@ -515,7 +515,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `cache:purge`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID), IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
+        - `id`: The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `force`: Purge the content even if it is pinned.
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
@@ -535,9 +535,9 @@ class Operations(Calls):
         Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
 
         - `id`: Change ID.
-        - `wait`: Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
-        nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
-        timeout (`limits.call_timeout`) minus one second.
+        - `wait`: How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+        `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
+        second.
         """
         answer: api.Receipt = self._call("GET", f"/changes/{quoted(id)}", query={"wait": wait})
         return answer
@@ -623,8 +623,8 @@ class Operations(Calls):
         `folders` and omits the files inside those subfolders. Each subfolder counts as one item towards `limit`.
         `delimiter` requires `vault`, and cannot be combined with `q`, `tag` or `blobId`.
         - `q`: Only return files whose names contain this text (case-insensitive).
-        - `blob_id`: Only return files that have a version with this Walrus ID (blob ID or quilt patch ID). The ID of a quilt (a blob
-        that holds many small files) matches every file in that quilt.
+        - `blob_id`: Only return files that have a version with this Walrus ID. If several small files are stored together in one
+        blob, that blob's ID matches all of them.
         - `trashed`: List the files in the trash instead of the active files.
         """
         return self._list(
@@ -706,9 +706,9 @@ class Operations(Calls):
         Requires an API key with the scope `files:read`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
-        - `wait`: Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
-        nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
-        timeout (`limits.call_timeout`) minus one second.
+        - `wait`: How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+        `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
+        second.
         """
         answer: api.File = self._call("GET", f"/files/{quoted(id)}", query={"wait": wait})
         return answer
@@ -842,7 +842,7 @@ class Operations(Calls):
     def list_imports(self) -> Pages[api.Import]:
         """List account imports
 
-        Returns the latest import of each Tusky account, newest first.
+        Returns the latest import of each account at the Tusky storage service, newest first.
 
         Requires an API key with the scope `files:read`.
         """
@@ -851,9 +851,9 @@ class Operations(Calls):
     def begin_import(self, body: api.NewImport) -> api.Import:
         """Start an account import
 
-        Imports the vaults, folders and files of a Tusky account in the background. If the account is already being
-        imported, the response describes the running import instead of starting a new one. Files that were imported earlier
-        are skipped.
+        Imports an account's vaults, folders and files from Tusky, a third-party storage service. The import runs in the
+        background. If the account is already being imported, the response describes the running import instead of starting
+        a new one. Files that were imported earlier are skipped.
 
         Requires an API key with the scope `files:write`.
         """
@@ -903,7 +903,7 @@ class Operations(Calls):
     ) -> Pages[api.ImportFile]:
         """List the files of an import
 
-        Returns the import result of each file in the Tusky account.
+        Returns the result for each file in the account being imported.
 
         Requires an API key with the scope `files:read`.
 
@@ -1067,9 +1067,8 @@ class Operations(Calls):
         Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
         store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
 
-        If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours. If
-        your API key cannot revoke signed URLs, its signed URLs also cannot remain valid after the key's access to the vault
-        expires.
+        If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours.
+        Without permission to revoke signed URLs, you also cannot create a URL that outlasts your own access to the vault.
 
         Requires an API key with the scope `files:read`.
         """
@@ -1224,7 +1223,7 @@ class Operations(Calls):
         return answer
 
     def refresh_origins(self, body: api.RefreshRequest) -> api.Refreshed:
-        """Update the origins from a public list of Walrus operators
+        """Update the origins from a list of public Walrus servers
 
         Requires an API key with the scope `origins:write`.
         """
@@ -1256,7 +1255,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `pins:write`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
+        - `id`: The content's Walrus ID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
@@ -1271,7 +1270,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `pins:read`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
+        - `id`: The content's Walrus ID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         """
         answer: api.Pin = self._call("GET", f"/pins/{quoted(id)}")
         return answer
@@ -1289,7 +1288,7 @@ class Operations(Calls):
 
         Requires an API key with the scope `pins:write`.
 
-        - `id`: The content's Walrus ID (blob ID or quilt patch ID) or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
+        - `id`: The content's Walrus ID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         answer: api.Changed = self._call(
@@ -1329,9 +1328,9 @@ class Operations(Calls):
         Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
 
         - `id`: Purge ID.
-        - `wait`: Maximum time to delay the response until the requested item (a purge, other change or file) has reached all
-        nodes, such as `2s`. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
-        timeout (`limits.call_timeout`) minus one second.
+        - `wait`: How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+        `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
+        second.
         """
         answer: api.Receipt = self._call("GET", f"/purges/{quoted(id)}", query={"wait": wait})
         return answer

@@ -80,7 +80,7 @@ AlertRule = TypedDict(
         "channels": "NotRequired[list[str]]",
         "enabled": "NotRequired[bool]",
         # Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set
-        # `figure` to the name of the audit log action whose occurrences the rule counts.
+        # `figure` to the audit log action to count, such as "purge".
         "figure": "str",
         # How long the condition must hold before the alert fires. If `kind` is "pattern", this field is the time window
         # for counting audit log actions. If `kind` is "trend", this field is how far into the future the metric is
@@ -171,7 +171,7 @@ class Block(TypedDict):
     cid: NotRequired[str | None]
     """IPFS content identifier (CID) of the blocked content, if the content is from IPFS."""
     id: str
-    """ID of the blocked content: a Walrus ID, or for IPFS content an internal ID derived from the CID."""
+    """ID of the blocked content. For IPFS content, this field is an internal ID, so use `cid` to identify the content."""
     reason: NotRequired[str | None]
 
 
@@ -193,7 +193,7 @@ class Change(TypedDict):
     """Name of the API key that requested the change."""
     committedAt: NotRequired[str | None]
     first: NotRequired[str | None]
-    """Position in the event log of the first event that this change wrote."""
+    """Position in the event log where the record of this change begins."""
     id: str
     """Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change."""
     ids: int
@@ -201,7 +201,7 @@ class Change(TypedDict):
     kind: str
     """Type of the change, such as "purge"."""
     last: NotRequired[str | None]
-    """Position in the event log of the last event that this change wrote."""
+    """Position in the event log where the record of this change ends."""
 
 
 class Changed(TypedDict):
@@ -214,8 +214,8 @@ class Version(TypedDict):
     """A version of a file. The content of a version never changes."""
 
     blobId: NotRequired[str | None]
-    """Walrus ID of the content: a blob ID, or a quilt patch ID if the file was batched with others. Null while a small
-    file waits to be batched with others.
+    """ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
+    patch ID). Null while a small file waits to be stored together with other files.
     """
     cid: NotRequired[str | None]
     """IPFS content identifier (CID) of the content. Null if the file was not uploaded through WCDN, or was uploaded
@@ -310,11 +310,11 @@ class Vault(TypedDict):
     - `private`: downloads require a signed URL.
     """
     backend: NotRequired[str | None]
-    """Name of the configured Tusky account, if the vault stores its files through the Tusky storage service. Null if
-    the vault stores its files directly on Walrus.
+    """Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
+    stores its files directly on Walrus.
     """
     batch: bool
-    """Whether small files are batched into a shared blob (a quilt)."""
+    """Whether small files are stored together in one Walrus blob, which costs less."""
     bytes: int
     """Total size of all file versions, in bytes."""
     createdAt: NotRequired[str | None]
@@ -372,7 +372,7 @@ CheckStatus: TypeAlias = "Literal[\"pass\", \"warn\", \"fail\"]"
 
 
 class Committee(TypedDict):
-    """Status of the list of Walrus storage nodes, which edges query for hashes to verify blobs."""
+    """Status of the list of Walrus storage nodes, which supply the hashes that edges use to check downloaded content."""
 
     ageMs: int
     """Age of the list of Walrus storage nodes, in milliseconds. For a list loaded from a file, the age counts from
@@ -487,8 +487,8 @@ class Emptied(TypedDict):
     """The result of deleting all files in a vault."""
 
     changes: list[Change]
-    """The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, check
-    the receipt of the last purge.
+    """The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, pass
+    the last purge's ID to `GET /purges/{id}`.
     """
     files: int
     running: NotRequired[bool]
@@ -637,7 +637,7 @@ class Holding(TypedDict):
     """The cache status of a blob on one node."""
 
     applied: NotRequired[str | None]
-    """Latest event log position that the node has applied."""
+    """Log position of the latest change, such as a purge, that the node has applied."""
     blocked: bool
     contentType: NotRequired[str | None]
     insertedAt: NotRequired[str | None]
@@ -649,7 +649,7 @@ class Holding(TypedDict):
     tier: NotRequired[str | None]
     """Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached."""
     token: NotRequired[str | None]
-    """Position in the event log that the node had reached when it fetched the blob."""
+    """The node's position in the event log (the ordered record of purges and other changes) when it fetched the blob."""
     verified: NotRequired[str | None]
     """How the node checked the integrity of its cached copy:
 
@@ -682,12 +682,12 @@ class Hook(TypedDict):
 
 
 class Import(TypedDict):
-    """A job that imports the vaults and files of an account at Tusky, a Walrus storage service."""
+    """A job that imports the vaults and files of an account at Tusky, a third-party storage service."""
 
     begunAt: NotRequired[str | None]
     begunBy: str
     copied: ImportCount
-    """Count and total size of the files that were copied from the Tusky account because they were not on Walrus."""
+    """Count and total size of the files that the import had to copy, because they were not on Walrus yet."""
     dryRun: bool
     """Whether the import is a dry run, which only counts the files that a real import would add."""
     endedAt: NotRequired[str | None]
@@ -703,8 +703,8 @@ class Import(TypedDict):
     problem: NotRequired[str | None]
     """Reason why the import failed or is waiting."""
     publisher: str
-    """Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
-    set in a `publisher` entry of the control plane's configuration.
+    """Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
+    `publisher` in the control plane's configuration, with its URL and API key.
     """
     state: str
     """State of the import: `reading` (listing the account's files), `moving` (importing the files), `done`, `failed`
@@ -720,21 +720,21 @@ class ImportCount(TypedDict):
 
 
 class ImportFile(TypedDict):
-    """The result of importing one file from a Tusky account."""
+    """The result of importing one file from the Tusky storage service."""
 
     blobId: NotRequired[str | None]
-    """Walrus ID of the content. Null if the file is stored only at Tusky, and not on Walrus."""
+    """Walrus ID of the content. Null if the source account does not store the file on Walrus."""
     name: str
     problem: NotRequired[str | None]
     """Reason why the file could not be imported."""
     remoteId: str
-    """ID of the file in the Tusky account."""
+    """ID of the file in the account that it is imported from."""
     result: str
     """Result of importing the file:
 
     - `left`: the file is waiting to be imported.
     - `linked`: the file was already on Walrus, and was added without copying.
-    - `copied`: the file was copied from the Tusky account.
+    - `copied`: the file was copied from the source account.
     - `known`: an earlier import already added the file.
     - `failed`: the file could not be imported.
     """
@@ -753,7 +753,7 @@ class Imported(TypedDict):
     """Number of IDs that the import blocked, or would block in a dry run."""
     changes: list[Change]
     """The changes that the import sent to the edges. Empty if nothing changed. To confirm that edges have applied the
-    whole import, check the receipt of the last change.
+    whole import, pass the last change's ID to `GET /changes/{id}`.
     """
     damaged: int
     """Number of invalid lines that were skipped."""
@@ -778,9 +778,9 @@ class Invalidation(TypedDict):
     force: NotRequired[bool]
     """Also purge pinned content. A forced purge does not remove pins, so edges fetch the pinned content again."""
     ids: NotRequired[list[str] | None]
-    """Content to purge, as up to 100,000 Walrus IDs (blob IDs or quilt patch IDs), IPFS CIDs or URLs. You can also
-    identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`). Purging one file of a
-    quilt (a blob that holds many small files) purges all files in that quilt.
+    """Content to purge, as up to 100,000 Walrus IDs, IPFS CIDs or URLs. You can also identify content by a signed URL,
+    or by a URL that contains the file's name (`/cdn/n/…`). If several small files are stored together in one blob,
+    purging one of them purges them all.
     """
     owner: NotRequired[str | None]
     """Purge files in the vaults of this owner (tenant)."""
@@ -825,7 +825,7 @@ class Key(TypedDict):
     createdAt: NotRequired[str | None]
     createdBy: NotRequired[str | None]
     endsIfNotRotated: bool
-    """Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed."""
+    """Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`)."""
     expiresAt: NotRequired[str | None]
     id: str
     """Ten-character key ID, which is also part of the key's secret."""
@@ -834,8 +834,8 @@ class Key(TypedDict):
     maxFile: NotRequired[int | None]
     """Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies."""
     memberOnly: bool
-    """Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
-    `owners` field allows.
+    """Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
+    `owners` field remain accessible.
     """
     name: str
     """Key name, unique among all API keys, including revoked and expired ones."""
@@ -921,7 +921,9 @@ class LinkSecret(TypedDict):
 
 class ListedFile(TypedDict):
     blobId: str
-    """Walrus ID of the content: a blob ID, or a quilt patch ID for a file that was batched with others."""
+    """ID of the content on Walrus. For a file that was batched with others, use the file's own ID (its quilt patch
+    ID).
+    """
     contentType: NotRequired[str | None]
     name: str
     tags: NotRequired[list[str]]
@@ -935,10 +937,10 @@ class ListedResult(TypedDict):
     name: str
     problem: NotRequired[str | None]
     renewalCostFrost: NotRequired[int]
-    """Estimated cost of renewing the file's Walrus storage after the import, if the storage is about to expire and the
-    vault has automatic renewal enabled. The renewal cost is in FROST (1 WAL is 10⁹ FROST). If several files are
-    stored in one blob (a quilt), each file shows the renewal cost of the whole blob, but that cost is paid only
-    once. Omitted if the import does not require buying storage.
+    """Estimated cost of renewing the imported file's storage on Walrus. The cost applies if the storage is about to
+    expire and the vault has automatic renewal. The cost is in FROST, the smallest unit of the Walrus token (1 WAL
+    is 10⁹ FROST). If several files are stored in one blob, each file shows the renewal cost of the whole blob, but
+    that cost is paid only once. Omitted if the import does not require buying storage.
     """
     size: NotRequired[int | None]
     """Size in bytes, as reported by Walrus. Null if the file was not added."""
@@ -1027,8 +1029,8 @@ class Me(TypedDict):
     default duration. Older servers omit this field.
     """
     epochSeconds: NotRequired[int]
-    """Length of a Walrus epoch (storage period) in seconds. Omitted on networks other than Walrus mainnet and testnet,
-    where the epoch length is unknown.
+    """Length of a Walrus epoch (storage period) in seconds. Omitted if the epoch length is unknown. For a local Walrus
+    network with a Sui full node, the control plane assumes one day.
     """
     key: NotRequired[Key | None]
 
@@ -1102,8 +1104,8 @@ class NewImport(TypedDict):
     dryRun: NotRequired[bool]
     """Preview the import without adding any vaults or files."""
     publisher: str
-    """Name of the Tusky account to import from, as configured on the control plane. The account's URL and API key are
-    set in a `publisher` entry of the control plane's configuration.
+    """Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
+    `publisher` in the control plane's configuration, with its URL and API key.
     """
     vaultPrefix: NotRequired[str]
     """Prefix to add to the names of the imported vaults."""
@@ -1132,7 +1134,7 @@ class NewKey(TypedDict):
     """Settings for a new API key."""
 
     endsIfNotRotated: NotRequired[bool]
-    """Whether the API key expires when its scheduled rotation (`rotateEveryDays`) is missed. Replaces `expiresAt`."""
+    """Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). Replaces `expiresAt`."""
     expiresAt: NotRequired[str | None]
     """Time when the key expires. Null for no expiry."""
     maxBytes: NotRequired[int | None]
@@ -1140,8 +1142,8 @@ class NewKey(TypedDict):
     maxFile: NotRequired[int | None]
     """Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies."""
     memberOnly: NotRequired[bool]
-    """Whether the API key can access only the vaults where it is a member, plus any vaults that its `vaults` or
-    `owners` field allows.
+    """Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
+    `owners` field remain accessible.
     """
     name: str
     networks: NotRequired[list[str]]
@@ -1214,7 +1216,7 @@ class NewPreload(TypedDict):
     """Blobs to load into the cache before viewers request them."""
 
     ids: list[str]
-    """Walrus IDs of the content to preload (blob IDs or quilt patch IDs), up to 10,000."""
+    """Walrus IDs of the content to preload, up to 10,000."""
     regions: NotRequired[list[str]]
     """Regions to preload the blobs in. Default: all regions."""
 
@@ -1225,13 +1227,13 @@ class NewSecret(TypedDict):
     after: int
     """Version number of the vault's current key pair, or 0 if the vault has no key pair yet."""
     copies: list[SealedCopy]
-    """Copies of the vault's new private key, each encrypted with the public key of one recipient. One copy must be
-    encrypted with the public key in `recovery`.
+    """Copies of the vault's new private key, each encrypted with the public key of one recipient. `copies` must
+    include a copy of the new private key that is encrypted with the public key in `recovery`.
     """
     recipient: str
     """Public key of the new key pair."""
     recovery: str
-    """Public key of the vault's recovery key pair."""
+    """Public key for the vault's recovery code, a backup key that can decrypt every file in the vault."""
 
 
 NewSilence = TypedDict(
@@ -1262,11 +1264,12 @@ class NewVault(TypedDict):
     - `private`: downloads require a signed URL.
     """
     backend: NotRequired[str | None]
-    """Name of a configured Tusky account, to store the vault's files through the Tusky storage service. A vault that
-    uses Tusky cannot set `epochs`, `renew` or `batch`, because Tusky manages storage itself.
+    """To store the vault's files at Tusky, a third-party storage service, set `backend` to the name of a configured
+    account. `backend` cannot be combined with `epochs`, `renew` or `batch`, because the external service manages
+    storage itself.
     """
     batch: NotRequired[bool]
-    """Whether to batch small files into a shared blob (a quilt). Batched files cost much less to store, but receive
+    """Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
     their Walrus IDs slightly later than other files.
     """
     encrypted: NotRequired[bool]
@@ -1314,7 +1317,7 @@ class Node(TypedDict):
     """An edge node."""
 
     applied: NotRequired[str | None]
-    """Latest event log position that the node has applied."""
+    """Log position of the latest change, such as a purge, that the node has applied."""
     confirmedAgoMs: int
     """Milliseconds since the node last confirmed that it had received all changes, such as purges."""
     cordonReason: NotRequired[str | None]
@@ -1404,7 +1407,7 @@ class NotServed(TypedDict):
     """Counts of skipped denylist lines, for each type of content that edges do not serve."""
 
     hashed: int
-    """Number of denylist lines that contain only the hash of an IPFS path."""
+    """Number of denylist lines that were skipped because they give a hash of an IPFS path instead of the path itself."""
     ipfs: int
     """Number of denylist lines that name a path inside an IPFS directory. Lines with an IPFS directory path are
     skipped, because the control plane cannot look up the path's content ID.
@@ -1429,7 +1432,7 @@ class Origin(TypedDict):
     """
     name: str
     operator: NotRequired[str]
-    """Organization that runs the origin, if the origin was added from a public list of Walrus operators."""
+    """Organization that runs the origin, if the origin was added from a list of public Walrus servers."""
     reason: NotRequired[str]
     """Reason why the origin was taken out of rotation (ejected)."""
     trusted: NotRequired[bool]
@@ -1641,18 +1644,18 @@ class Receipt(TypedDict):
 
 
 class RefreshRequest(TypedDict):
-    """Options for updating the origins from a public list of Walrus operators."""
+    """Options for updating the origins from a list of public Walrus servers."""
 
     dryRun: NotRequired[bool]
     """Preview how the list of origins would change, without updating it."""
     force: NotRequired[bool]
     """Update the pool even if more than half of its origins would be removed."""
     url: str
-    """URL from which the control plane downloads the list of Walrus operators."""
+    """URL from which the control plane downloads the list of public Walrus servers and their operators."""
 
 
 class Refreshed(TypedDict):
-    """The result of updating the origins from a public list of Walrus operators."""
+    """The result of updating the origins from a list of public Walrus servers."""
 
     added: list[str]
     altered: list[str]
@@ -1698,8 +1701,8 @@ class Revoked(TypedDict):
 
     change: Change
     channels: NotRequired[list[str]]
-    """Names of the alert channels whose destination was configured using the revoked API key, or using an API key
-    created by the revoked key. The listed channels continue to receive alerts. Omitted if empty.
+    """Names of the alert channels whose destination was set by the revoked API key, or by a key that it created. The
+    listed channels continue to receive alerts. Omitted if empty.
     """
     made: list[str]
     """Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
@@ -1748,10 +1751,10 @@ class Secret(TypedDict):
     recipient: str
     """Public key used to encrypt the vault's files."""
     recovery: str
-    """Public key of the vault's recovery key pair."""
+    """Public key for the vault's recovery code, a backup key that can decrypt every file in the vault."""
     sealed: NotRequired[str | None]
-    """The vault's private key, encrypted for the recipient whose public key you passed in the `recipient` query
-    parameter. The encrypted key is in the age file format, encoded as base64.
+    """The vault's private key, encrypted with the public key that you passed in the `recipient` query parameter. The
+    encrypted key is in the age file format, encoded as base64.
     """
     sealedTo: list[str]
     """Public keys of the recipients that this private key has been shared with. `sealedTo` is empty for all of the
@@ -1837,8 +1840,8 @@ class Status(TypedDict):
     storage nodes.
     """
     checksByProof: int
-    """Number of blobs verified by the fast method, which uses hashes from Walrus storage nodes. The count covers all
-    connected edges since each edge started.
+    """Number of blobs that edges verified by comparing the content with hashes supplied by Walrus storage nodes. The
+    count covers all connected edges since each edge started.
     """
     committee: NotRequired[Committee | None]
     floorSeq: int
@@ -1939,8 +1942,9 @@ class VaultPatch(TypedDict):
     - `private`: downloads require a signed URL.
     """
     backend: NotRequired[str | None]
-    """Name of a configured Tusky account to store files through, or null to store files directly on Walrus. Changing
-    `backend` also changes where the vault's pending uploads will be stored.
+    """To store files at Tusky, a third-party storage service, set `backend` to the name of a configured account. Set
+    `backend` to null to store files directly on Walrus. Changing `backend` also changes where the vault's pending
+    uploads will be stored.
     """
     batch: NotRequired[bool | None]
     epochs: NotRequired[int | None]
