@@ -40,8 +40,8 @@ pub(crate) enum MoveInCommand {
 /// An account, and how its vaults are called here.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct AccountArgs {
-    /// Account to import from the Tusky storage service. Use the account's name from its `[[publisher]]` section in the
-    /// control plane's configuration file
+    /// Tusky account to import from. Give the name under which the control plane's configuration lists the account, in a
+    /// `[[publisher]]` section
     #[arg(value_name = "PUBLISHER")]
     pub(crate) publisher: String,
     /// Show what would be imported, without importing it

@@ -116,7 +116,7 @@ mod tests {
         assert!(wrong(none).starts_with("scopes is empty"));
         let scopes = vec!["cache:read".to_owned(), "cache:eat".to_owned()];
         let unknown = wrong(admin::KeySettings { scopes, ..given() });
-        assert!(unknown.starts_with("scopes[1] is \"cache:eat\""), "{unknown}");
+        assert!(unknown.starts_with("scopes[1] is invalid: \"cache:eat\""), "{unknown}");
         let networks = vec!["10.0.0.0/33".to_owned()];
         let network = wrong(admin::KeySettings { networks, ..given() });
         assert!(network.starts_with("networks[0] is \"10.0.0.0/33\""), "{network}");

@@ -12,8 +12,8 @@ use super::{some, time, word};
 pub(in crate::rest) struct Import {
     #[schema(example = "imp_01jd8m5x2q9v7k3w4r6t8y0z")]
     pub(in crate::rest) id: String,
-    /// Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
-    /// `publisher` in the control plane's configuration, with its URL and API key.
+    /// Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
+    /// holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
     publisher: String,
     /// Prefix added to the names of the imported vaults.
     vault_prefix: String,
@@ -51,8 +51,8 @@ struct ImportCount {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::rest) struct NewImport {
-    /// Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
-    /// `publisher` in the control plane's configuration, with its URL and API key.
+    /// Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
+    /// holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
     #[schema(example = "tusky")]
     publisher: String,
     /// Prefix to add to the names of the imported vaults.

@@ -156,7 +156,7 @@ pub(in crate::rest) struct Secret {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::rest) struct NewSecret {
-    /// Version number of the vault's current key pair, or 0 if the vault has no key pair yet.
+    /// Version of the vault's encryption key that the new key replaces, or 0 for the vault's first key.
     #[schema(example = 1_000_000)]
     after: u32,
     /// Public key of the new key pair.

@@ -123,7 +123,7 @@ async fn a_failed_run_is_not_served_and_its_repeat_copies_the_acknowledged_uploa
     begin(&store, &upload("unstarted")).await;
     let write = |name: &str| std::fs::write(source.folder.path().join(name), "0123456789").unwrap();
     ["place-partial", "orphan"].into_iter().for_each(write);
-    assert!(error(&source, &target).await.contains("place-failed has 0 of 10 bytes"));
+    assert!(error(&source, &target).await.contains("place-failed has only 0 of 10 bytes"));
     let Err(StoreError::Open { cause, .. }) = Store::open(&target.location).await else {
         panic!("an incomplete target was opened")
     };

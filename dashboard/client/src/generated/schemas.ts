@@ -557,8 +557,8 @@ export type Import = {
   /** Reason why the import failed or is waiting. */
   problem?: string | null;
   /**
-   * Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
-   * `publisher` in the control plane's configuration, with its URL and API key.
+   * Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
+   * holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
    */
   publisher: string;
   /**
@@ -947,8 +947,8 @@ export type NewImport = {
   /** Preview the import without adding any vaults or files. */
   dryRun?: boolean;
   /**
-   * Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
-   * `publisher` in the control plane's configuration, with its URL and API key.
+   * Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
+   * holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
    */
   publisher: string;
   /** Prefix to add to the names of the imported vaults. */
@@ -1066,7 +1066,7 @@ export type NewPreload = {
 
 /** A new encryption key pair for a vault. */
 export type NewSecret = {
-  /** Version number of the vault's current key pair, or 0 if the vault has no key pair yet. */
+  /** Version of the vault's encryption key that the new key replaces, or 0 for the vault's first key. */
   after: number;
   /**
    * Copies of the vault's new private key, each encrypted with the public key of one recipient. `copies` must

@@ -86,7 +86,7 @@ export const words = translated({
       weight: "Weight",
       by: "Ejected",
       automatic: "Taken out of rotation automatically until the origin is healthy again",
-      manual: "Taken out of rotation manually until an operator restores the origin",
+      manual: "An operator ejected this origin, and it stays ejected until an operator restores it",
       since: "Since",
       probed: "Last probe",
     },

@@ -75,7 +75,7 @@ fn a_log_that_nobody_touched_is_whole_and_whatever_is_done_to_it_shows() {
         told(&lines.join("\n"), None).unwrap_err()
     };
     assert!(without(2).contains("line 3: audit entry 4 follows entry 2"), "{}", without(2));
-    assert!(without(4).contains("log ends at 4"), "{}", without(4));
+    assert!(without(4).contains("signed up to entry 5 but ends at 4"), "{}", without(4));
     assert!(without(5).contains("has no signature line"), "{}", without(5));
     let changed = text.replacen("\"count\":1", "\"count\":2", 1);
     assert!(told(&changed, None).unwrap_err().contains("entry 1 was modified"));

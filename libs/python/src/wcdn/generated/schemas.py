@@ -703,8 +703,8 @@ class Import(TypedDict):
     problem: NotRequired[str | None]
     """Reason why the import failed or is waiting."""
     publisher: str
-    """Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
-    `publisher` in the control plane's configuration, with its URL and API key.
+    """Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
+    holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
     """
     state: str
     """State of the import: `reading` (listing the account's files), `moving` (importing the files), `done`, `failed`
@@ -1104,8 +1104,8 @@ class NewImport(TypedDict):
     dryRun: NotRequired[bool]
     """Preview the import without adding any vaults or files."""
     publisher: str
-    """Name of the account to import from at Tusky, a third-party storage service. The account must be listed as a
-    `publisher` in the control plane's configuration, with its URL and API key.
+    """Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
+    holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
     """
     vaultPrefix: NotRequired[str]
     """Prefix to add to the names of the imported vaults."""
@@ -1225,7 +1225,7 @@ class NewSecret(TypedDict):
     """A new encryption key pair for a vault."""
 
     after: int
-    """Version number of the vault's current key pair, or 0 if the vault has no key pair yet."""
+    """Version of the vault's encryption key that the new key replaces, or 0 for the vault's first key."""
     copies: list[SealedCopy]
     """Copies of the vault's new private key, each encrypted with the public key of one recipient. `copies` must
     include a copy of the new private key that is encrypted with the public key in `recovery`.
