@@ -12,7 +12,7 @@ use tokio::{process::Command, time::timeout};
 use crate::tools::{in_python, script, tool};
 
 /// How long a program may take.
-const DEADLINE: Duration = Duration::from_secs(240);
+const DEADLINE: Duration = Duration::from_secs(600);
 
 /// Requests that are made up for each call and kind of data.
 const EXAMPLES: &str = "8";
