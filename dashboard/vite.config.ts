@@ -2,25 +2,25 @@ import tailwindcss from "@tailwindcss/vite";
 import { tanstackRouter } from "@tanstack/router-plugin/vite";
 import react from "@vitejs/plugin-react";
 import { defineConfig } from "vitest/config";
-import { limited, packed } from "./scripts/build-plugins.ts";
-import { first } from "./scripts/first-script.ts";
+import { precompress, sizeBudget } from "./scripts/build-plugins.ts";
+import { prepaintScript } from "./scripts/first-script.ts";
 
-/** The control plane that `npm run dev` asks: that of `make run`, unless told otherwise. */
+/** The control plane that `npm run dev` proxies to. Defaults to the one that `make run` starts. */
 const control = process.env.WCDN_CONTROL ?? "http://127.0.0.1:4500";
 
 export default defineConfig(({ mode }) => ({
   plugins: [
-    // For tests, all pages are there from the start: none waits for a busy machine to read files.
+    // Tests load all pages up front, so that none waits for file reads on a busy host.
     tanstackRouter({
       autoCodeSplitting: mode !== "test",
-      // Nearly everybody begins with the overview: it comes with the frame.
+      // Most users start on the overview, so it is bundled with the layout.
       codeSplittingOptions: { splitBehavior: ({ routeId }) => (routeId === "/" ? [] : undefined) },
     }),
     react(),
     mode !== "test" && tailwindcss(),
-    first("src/first.ts"),
-    limited(),
-    packed(),
+    prepaintScript("src/first.ts"),
+    sizeBudget(),
+    precompress(),
   ],
   resolve: {
     alias: {
@@ -28,13 +28,13 @@ export default defineConfig(({ mode }) => ({
       "@": new URL("./src", import.meta.url).pathname,
     },
   },
-  // Those that know light-dark(), which every colour is made of.
+  // Target browsers that support light-dark(), which every colour uses.
   build: {
     target: ["chrome123", "firefox120", "safari17.5"],
     assetsInlineLimit: 0,
     chunkSizeWarningLimit: 600,
     license: { fileName: "licenses.md" },
-    // All of these know it.
+    // All target browsers support modulepreload.
     modulePreload: { polyfill: false },
   },
   server: { proxy: { "/api": control, "/docs": control } },
@@ -42,7 +42,7 @@ export default defineConfig(({ mode }) => ({
     environment: "jsdom",
     setupFiles: "./src/demo/setup.ts",
     css: false,
-    // Files share a browser and what they import: both take longer than most tests. `visit` begins anew.
+    // Test files share one DOM and module cache, whose setup takes longer than most tests. `visit` resets the state.
     isolate: false,
     testTimeout: 30_000,
   },

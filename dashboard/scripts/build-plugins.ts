@@ -1,19 +1,20 @@
-/** What a build adds to that of Vite: packed files, and a limit for what has to come before the first page. */
+/** Vite plugins that precompress the build output and enforce a size budget for the initial page load. */
 
 import { constants, gzipSync } from "node:zlib";
 import type { Plugin } from "vite";
 
-/** Bytes, packed, of all that the overview needs before it is there. */
-const FIRST_LOAD = 160_000;
+/** Maximum gzipped size, in bytes, of everything that the overview needs to render. */
+const MAX_INITIAL_LOAD_BYTES = 160_000;
 
-/** The folder stays in the repository, so that cargo can watch it; what is in it does not. */
-const IGNORED = "# Filled by `npm run build`, and taken into the control plane.\n*\n!.gitignore\n";
+/** Keeps the output folder in the repository, so that cargo can watch it, but ignores its contents. */
+const GITIGNORE =
+  "# Filled by `npm run build`, and taken into the control plane.\n*\n!.gitignore\n";
 
-const pack = (content: string | Uint8Array) =>
+const gzip = (content: string | Uint8Array) =>
   gzipSync(content, { level: constants.Z_BEST_COMPRESSION });
 
-/** Puts a packed file beside each one that gets smaller by it. */
-export function packed(): Plugin {
+/** Emits a `.gz` copy of each file that compresses well. */
+export function precompress(): Plugin {
   return {
     name: "packed",
     apply: "build",
@@ -23,19 +24,19 @@ export function packed(): Plugin {
       handler(_, bundle) {
         for (const file of Object.values(bundle)) {
           const content = file.type === "chunk" ? file.code : file.source;
-          const source = pack(content);
+          const source = gzip(content);
           if (source.length < content.length * 0.9) {
             this.emitFile({ type: "asset", fileName: `${file.fileName}.gz`, source });
           }
         }
-        this.emitFile({ type: "asset", fileName: ".gitignore", source: IGNORED });
+        this.emitFile({ type: "asset", fileName: ".gitignore", source: GITIGNORE });
       },
     },
   };
 }
 
-/** Fails a build whose first page has more to load than is good for somebody with a slow line. */
-export function limited(): Plugin {
+/** Fails the build if the initial page load is too large for a slow connection. */
+export function sizeBudget(): Plugin {
   return {
     name: "limited",
     apply: "build",
@@ -56,15 +57,17 @@ export function limited(): Plugin {
         }
         const sizes = [...needed].map((name) => {
           const file = bundle[name];
-          return pack(file?.type === "chunk" ? file.code : (file?.source ?? "")).length;
+          return gzip(file?.type === "chunk" ? file.code : (file?.source ?? "")).length;
         });
         const size = sizes.reduce((sum, it) => sum + it, 0);
-        if (size > FIRST_LOAD) {
+        if (size > MAX_INITIAL_LOAD_BYTES) {
           this.error(
-            `the initial page load is ${size} bytes compressed, which exceeds the limit of ${FIRST_LOAD}`,
+            `the initial page load is ${size} bytes compressed, which exceeds the limit of ${MAX_INITIAL_LOAD_BYTES}`,
           );
         }
-        this.info(`the initial page load is ${size} bytes compressed (limit: ${FIRST_LOAD})`);
+        this.info(
+          `the initial page load is ${size} bytes compressed (limit: ${MAX_INITIAL_LOAD_BYTES})`,
+        );
       },
     },
   };

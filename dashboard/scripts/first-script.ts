@@ -1,10 +1,10 @@
-/** A script that runs before anything is painted. Modules come after that, and the policy forbids scripts in the page. */
+/** Vite plugin for a script that runs before first paint. Modules run too late, and the CSP forbids inline scripts. */
 
 import { createHash } from "node:crypto";
 import { build, type HtmlTagDescriptor, type Plugin } from "vite";
 
-/** Puts `file` into the head, packed into one script, under a name that changes with what is in it. */
-export function first(file: string): Plugin {
+/** Bundles `file` into one script with a content-hashed name, and adds it to the document head. */
+export function prepaintScript(file: string): Plugin {
   let src = `/${file}`;
   return {
     name: "first",

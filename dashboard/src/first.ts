@@ -1,14 +1,14 @@
 /**
- * Runs before anything is painted, and before anything else sees the address. Colours are right from the start, and
- * whoever has a key sees the outline of a page, not that of the question for one.
+ * Runs before first paint, and before other code reads the URL. Applies the theme, and selects the page skeleton
+ * instead of the sign-in skeleton if the user has a key.
  */
 
 import "./api/take-link-key";
-import { keptKey } from "./api/kept-key";
-import { isTrusted, linkKey } from "./api/link-key";
+import { storedKey } from "./api/kept-key";
+import { isTrustedHost, linkKey } from "./api/link-key";
 import { applyTheme } from "./shell/theme";
 
 applyTheme();
 
-const key = linkKey() ? isTrusted() : keptKey() !== undefined;
+const key = linkKey() ? isTrustedHost() : storedKey() !== undefined;
 document.documentElement.classList.toggle("has-key", key);

@@ -5,15 +5,15 @@ import { QueryClientProvider } from "@tanstack/react-query";
 import { RouterProvider } from "@tanstack/react-router";
 import { StrictMode, startTransition } from "react";
 import { createRoot } from "react-dom/client";
-import { queries } from "./api/queries";
+import { queryClient } from "./api/queries";
 import { shareSession } from "./api/tabs";
 import { router } from "./router";
-import { loadAhead } from "./ui/ahead";
+import { runPrefetches } from "./ui/ahead";
 
-// The demo has no control plane: it answers itself. What is built for use has none of it.
+// The demo uses a mock control plane. Production builds omit this code.
 if (import.meta.env.MODE === "demo") {
-  const { begin } = await import("./demo/begin");
-  await begin();
+  const { startDemo } = await import("./demo/begin");
+  await startDemo();
 }
 
 shareSession();
@@ -22,14 +22,14 @@ const root = document.getElementById("root");
 if (!root) throw new Error("index.html has no #root");
 const page = (
   <StrictMode>
-    <QueryClientProvider client={queries}>
+    <QueryClientProvider client={queryClient}>
       <RouterProvider router={router} />
     </QueryClientProvider>
   </StrictMode>
 );
-// Made piece by piece, so that the browser does not stand still meanwhile.
+// Render in a transition, so that the main thread stays responsive.
 startTransition(() => createRoot(root).render(page));
 
-/** By then a phone has shown the page, in milliseconds. */
-const SHOWN = 4_000;
-setTimeout(loadAhead, SHOWN);
+/** Delay before prefetching, long enough for a phone to render the page. */
+const PREFETCH_DELAY_MS = 4_000;
+setTimeout(runPrefetches, PREFETCH_DELAY_MS);

@@ -1,10 +1,10 @@
-/** The routes, made from the files in `routes/`. */
+/** The router, with routes generated from the files in `routes/`. */
 
 import { createRouter } from "@tanstack/react-router";
 import { CircleX } from "lucide-react";
 import { words } from "@/shell/words";
 import { Panel } from "@/ui/panel";
-import { Blank } from "@/ui/state-view";
+import { EmptyState } from "@/ui/state-view";
 import { routeTree } from "./routeTree.gen";
 
 export const router = createRouter({
@@ -13,9 +13,9 @@ export const router = createRouter({
   scrollRestoration: true,
   defaultErrorComponent: ({ error }) => (
     <Panel>
-      <Blank icon={CircleX} tone="bad" title={words.broken}>
+      <EmptyState icon={CircleX} tone="bad" title={words.broken}>
         <code>{error instanceof Error ? error.message : String(error)}</code>
-      </Blank>
+      </EmptyState>
     </Panel>
   ),
 });

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { controlPlane } from "@/demo/control-plane";
+import { mockControlPlane } from "@/demo/control-plane";
 import { request } from "./calls";
-import { callInstead, signIn } from "./session";
+import { setApiFetch, signIn } from "./session";
 
 it("continues a file search past empty pages", async () => {
   const pages = {
@@ -9,7 +9,9 @@ it("continues a file search past empty pages", async () => {
     a: { items: [], next: "b" },
     b: { items: [{ name: "needle" }], next: "c" },
   };
-  callInstead(controlPlane({ listFiles: ({ cursor }) => pages[(cursor ?? "") as "a"] as never }));
+  setApiFetch(
+    mockControlPlane({ listFiles: ({ cursor }) => pages[(cursor ?? "") as "a"] as never }),
+  );
   await signIn("wcdn_test");
   expect(await request("listFiles", { q: "needle" })).toEqual(pages.b);
 });
@@ -19,7 +21,9 @@ it("fills a list of vaults from short pages", async () => {
     "": { items: [{ name: "one" }], next: "a" },
     a: { items: [{ name: "two" }], next: "b" },
   };
-  callInstead(controlPlane({ listVaults: ({ cursor }) => pages[(cursor ?? "") as "a"] as never }));
+  setApiFetch(
+    mockControlPlane({ listVaults: ({ cursor }) => pages[(cursor ?? "") as "a"] as never }),
+  );
   await signIn("wcdn_test");
   const items = [{ name: "one" }, { name: "two" }];
   expect(await request("listVaults", { limit: 2 })).toEqual({ items, next: "b" });

@@ -1,4 +1,4 @@
-/** Calls of the control plane as TanStack queries: `useCall("getBlob", { id })`. */
+/** TanStack Query hooks for control plane API calls: `useApiQuery("getBlob", { id })`. */
 
 import {
   keepPreviousData,
@@ -19,41 +19,42 @@ import {
 import { useMemo } from "react";
 import { toast } from "@/ui/toast";
 import { useLive } from "./live";
-import { outdate } from "./queries";
-import { may, type Operation, useSession } from "./session";
+import { invalidate } from "./queries";
+import { canCall, type Operation, useSession } from "./session";
 
-export type Takes<Name extends Operation> = Operations[Name]["takes"];
-export type Gives<Name extends Operation> = Operations[Name]["gives"];
+export type ParamsOf<Name extends Operation> = Operations[Name]["takes"];
+export type ResponseOf<Name extends Operation> = Operations[Name]["gives"];
 
-/** Why there is no answer: `ApiError` has the code and the id of the request. */
-export type Problem = ApiError | Unreachable;
+/** Error of a failed API call. `ApiError` carries the error code and the request ID. */
+export type RequestError = ApiError | Unreachable;
 
-interface Reading {
-  /** Seconds after which it is asked again, unless updates are paused; never if left out. */
+interface QueryOptions {
+  /** Polling interval in seconds, suspended while updates are paused. No polling if omitted. */
   every?: number;
-  /** Whether to ask at all, such as once an id is known. */
+  /** Whether to send the request, for example only once an ID is known. */
   enabled?: boolean;
 }
 
-/** Operations whose answers hold items and the cursor of the next ones. */
-export type Listing = {
-  [Name in Operation]: Gives<Name> extends Page<unknown>
-    ? "cursor" extends keyof Takes<Name>
+/** Operations that return a page of items and a cursor for the next page. */
+export type ListOperation = {
+  [Name in Operation]: ResponseOf<Name> extends Page<unknown>
+    ? "cursor" extends keyof ParamsOf<Name>
       ? Name
       : never
     : never;
 }[Operation];
 
-export type ItemOf<Name extends Operation> = Gives<Name> extends Page<infer Item> ? Item : never;
+export type ItemOf<Name extends Operation> =
+  ResponseOf<Name> extends Page<infer Item> ? Item : never;
 
-/** What a call answers, kept up to date. Name what it takes as the client does. */
-export function useCall<Name extends Operation>(
+/** Fetches an operation's response and keeps it up to date. Parameters are named as in the API client. */
+export function useApiQuery<Name extends Operation>(
   name: Name,
-  takes?: Takes<Name>,
-  { every, enabled = true }: Reading = {},
-): UseQueryResult<Gives<Name>, Problem> {
+  takes?: ParamsOf<Name>,
+  { every, enabled = true }: QueryOptions = {},
+): UseQueryResult<ResponseOf<Name>, RequestError> {
   const isLive = useLive((live) => live.state !== "paused");
-  return useQuery<Gives<Name>, Problem>({
+  return useQuery<ResponseOf<Name>, RequestError>({
     queryKey: [name, takes ?? {}],
     queryFn: ({ signal }) => request(name, takes, signal),
     enabled,
@@ -62,17 +63,17 @@ export function useCall<Name extends Operation>(
   });
 }
 
-/** All pages of a list as one, of which the next is fetched by `fetchNextPage`. */
-export function useList<Name extends Listing>(
+/** Fetches a paginated list and merges the loaded pages. `fetchNextPage` loads the next one. */
+export function useApiList<Name extends ListOperation>(
   name: Name,
-  takes?: Omit<Takes<Name>, "cursor">,
-  { every, enabled = true }: Reading = {},
+  takes?: Omit<ParamsOf<Name>, "cursor">,
+  { every, enabled = true }: QueryOptions = {},
 ) {
   const isLive = useLive((live) => live.state !== "paused");
   const query = useInfiniteQuery({
     queryKey: [name, takes ?? {}, "pages"],
     queryFn: ({ pageParam, signal }) => {
-      const page = { ...takes, ...(pageParam && { cursor: pageParam }) } as Takes<Name>;
+      const page = { ...takes, ...(pageParam && { cursor: pageParam }) } as ParamsOf<Name>;
       return request(name, page, signal) as Promise<Page<ItemOf<Name>>>;
     },
     initialPageParam: "",
@@ -83,24 +84,24 @@ export function useList<Name extends Listing>(
   });
   const pages = query.data?.pages;
   const items = useMemo(() => pages?.flatMap((page) => page.items), [pages]);
-  return { ...query, error: query.error as Problem | null, items };
+  return { ...query, error: query.error as RequestError | null, items };
 }
 
-interface Changing<Name extends Operation> {
-  /** Calls whose answers are no longer true afterwards. */
+interface MutationOptions<Name extends Operation> {
+  /** Operations whose cached responses the mutation invalidates. */
   outdates?: Operation[];
-  /** What to say when it is done. */
-  done?: (gives: Gives<Name>, takes: Takes<Name>) => string;
-  /** What to say when it is not; the toast adds why. */
+  /** Builds the success toast's message. */
+  done?: (gives: ResponseOf<Name>, takes: ParamsOf<Name>) => string;
+  /** Message of the error toast, which appends the cause. */
   failed?: string;
 }
 
-/** A call that changes something: `const pin = useChange("pin", …)`, then `pin.mutate({ id })`. */
-export function useChange<Name extends Operation>(
+/** Returns a mutation for an operation: `const pin = useApiMutation("pin", …)`, then `pin.mutate({ id })`. */
+export function useApiMutation<Name extends Operation>(
   name: Name,
-  { outdates = [], done, failed }: Changing<Name> = {},
-): UseMutationResult<Gives<Name>, Problem, Takes<Name>> {
-  return useMutation<Gives<Name>, Problem, Takes<Name>>({
+  { outdates = [], done, failed }: MutationOptions<Name> = {},
+): UseMutationResult<ResponseOf<Name>, RequestError, ParamsOf<Name>> {
+  return useMutation<ResponseOf<Name>, RequestError, ParamsOf<Name>>({
     mutationFn: (takes) => request(name, takes),
     onSuccess: (gives, takes) => {
       if (done) toast.done(done(gives, takes));
@@ -108,17 +109,17 @@ export function useChange<Name extends Operation>(
     onError: (error) => {
       if (failed) toast.failed(failed, error);
     },
-    onSettled: () => outdate(outdates),
+    onSettled: () => invalidate(outdates),
   });
 }
 
-/** Asks, unless the key may not: that is known without asking. */
+/** Calls the API. Throws a 403 error without sending the request if the key lacks the scope. */
 export async function request<Name extends Operation>(
   name: Name,
-  takes?: Takes<Name>,
+  takes?: ParamsOf<Name>,
   signal?: AbortSignal,
-): Promise<Gives<Name>> {
-  if (!may(name)) {
+): Promise<ResponseOf<Name>> {
+  if (!canCall(name)) {
     const scopes = OPERATIONS[name][2].join(" or ");
     throw new ApiError(
       "SCOPE_MISSING",
@@ -130,19 +131,19 @@ export async function request<Name extends Operation>(
     );
   }
   const { client } = useSession.getState();
-  // What can be left out for this call can be so in `takes`; a type variable cannot tell.
+  // `takes` is optional only for some operations, which TypeScript cannot infer from a type parameter.
   const answer = await client.call(name, ...([takes, { signal }] as unknown as Taken<Name>));
   if (name === "listVaults") {
     // Vault pickers read one page, and its size limit must not hide vaults from them.
     const { items, next } = answer as Page<unknown>;
-    const limit = ((takes as Takes<"listVaults"> | undefined)?.limit ?? 0) - items.length;
+    const limit = ((takes as ParamsOf<"listVaults"> | undefined)?.limit ?? 0) - items.length;
     if (limit <= 0 || !next) return answer;
     const rest = await request("listVaults", { ...takes, cursor: next, limit }, signal);
-    return { ...rest, items: [...items, ...rest.items] } as Gives<Name>;
+    return { ...rest, items: [...items, ...rest.items] } as ResponseOf<Name>;
   }
   if (name !== "listFiles") return answer;
   // A search reads a limited number of files per request, so an empty page need not be the last.
   const { items, folders, next } = answer as Page<unknown>;
   if (items.length > 0 || folders?.length || !next) return answer;
-  return request(name, { ...takes, cursor: next } as Takes<Name>, signal);
+  return request(name, { ...takes, cursor: next } as ParamsOf<Name>, signal);
 }

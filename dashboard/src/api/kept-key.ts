@@ -11,21 +11,21 @@ const SIGN_OUT = "wcdn-sign-out";
 const lastSignOut = () => localStorage.getItem(SIGN_OUT) ?? "";
 
 /** Returns this tab's secret, unless the user has since signed out in any tab. */
-export function keptKey(): string | undefined {
-  if ((sessionStorage.getItem(SIGN_OUT) ?? "") !== lastSignOut()) forgetKey();
+export function storedKey(): string | undefined {
+  if ((sessionStorage.getItem(SIGN_OUT) ?? "") !== lastSignOut()) clearStoredKey();
   return sessionStorage.getItem(SECRET) ?? undefined;
 }
 
-export function keepKey(text: string): void {
+export function storeKey(text: string): void {
   sessionStorage.setItem(SECRET, text);
   sessionStorage.setItem(SIGN_OUT, lastSignOut());
 }
 
-export function forgetKey(): void {
+export function clearStoredKey(): void {
   sessionStorage.removeItem(SECRET);
 }
 
 /** Invalidates the key of every tab. Other open tabs receive a `storage` event. */
-export function invalidateKeptKeys(): void {
+export function invalidateStoredKeys(): void {
   localStorage.setItem(SIGN_OUT, String(Math.random()));
 }

@@ -1,36 +1,36 @@
 /**
- * The key that a link brings: `http://…/#key=…`.
+ * The API key passed in a sign-in link: `http://…/#key=…`.
  *
- * Browsers send what stands behind `#` to nobody, but show it in the address bar and keep it in the history, until it is
- * taken out.
+ * Browsers never send the URL fragment to a server, but keep it in the address bar and the history until it is
+ * removed.
  */
 
-/** The tab has it until somebody is signed in with it, or it is found to be no good. */
-const BROUGHT = "wcdn-key-of-link";
+/** Session storage entry that holds the link's key until sign-in succeeds or the key is rejected. */
+const STORAGE_KEY = "wcdn-key-of-link";
 
-/** Takes a key out of the address, and says whether there was one. */
+/** Moves the API key from the URL fragment to session storage. Returns whether there was one. */
 export function takeLinkKey(): boolean {
   const [address, behind] = window.location.href.split(/#(.*)/s);
   const key = new URLSearchParams(behind).get("key")?.trim();
   if (key === undefined) return false;
   window.history.replaceState(window.history.state, "", address);
-  if (key) sessionStorage.setItem(BROUGHT, key);
+  if (key) sessionStorage.setItem(STORAGE_KEY, key);
   return key !== "";
 }
 
-/** The key of a link with which nobody has signed in yet. */
+/** Returns the API key from a sign-in link, if it has not been used yet. */
 export function linkKey(): string | undefined {
-  return sessionStorage.getItem(BROUGHT) ?? undefined;
+  return sessionStorage.getItem(STORAGE_KEY) ?? undefined;
 }
 
 /**
- * Whether a link signs in by itself, as that of `make run` does. Elsewhere whoever opens it is asked: else a stranger's link
- * would have them upload to the stranger.
+ * Returns whether a link may sign in automatically, as the one from `make run` does. On other hosts the user must
+ * confirm, or an attacker's link could make them upload to the attacker's account.
  */
-export function isTrusted(host = window.location.hostname): boolean {
+export function isTrustedHost(host = window.location.hostname): boolean {
   return host === "localhost" || host === "[::1]" || /^127(\.\d+){3}$/.test(host);
 }
 
-export function forgetLinkKey(): void {
-  sessionStorage.removeItem(BROUGHT);
+export function clearLinkKey(): void {
+  sessionStorage.removeItem(STORAGE_KEY);
 }

@@ -1,15 +1,15 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { type Answers, controlPlane } from "@/demo/control-plane";
-import { follow, pause, resume, useLive } from "./live";
-import { queries } from "./queries";
-import { callInstead, signIn, signOut, useSession } from "./session";
+import { type MockHandlers, mockControlPlane } from "@/demo/control-plane";
+import { followEvents, pause, resume, useLive } from "./live";
+import { queryClient } from "./queries";
+import { setApiFetch, signIn, signOut, useSession } from "./session";
 
 /** Streams that are opened one after the other: what each of them sends before it ends, or why there is none. */
 async function streams(...each: (string | Error | Response)[]) {
   const asked: string[] = [];
-  const answers: Answers = {};
-  const others = controlPlane(answers);
-  callInstead(async (input, init) => {
+  const answers: MockHandlers = {};
+  const others = mockControlPlane(answers);
+  setApiFetch(async (input, init) => {
     if (!String(input).includes("/live")) return others(input, init);
     asked.push(String(input));
     const next = each.shift() ?? new Response(new ReadableStream());
@@ -38,15 +38,15 @@ afterEach(() => {
 describe("the log, followed", () => {
   it("goes on after the last event that was heard", async () => {
     const asked = await streams(event("1:7", "begin") + event("1:8", "purge"));
-    void follow(leave.signal);
+    void followEvents(leave.signal);
     await vi.advanceTimersByTimeAsync(2_000);
     expect(asked).toEqual(["/api/v1/live", "/api/v1/live?after=1%3A8"]);
   });
 
   it("has asked for again what an event changes, once for many", async () => {
     await streams(event("1:7", "begin") + event("1:8", "pin") + event("1:9", "pin"));
-    const outdated = vi.spyOn(queries, "invalidateQueries");
-    void follow(leave.signal);
+    const outdated = vi.spyOn(queryClient, "invalidateQueries");
+    void followEvents(leave.signal);
     await vi.advanceTimersByTimeAsync(500);
     const pins = outdated.mock.calls.filter(([filter]) => filter?.queryKey?.[0] === "listPins");
     expect(pins.length).toBe(1);
@@ -54,7 +54,7 @@ describe("the log, followed", () => {
 
   it("says that it is not up to date once nobody answers for a while", async () => {
     await streams(...Array.from({ length: 20 }, () => new TypeError("no way there")));
-    void follow(leave.signal);
+    void followEvents(leave.signal);
     await vi.advanceTimersByTimeAsync(100);
     expect(useLive.getState().state).toBe("reconnecting");
     await vi.advanceTimersByTimeAsync(90_000);
@@ -64,7 +64,7 @@ describe("the log, followed", () => {
   it("counts what it misses while it is paused", async () => {
     await streams(event("1:7", "begin") + event("1:8", "pin") + event("1:9", "purge"));
     pause();
-    void follow(leave.signal);
+    void followEvents(leave.signal);
     await vi.advanceTimersByTimeAsync(100);
     expect(useLive.getState()).toMatchObject({ state: "paused", missed: 2 });
     resume();
@@ -73,7 +73,7 @@ describe("the log, followed", () => {
 
   it("ends with its key", async () => {
     await streams(new Response("{}", { status: 401 }));
-    void follow(leave.signal);
+    void followEvents(leave.signal);
     await vi.advanceTimersByTimeAsync(100);
     expect(useSession.getState().key).toBeUndefined();
     signOut();

@@ -1,28 +1,28 @@
-/** Whether what is shown is what is so: the state of the stream of events, one for each tab. */
+/** Live updates: the tab's event stream, and whether the displayed data is current. */
 
 import { ApiError, type LogEvent, Unreachable } from "@wcdn/client";
 import { create } from "zustand";
-import { outdate, queries } from "./queries";
-import { may, type Operation, signOut, useSession } from "./session";
+import { invalidate, queryClient } from "./queries";
+import { canCall, type Operation, signOut, useSession } from "./session";
 
-export interface Live {
+export interface LiveStatus {
   state: "live" | "paused" | "reconnecting" | "stale";
-  /** When it was last known to be up to date. */
+  /** Time at which the data was last known to be current. */
   asOf: Date;
-  /** When the next try is, while reconnecting. */
+  /** Time of the next attempt, while reconnecting. */
   retryAt: Date | undefined;
-  /** Events since it was paused. */
+  /** Number of events received while paused. */
   missed: number;
 }
 
-/** Whoever cannot connect for so long is no longer up to date. */
+/** Time without a connection after which the data counts as stale. */
 const STALE_MS = 30_000;
 
-/** Events that come within this time are one change of the page. */
-const GATHER_MS = 250;
+/** Window in which events are batched into one refresh. */
+const BATCH_WINDOW_MS = 250;
 
-/** Calls that answer something else once an event of this kind is in the log. */
-const OUTDATED: Record<string, Operation[]> = {
+/** Operations whose cached responses each kind of event invalidates. */
+const INVALIDATED_BY_EVENT: Record<string, Operation[]> = {
   purge: ["listEvents", "listAudit", "getReceipt", "getBlob", "explain"],
   block: ["listEvents", "listBlocks", "getReceipt", "getBlob", "explain"],
   unblock: ["listEvents", "listBlocks", "getReceipt", "getBlob", "explain"],
@@ -34,32 +34,32 @@ const OUTDATED: Record<string, Operation[]> = {
   names: ["listEvents", "listFiles", "getFile", "listVaults", "getVault"],
 };
 
-export const useLive = create<Live>(() => ({
+export const useLive = create<LiveStatus>(() => ({
   state: "live",
   asOf: new Date(),
   retryAt: undefined,
   missed: 0,
 }));
 
-/** Ends the wait for the next try. */
-let hurry = () => {};
+/** Skips the rest of the reconnect backoff. */
+let skipBackoff = () => {};
 
 export function pause(): void {
   useLive.setState({ state: "paused", missed: 0 });
 }
 
-/** Goes on after a pause, or tries at once to connect again. */
+/** Resumes paused updates, or reconnects immediately. */
 export function resume(): void {
   const { state } = useLive.getState();
   if (state === "paused") {
     useLive.setState({ state: "live", asOf: new Date(), missed: 0 });
-    void queries.invalidateQueries();
-  } else hurry();
+    void queryClient.invalidateQueries();
+  } else skipBackoff();
 }
 
-/** Follows the log until it is told to stop, and has what an event changes be asked for again. */
-export async function follow(signal: AbortSignal): Promise<void> {
-  if (!may("liveEvents")) return judge(signal);
+/** Follows the event log until aborted, and invalidates the queries that each event affects. */
+export async function followEvents(signal: AbortSignal): Promise<void> {
+  if (!canCall("liveEvents")) return trackPollingState(signal);
   const waiting = new Set<Operation>();
   let after = "";
   let failures = 0;
@@ -69,51 +69,51 @@ export async function follow(signal: AbortSignal): Promise<void> {
       const { client } = useSession.getState();
       for await (const message of client.listen("liveEvents", after ? { after } : {}, { signal })) {
         failures = 0;
-        if (!isConnected) connected();
+        if (!isConnected) markConnected();
         isConnected = true;
         if (message.event === "end") break;
         if (message.id) after = message.id;
-        take(JSON.parse(message.data), waiting);
+        handleEvent(JSON.parse(message.data), waiting);
       }
     } catch (error) {
       if (error instanceof ApiError && error.status === 401) return signOut();
-      // The log no longer reaches back so far: begin where it is now, with all of it asked for anew.
+      // The log no longer holds our position. Restart from its head and refetch everything.
       if (error instanceof ApiError && error.status === 410) {
         after = "";
-        void queries.invalidateQueries();
+        void queryClient.invalidateQueries();
       }
     }
     if (signal.aborted) return;
     if (isConnected) useLive.setState({ asOf: new Date() });
-    await reconnecting(failures++, signal);
+    await waitToReconnect(failures++, signal);
   }
 }
 
-/** A key that may not follow the log still asks from time to time: what comes of that says how things are. */
-function judge(signal: AbortSignal): void {
-  const stop = queries.getQueryCache().subscribe(({ type, query }) => {
+/** Derives the connection state from polling results, for keys that may not read the event log. */
+function trackPollingState(signal: AbortSignal): void {
+  const stop = queryClient.getQueryCache().subscribe(({ type, query }) => {
     if (type !== "updated" || query.state.fetchStatus !== "idle") return;
     if (query.state.error instanceof Unreachable) {
       const { state } = useLive.getState();
       if (state === "live") useLive.setState({ state: "stale" });
     } else {
-      connected();
+      markConnected();
       useLive.setState({ asOf: new Date() });
     }
   });
   signal.addEventListener("abort", stop, { once: true });
 }
 
-function connected(): void {
+function markConnected(): void {
   const { state } = useLive.getState();
-  if (state === "reconnecting" || state === "stale") void queries.invalidateQueries();
+  if (state === "reconnecting" || state === "stale") void queryClient.invalidateQueries();
   useLive.setState({ retryAt: undefined, state: state === "paused" ? "paused" : "live" });
 }
 
-/** Notes what an event changes, and has it asked for again a little later, together with what comes until then. */
-function take({ kind }: LogEvent, waiting: Set<Operation>): void {
+/** Queues the operations that an event invalidates, and refetches them as one batch after a short delay. */
+function handleEvent({ kind }: LogEvent, waiting: Set<Operation>): void {
   const { state, missed } = useLive.getState();
-  const outdated = OUTDATED[kind];
+  const outdated = INVALIDATED_BY_EVENT[kind];
   if (!outdated) return;
   if (state === "paused") {
     useLive.setState({ missed: missed + 1 });
@@ -121,15 +121,15 @@ function take({ kind }: LogEvent, waiting: Set<Operation>): void {
   }
   if (waiting.size === 0) {
     setTimeout(() => {
-      void outdate(waiting);
+      void invalidate(waiting);
       waiting.clear();
-    }, GATHER_MS);
+    }, BATCH_WINDOW_MS);
   }
   for (const name of outdated) waiting.add(name);
 }
 
-/** Waits for the next try: a second at first, half a minute at most. */
-async function reconnecting(failures: number, signal: AbortSignal): Promise<void> {
+/** Waits before reconnecting, with jittered exponential backoff from 1 s to 30 s. */
+async function waitToReconnect(failures: number, signal: AbortSignal): Promise<void> {
   const wait = Math.min(30_000, 1_000 * 2 ** failures) * (0.75 + Math.random() / 2);
   const { state, asOf } = useLive.getState();
   const isStale = Date.now() - asOf.getTime() > STALE_MS;
@@ -138,10 +138,10 @@ async function reconnecting(failures: number, signal: AbortSignal): Promise<void
   else useLive.setState({ state: isStale ? "stale" : "reconnecting", retryAt });
   await new Promise<void>((resolve) => {
     const timer = setTimeout(resolve, wait);
-    hurry = () => {
+    skipBackoff = () => {
       clearTimeout(timer);
       resolve();
     };
-    signal.addEventListener("abort", hurry, { once: true });
+    signal.addEventListener("abort", skipBackoff, { once: true });
   });
 }

@@ -1,10 +1,10 @@
-/** Requests that begin one after the other. */
+/** Requests waiting to start, one per event loop task. */
 
 const waiting: (() => void)[] = [];
 let next: MessagePort | undefined;
 
-/** As `fetch`, but a page that asks a dozen things at once hears what is pressed in between. */
-export const oneByOne: typeof fetch = (...request) =>
+/** Wraps `fetch` to start each request in its own task, so that a burst of requests does not block user input. */
+export const staggeredFetch: typeof fetch = (...request) =>
   new Promise((resolve) => {
     waiting.push(() => resolve(fetch(...request)));
     if (!next) {

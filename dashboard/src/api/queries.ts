@@ -1,13 +1,13 @@
-/** What was answered, and what is asked for again. */
+/** The query cache and its invalidation. */
 
 import { QueryCache, QueryClient } from "@tanstack/react-query";
 import { ApiError, Unreachable } from "@wcdn/client";
 import { type Operation, signOut } from "./session";
 
-export const queries = new QueryClient({
+export const queryClient = new QueryClient({
   queryCache: new QueryCache({
     onError: (error) => {
-      // The key has ended: it was revoked, or its time is over.
+      // The key was revoked or has expired.
       if (error instanceof ApiError && error.status === 401) signOut();
     },
   }),
@@ -20,8 +20,8 @@ export const queries = new QueryClient({
   },
 });
 
-/** Has what these calls answered be asked for again, where it is shown. */
-export async function outdate(names: Iterable<Operation>): Promise<void> {
-  const asked = [...names].map((name) => queries.invalidateQueries({ queryKey: [name] }));
+/** Invalidates the cached responses of these operations, and refetches those on screen. */
+export async function invalidate(names: Iterable<Operation>): Promise<void> {
+  const asked = [...names].map((name) => queryClient.invalidateQueries({ queryKey: [name] }));
   await Promise.all(asked);
 }

@@ -1,4 +1,4 @@
-/** Which scopes have others in them, as the control plane reads them. */
+/** Scopes that imply other scopes. Mirrors the control plane's rules. */
 
 const IMPLIED: Record<string, readonly string[]> = {
   "blocks:write": ["blocks:read"],
@@ -9,12 +9,12 @@ const IMPLIED: Record<string, readonly string[]> = {
   "pins:write": ["pins:read"],
 };
 
-/** What a scope gives besides itself. */
+/** Returns the other scopes that a scope grants. */
 export function impliedBy(scope: string): readonly string[] {
   return IMPLIED[scope] ?? [];
 }
 
-/** Whether a key with these scopes has this one, by itself or in another one. */
-export function has(scopes: readonly string[], scope: string): boolean {
+/** Returns whether `scopes` grants `scope`, directly or by implication. */
+export function hasScope(scopes: readonly string[], scope: string): boolean {
   return scopes.some((it) => it === "*" || it === scope || impliedBy(it).includes(scope));
 }

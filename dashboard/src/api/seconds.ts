@@ -1,24 +1,24 @@
-/** What edges do just now, second by second: one stream for all that is shown of it. */
+/** Per-second live traffic from the edges. All components share one stream. */
 
 import type { LiveTraffic } from "@wcdn/client";
 import { useEffect } from "react";
 import { create } from "zustand";
 import { useLive } from "./live";
-import { may, useSession } from "./session";
+import { canCall, useSession } from "./session";
 
-/** Seconds that are kept. */
-const KEPT = 120;
+/** Number of one-second samples to keep. */
+const MAX_SAMPLES = 120;
 
 const useStore = create<{ seconds: readonly LiveTraffic[] }>(() => ({ seconds: [] }));
 
 let readers = 0;
 let stream: AbortController | undefined;
 
-/** The last two minutes, the latest last; none while updates are paused or the key may not see them. */
-export function useSeconds(): readonly LiveTraffic[] {
+/** Returns the last two minutes of samples, oldest first. Empty while updates are paused or if the key lacks the scope. */
+export function useLiveTraffic(): readonly LiveTraffic[] {
   const isPaused = useLive((live) => live.state === "paused");
   useEffect(() => {
-    if (isPaused || !may("watchTraffic")) return;
+    if (isPaused || !canCall("watchTraffic")) return;
     readers += 1;
     if (!stream) {
       stream = new AbortController();
@@ -42,10 +42,10 @@ async function watch(signal: AbortSignal): Promise<void> {
       for await (const { event, data } of client.listen("watchTraffic", {}, { signal })) {
         if (event !== "second") break;
         const second: LiveTraffic = JSON.parse(data);
-        useStore.setState(({ seconds }) => ({ seconds: [...seconds, second].slice(-KEPT) }));
+        useStore.setState(({ seconds }) => ({ seconds: [...seconds, second].slice(-MAX_SAMPLES) }));
       }
     } catch {
-      // The state of the other stream says that there is no connection.
+      // The event stream's state already reports the lost connection.
     }
     await new Promise((resolve) => setTimeout(resolve, 3_000));
   }

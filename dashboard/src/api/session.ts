@@ -1,73 +1,73 @@
-/** The API key by which this tab asks, and what it may. */
+/** This tab's API key and its permissions. */
 
 import { Client, type Key, OPERATIONS, type Operations } from "@wcdn/client";
 import { create } from "zustand";
-import { forgetKey, invalidateKeptKeys, keepKey } from "./kept-key";
-import { forgetLinkKey } from "./link-key";
-import { oneByOne } from "./one-by-one";
-import { has } from "./scopes";
+import { clearStoredKey, invalidateStoredKeys, storeKey } from "./kept-key";
+import { clearLinkKey } from "./link-key";
+import { staggeredFetch } from "./one-by-one";
+import { hasScope } from "./scopes";
 
-export { keptKey } from "./kept-key";
+export { storedKey } from "./kept-key";
 
 export type Operation = keyof Operations;
 
 interface Session {
   client: Client;
-  /** What is known of the key; undefined until it was found to be good. */
+  /** The API key's metadata. Undefined until the key is validated. */
   key: Key | undefined;
 }
 
-/** Where calls go: a stand-in in demos and tests. */
-let use = oneByOne;
+/** The `fetch` implementation for API calls. Demos and tests replace it with a mock. */
+let fetchImpl = staggeredFetch;
 
 export const useSession = create<Session>(() => ({ client: new Client(), key: undefined }));
 
-/** Has all calls of the tab go there instead. */
-export function callInstead(instead: typeof fetch): void {
-  use = instead;
+/** Sets the `fetch` implementation for this tab's API calls. */
+export function setApiFetch(instead: typeof fetch): void {
+  fetchImpl = instead;
 }
 
 /**
- * Goes on with this key if it is good, and throws what the control plane says if not. Asked by `signIn`, it writes down
- * that a person signed in; a tab that had the key before, or gets another text of it, asks by `getCaller`.
+ * Signs in with an API key, or throws the control plane's error. The `signIn` operation records the sign-in in the
+ * audit log. A tab that restores its key, or receives a new secret for it, uses `getCaller`.
  */
 export async function signIn(
   text: string,
   by: "signIn" | "getCaller" = "getCaller",
 ): Promise<void> {
-  const client = new Client({ key: text, fetch: use });
+  const client = new Client({ key: text, fetch: fetchImpl });
   const { key } = await client.call(by);
   if (!key) throw new Error("the control plane did not recognize the API key");
-  keepKey(text);
-  forgetLinkKey();
+  storeKey(text);
+  clearLinkKey();
   useSession.setState({ client, key });
 }
 
 /** Signs out this tab only, such as when its key is rejected. Other tabs may use a different key. */
 export function signOut(): void {
-  forgetKey();
-  forgetLinkKey();
+  clearStoredKey();
+  clearLinkKey();
   useSession.setState({ client: new Client(), key: undefined });
 }
 
 /** Signs out every tab, at the user's request. */
 export function signOutAllTabs(): void {
-  invalidateKeptKeys();
+  invalidateStoredKeys();
   signOut();
 }
 
-/** Whether a key with these scopes may make a call: one of those that it names is enough. */
-export function admits(scopes: readonly string[], operation: Operation): boolean {
+/** Returns whether `scopes` grants at least one of the scopes that the operation accepts. */
+export function scopesAllow(scopes: readonly string[], operation: Operation): boolean {
   const [, , needed] = OPERATIONS[operation];
-  return needed.length === 0 || needed.some((scope) => has(scopes, scope));
+  return needed.length === 0 || needed.some((scope) => hasScope(scopes, scope));
 }
 
-/** Whether the key of this tab may make a call. What it may not do is not offered. */
-export function may(operation: Operation): boolean {
-  return admits(useSession.getState().key?.scopes ?? [], operation);
+/** Returns whether this tab's key may call an operation. The UI hides actions that it may not call. */
+export function canCall(operation: Operation): boolean {
+  return scopesAllow(useSession.getState().key?.scopes ?? [], operation);
 }
 
-/** The same, for components. */
-export function useMay(operation: Operation): boolean {
-  return useSession(({ key }) => admits(key?.scopes ?? [], operation));
+/** Hook that returns whether this tab's key may call an operation. */
+export function useCanCall(operation: Operation): boolean {
+  return useSession(({ key }) => scopesAllow(key?.scopes ?? [], operation));
 }

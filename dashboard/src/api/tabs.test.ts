@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { controlPlane } from "@/demo/control-plane";
-import { invalidateKeptKeys } from "./kept-key";
+import { mockControlPlane } from "@/demo/control-plane";
+import { invalidateStoredKeys } from "./kept-key";
 import { takeLinkKey } from "./link-key";
-import { callInstead, keptKey, signIn, signOut, signOutAllTabs, useSession } from "./session";
+import { setApiFetch, signIn, signOut, signOutAllTabs, storedKey, useSession } from "./session";
 import { CHANNEL, shareSession, type TabMessage } from "./tabs";
 
 let otherTab: BroadcastChannel;
@@ -11,8 +11,8 @@ let stop = () => {};
 
 beforeEach(() => {
   signOut();
-  const plane = controlPlane();
-  callInstead(async (input, init) => {
+  const plane = mockControlPlane();
+  setApiFetch(async (input, init) => {
     const isExpired = new Headers(init?.headers).get("x-api-key") === "wcdn_expired";
     return isExpired ? new Response("{}", { status: 401 }) : plane(input, init);
   });
@@ -46,7 +46,7 @@ describe("sharing the sign-in", () => {
     for (const secret of ["wcdn_expired", "wcdn_first", "wcdn_second"]) {
       otherTab.postMessage({ type: "reply", id, secret });
     }
-    await vi.waitFor(() => expect(keptKey()).toBe("wcdn_first"));
+    await vi.waitFor(() => expect(storedKey()).toBe("wcdn_first"));
     await expectOnlyReply("wcdn_first");
     expect(JSON.stringify({ ...localStorage })).not.toContain("wcdn_");
   });
@@ -64,9 +64,9 @@ describe("sharing the sign-in", () => {
     stop = shareSession();
     window.dispatchEvent(new Event(event));
     expect(useSession.getState().key).toBeDefined();
-    invalidateKeptKeys();
+    invalidateStoredKeys();
     window.dispatchEvent(new Event(event));
-    expect([useSession.getState().key, keptKey()]).toEqual([undefined, undefined]);
+    expect([useSession.getState().key, storedKey()]).toEqual([undefined, undefined]);
   });
 
   it("invalidates a restored tab's key after a sign-out, but not after a rejected key", async () => {
@@ -74,13 +74,13 @@ describe("sharing the sign-in", () => {
     const saved = Object.entries({ ...sessionStorage });
     const restoreTab = () => {
       for (const [name, value] of saved) sessionStorage.setItem(name, value);
-      return keptKey();
+      return storedKey();
     };
     signOut();
     expect(restoreTab()).toBe("wcdn_mine");
     signOutAllTabs();
     expect(restoreTab()).toBeUndefined();
     await signIn("wcdn_next");
-    expect(keptKey()).toBe("wcdn_next");
+    expect(storedKey()).toBe("wcdn_next");
   });
 });

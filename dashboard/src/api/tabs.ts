@@ -1,7 +1,7 @@
 /** Shares the sign-in between open tabs of the same origin, without storing the API key permanently. */
 
 import { linkKey } from "./link-key";
-import { keptKey, signIn, signOut, useSession } from "./session";
+import { signIn, signOut, storedKey, useSession } from "./session";
 
 export const CHANNEL = "wcdn-session";
 
@@ -18,7 +18,7 @@ export function shareSession(): () => void {
   const isSignedIn = () => useSession.getState().key !== undefined;
 
   // A key in the link takes priority. Replies count only until the first sign-in, so a tab never changes identity unasked.
-  let requestId = linkKey() || keptKey() ? undefined : Math.random();
+  let requestId = linkKey() || storedKey() ? undefined : Math.random();
   const unsubscribe = useSession.subscribe(({ key }) => {
     if (key) requestId = undefined;
   });
@@ -26,7 +26,7 @@ export function shareSession(): () => void {
   let attempts = Promise.resolve();
   channel.onmessage = ({ data }: MessageEvent<TabMessage>) => {
     if (data.type === "request") {
-      const secret = keptKey();
+      const secret = storedKey();
       if (secret && isSignedIn()) send({ type: "reply", id: data.id, secret });
       return;
     }
@@ -38,7 +38,7 @@ export function shareSession(): () => void {
   if (requestId !== undefined) send({ type: "request", id: requestId });
 
   const followSignOut = () => {
-    if (isSignedIn() && !keptKey()) signOut();
+    if (isSignedIn() && !storedKey()) signOut();
   };
   // A page restored from the back/forward cache has missed its storage events.
   const events = ["storage", "pageshow"];

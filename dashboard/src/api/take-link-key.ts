@@ -1,10 +1,10 @@
-/** Loaded before anything else, so that nothing else sees an address with a key in it. */
+/** Removes the API key from the URL. Imported first, so that no other code sees the key there. */
 
 import { takeLinkKey } from "./link-key";
 
 takeLinkKey();
 
-// Where the page is open already, a link changes nothing but what stands behind `#`: the page begins anew with its key.
+// If the page is already open, a sign-in link changes only the fragment. Reload to use its key.
 window.addEventListener("popstate", () => {
   if (takeLinkKey()) window.location.reload();
 });

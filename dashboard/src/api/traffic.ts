@@ -1,42 +1,45 @@
-/** What viewers took in the time that is looked at, and in as long a time before. */
+/** Viewer traffic for the selected time range and for the preceding period of the same length. */
 
 import { keepPreviousData, queryOptions, useQueries, useQuery } from "@tanstack/react-query";
 import type { Traffic } from "@wcdn/client";
-import { type Problem, request, type Takes } from "./calls";
+import { type ParamsOf, type RequestError, request } from "./calls";
 import { useLive } from "./live";
 import { RANGES, type Range, useView } from "./view";
 
-type Filter = Pick<Takes<"getTraffic">, "region" | "node" | "vault" | "content" | "key">;
+type Filter = Pick<ParamsOf<"getTraffic">, "region" | "node" | "vault" | "content" | "key">;
 
 interface Options {
-  /** The period before instead. */
+  /** Fetches the preceding period instead. */
   past?: boolean;
   enabled?: boolean;
 }
 
-/** Points and totals of the chosen time, up to now; of one region, node, vault, content or key at most. */
+/**
+ * Fetches the time series and totals of the selected range, filtered by at most one region, node, vault, content ID or
+ * key.
+ */
 export function useTraffic(filter: Filter = {}, options: Options = {}) {
   const { range } = useView();
   const isLive = useLive((live) => live.state !== "paused");
   return useQuery(query(range, isLive, filter, options));
 }
 
-/** The same of several, in their order. */
-export function useTrafficOfEach(filters: readonly Filter[], options: Options = {}) {
+/** Runs one traffic query per filter, and returns the queries in the same order. */
+export function useTrafficQueries(filters: readonly Filter[], options: Options = {}) {
   const { range } = useView();
   const isLive = useLive((live) => live.state !== "paused");
   return useQueries({ queries: filters.map((filter) => query(range, isLive, filter, options)) });
 }
 
-/** Nothing but what is known of each, in their order: the same array until that changes. */
-export function useTrafficAlone(filters: readonly Filter[], options: Options = {}) {
+/** Returns only the traffic data for each filter, in order. The array keeps its identity until the data changes. */
+export function useTrafficData(filters: readonly Filter[], options: Options = {}) {
   const { range } = useView();
   const isLive = useLive((live) => live.state !== "paused");
   const queries = filters.map((filter) => query(range, isLive, filter, options));
-  return useQueries({ queries, combine: known });
+  return useQueries({ queries, combine: selectData });
 }
 
-const known = (each: readonly { data: Traffic | undefined }[]) => each.map(({ data }) => data);
+const selectData = (each: readonly { data: Traffic | undefined }[]) => each.map(({ data }) => data);
 
 function query(
   range: Range,
@@ -44,7 +47,7 @@ function query(
   filter: Filter,
   { past = false, enabled = true }: Options,
 ) {
-  return queryOptions<Traffic, Problem>({
+  return queryOptions<Traffic, RequestError>({
     queryKey: ["getTraffic", range, past, filter],
     queryFn: ({ signal }) => {
       const until = Date.now() - (past ? RANGES[range] : 0);
@@ -53,7 +56,7 @@ function query(
       return request("getTraffic", { ...filter, ...times }, signal);
     },
     enabled,
-    // Edges tell every ten seconds.
+    // Edges report every ten seconds.
     refetchInterval: isLive && (past ? 60_000 : 10_000),
     placeholderData: keepPreviousData,
   });

@@ -1,10 +1,10 @@
-/** Which region and which time pages are about. Both are in the address, so a link shows what you saw. */
+/** The selected region and time range. Both are stored in the URL, so that a shared link shows the same view. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
 
 const MINUTE = 60_000;
 
-/** The times that can be chosen, and how long they are. */
+/** Selectable time ranges and their lengths in milliseconds. */
 export const RANGES = {
   "15m": 15 * MINUTE,
   "1h": 60 * MINUTE,
@@ -17,14 +17,14 @@ export const RANGES = {
 export type Range = keyof typeof RANGES;
 
 export interface View {
-  /** All of them if it is left out. */
+  /** Defaults to all regions. */
   region?: string;
-  /** The last hour if it is left out. */
+  /** Defaults to the last hour. */
   range?: Range;
 }
 
-/** What an address says of it; what makes no sense is left out. */
-export function viewOf(search: Record<string, unknown>): View {
+/** Parses the view from the URL's search parameters, ignoring invalid values. */
+export function parseView(search: Record<string, unknown>): View {
   const { region, range } = search;
   return {
     ...(typeof region === "string" && region !== "" && { region }),

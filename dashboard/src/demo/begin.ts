@@ -1,9 +1,9 @@
-/** Begins the demo: nobody has to sign in, and nothing leaves the page. */
+/** Starts the demo, which needs no sign-in and sends no network requests. */
 
-import { callInstead, signIn } from "@/api/session";
-import { controlPlane } from "./control-plane";
+import { setApiFetch, signIn } from "@/api/session";
+import { mockControlPlane } from "./control-plane";
 
-export async function begin(): Promise<void> {
-  callInstead(controlPlane());
+export async function startDemo(): Promise<void> {
+  setApiFetch(mockControlPlane());
   await signIn("wcdn_demo");
 }

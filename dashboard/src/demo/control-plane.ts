@@ -1,25 +1,27 @@
-/** A control plane that is not there: answers calls within the page, for demos and tests. */
+/** Mock control plane that handles API calls in the page, for demos and tests. */
 
 import { OPERATIONS } from "@wcdn/client";
-import type { Gives, Takes } from "@/api/calls";
+import type { ParamsOf, ResponseOf } from "@/api/calls";
 import type { Operation } from "@/api/session";
 
-/** What is answered to some calls, each by a function of what it takes. */
-export type Answers = { [Name in Operation]?: (takes: Takes<Name>) => Gives<Name> | string };
-
-/** Of a stream: its events, one after the other. */
-export type Streams = {
-  [Name in "liveEvents" | "watchTraffic"]?: (signal: AbortSignal) => AsyncIterable<Sent>;
+/** Mock handlers by operation. Each maps the request parameters to a response. */
+export type MockHandlers = {
+  [Name in Operation]?: (takes: ParamsOf<Name>) => ResponseOf<Name> | string;
 };
 
-export interface Sent {
+/** Mock handlers for streaming operations. Each yields the stream's events. */
+export type MockStreams = {
+  [Name in "liveEvents" | "watchTraffic"]?: (signal: AbortSignal) => AsyncIterable<StreamEvent>;
+};
+
+export interface StreamEvent {
   event: string;
   id?: string;
   data: unknown;
 }
 
-/** Thrown by an answer that is none. */
-export class Refusal extends Error {
+/** Error that a mock handler throws to return an error response. */
+export class MockApiError extends Error {
   constructor(
     readonly status: number,
     readonly code: string,
@@ -29,40 +31,43 @@ export class Refusal extends Error {
   }
 }
 
-/** Each page has its answers in a file of its own. */
-const files = import.meta.glob<{ answers: Answers; streams?: Streams }>("./answers/*.ts", {
+/** Handler modules, one per page. */
+const files = import.meta.glob<{ answers: MockHandlers; streams?: MockStreams }>("./answers/*.ts", {
   eager: true,
 });
-const known: Answers = Object.assign({}, ...Object.values(files).map((file) => file.answers));
-const streams: Streams = Object.assign({}, ...Object.values(files).map((file) => file.streams));
+const defaultHandlers: MockHandlers = Object.assign(
+  {},
+  ...Object.values(files).map((file) => file.answers),
+);
+const streams: MockStreams = Object.assign({}, ...Object.values(files).map((file) => file.streams));
 
-/** Goes where `fetch` would. A test gives answers of its own, which come before those of the demo. */
-export function controlPlane(own: Answers = {}): typeof fetch {
-  const answers = { ...known, ...own };
+/** Returns a mock `fetch`. Handlers passed by a test override those of the demo. */
+export function mockControlPlane(own: MockHandlers = {}): typeof fetch {
+  const answers = { ...defaultHandlers, ...own };
   return async (input, init) => {
     const url = new URL(String(input), "http://demo");
-    const asked = find(init?.method ?? "GET", url.pathname.replace("/api/v1", ""));
-    if (!asked) return problem(new Refusal(404, "NO_PATH", "path not found"));
+    const asked = matchOperation(init?.method ?? "GET", url.pathname.replace("/api/v1", ""));
+    if (!asked) return errorResponse(new MockApiError(404, "NO_PATH", "path not found"));
     const { name, taken } = asked;
-    const stream = streams[name as keyof Streams];
-    if (stream) return streamed(stream, init?.signal ?? new AbortController().signal);
+    const stream = streams[name as keyof MockStreams];
+    if (stream) return sseResponse(stream, init?.signal ?? new AbortController().signal);
     const takes = { ...taken, ...Object.fromEntries(url.searchParams), ...bodyOf(init?.body) };
     const answer = answers[name] as ((takes: object) => unknown) | undefined;
     try {
-      if (!answer) throw new Refusal(501, "NO_DEMO", `the demo does not implement ${name}`);
+      if (!answer) throw new MockApiError(501, "NO_DEMO", `the demo does not implement ${name}`);
       const gives = answer(takes);
       if (gives === undefined) return new Response(null, { status: 204 });
-      // Files come as they are.
+      // Strings are file downloads, and are not JSON-encoded.
       return typeof gives === "string" ? new Response(gives) : Response.json(gives);
     } catch (error) {
-      if (error instanceof Refusal) return problem(error);
+      if (error instanceof MockApiError) return errorResponse(error);
       throw error;
     }
   };
 }
 
-/** The call that a path is, with what the path says. */
-function find(method: string, path: string) {
+/** Finds the operation for a method and path, and extracts the path parameters. */
+function matchOperation(method: string, path: string) {
   const parts = path.split("/");
   for (const [name, [its, template]] of Object.entries(OPERATIONS)) {
     const places = template.split("/");
@@ -85,12 +90,15 @@ function bodyOf(body: BodyInit | null | undefined): object {
   }
 }
 
-function problem({ status, code, message }: Refusal): Response {
+function errorResponse({ status, code, message }: MockApiError): Response {
   const error = { code, message, requestId: "tfgzfh0k3m5p7r9tvx2ah4d1" };
   return Response.json({ detail: message, status, error }, { status });
 }
 
-function streamed(events: NonNullable<Streams[keyof Streams]>, signal: AbortSignal): Response {
+function sseResponse(
+  events: NonNullable<MockStreams[keyof MockStreams]>,
+  signal: AbortSignal,
+): Response {
   const encoder = new TextEncoder();
   const body = new ReadableStream<Uint8Array>({
     async start(controller) {
@@ -105,8 +113,8 @@ function streamed(events: NonNullable<Streams[keyof Streams]>, signal: AbortSign
   return new Response(body, { headers: { "content-type": "text/event-stream" } });
 }
 
-/** Waits, unless the stream is over before. */
-export function pass(ms: number, signal: AbortSignal): Promise<void> {
+/** Sleeps for `ms`, or until the signal aborts. */
+export function sleep(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, ms);
     signal.addEventListener("abort", () => resolve(), { once: true });

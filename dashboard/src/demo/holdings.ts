@@ -1,4 +1,4 @@
-/** What vaults and files of the demo are like. Answers and tests make theirs of it. */
+/** Vault and file fixtures for mock handlers and tests. */
 
 import type { File, Vault } from "@wcdn/client";
 import { ago, MINUTE, NOW, REGIONS } from "./night";
@@ -39,8 +39,8 @@ export const VAULTS: Vault[] = [
   vault(`<b onclick="alert('1')">O'Neill & "Söhne"</b> \u202etxt.exe ${"x".repeat(32)}`, 1, 310),
 ];
 
-/** A file that every region serves, unless `more` says otherwise. */
-export function stored(at: number, name: string, size: number, more: Partial<File> = {}): File {
+/** Builds a file that every region serves. `more` overrides its fields. */
+export function mockFile(at: number, name: string, size: number, more: Partial<File> = {}): File {
   const blobId = `${String(at).padStart(4, "0")}PZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8`;
   const edges = REGIONS.map((region) => [region.name, `https://${region.name}.cdn.example.com`]);
   const leading = (path: string) =>

@@ -1,10 +1,10 @@
-/** Names that somebody gave who meant no good, or did not think of pages: each has to stay in its place. */
+/** Malicious or awkward names, which must not inject markup or break the layout. */
 
 export const HOSTILE = {
   markup: `"><img src=x onerror=alert(1)><b>'bold'</b> & {{7*7}}`,
-  /** Looks like "invoice_exe.pdf" where its direction is heeded. */
+  /** Renders as "invoice_exe.pdf" if the right-to-left override is applied. */
   turned: "invoice_\u202efdp.exe",
   rightToLeft: "صورة الغلاف (النسخة ٢)",
-  /** As long as a name may be. */
+  /** A name of the maximum length. */
   long: "w".repeat(255),
 } as const;

@@ -1,16 +1,16 @@
-/** What the demo remembers from one call to the next. Each test begins without it. */
+/** Reset functions for the mock state that persists between calls. Each test starts from the initial state. */
 
-const all: (() => void)[] = [];
+const resetters: (() => void)[] = [];
 
-/** Something that calls change: `rules.now`. */
-export function remembered<Value>(first: () => Value): { now: Value } {
+/** Creates resettable state for mock handlers, which read and write it through `now`. */
+export function mockState<Value>(first: () => Value): { now: Value } {
   const memory = { now: first() };
-  all.push(() => {
+  resetters.push(() => {
     memory.now = first();
   });
   return memory;
 }
 
-export function forget(): void {
-  for (const again of all) again();
+export function resetMockState(): void {
+  for (const again of resetters) again();
 }

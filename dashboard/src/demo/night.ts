@@ -1,19 +1,19 @@
-/** What happens in the demo: a silent node in asia-pacific, and an origin that lied. Always the same, up to now. */
+/** The deterministic demo scenario: an unreachable node in asia-pacific, and an origin that returned corrupt data. */
 
 import type { Figures, Node } from "@wcdn/client";
 
 export const MINUTE = 60_000;
-/** When the demo began: times of all answers are counted from here. */
+/** Start time of the demo. All mock timestamps are relative to it. */
 export const NOW = Date.now();
-export const EJECTED = NOW - 14 * MINUTE;
-export const SILENT = NOW - 8 * MINUTE;
+export const EJECTED_AT = NOW - 14 * MINUTE;
+export const NODE_LOST_AT = NOW - 8 * MINUTE;
 
 export const ago = (ms: number) => new Date(NOW - ms).toISOString();
 
 export interface Region {
   name: string;
   nodes: number;
-  /** Requests in a second. */
+  /** Requests per second. */
   rate: number;
   hitRate: number;
   p95Us: number;
@@ -40,21 +40,21 @@ export const NODES: readonly Node[] = REGIONS.flatMap(({ name, nodes }) =>
       version: "0.1.0",
       edgeUrl: `https://${node}.cdn.example.com`,
       applied: isSilent ? "1795733607446:8842" : "1795733607446:8851",
-      confirmedAgoMs: isSilent ? NOW - SILENT : 400 + at * 90,
+      confirmedAgoMs: isSilent ? NOW - NODE_LOST_AT : 400 + at * 90,
     };
   }),
 );
 
-/** The same for the same numbers, between −1 and 1. */
+/** Returns deterministic noise between −1 and 1. */
 export function noise(...of: number[]): number {
   const seed = of.reduce((sum, it, at) => sum + it * (12.9898 + at * 65.233), 0);
   return Math.sin(seed) * 0.6 + Math.sin(seed * 2.3 + 1) * 0.4;
 }
 
-/** What a region did in so many seconds from then on. */
-export function figures({ name, ...region }: Region, at: number, seconds: number): Figures {
+/** Generates a region's traffic metrics for the `seconds` that start at `at`. */
+export function trafficMetrics({ name, ...region }: Region, at: number, seconds: number): Figures {
   const wave = noise(at / (20 * MINUTE), region.rate);
-  const isHurt = name === "asia-pacific" && at > EJECTED;
+  const isHurt = name === "asia-pacific" && at > EJECTED_AT;
   const requests = Math.round(
     region.rate * seconds * (1 + 0.06 * wave + 0.02 * noise(at / MINUTE)),
   );
@@ -81,10 +81,10 @@ export function figures({ name, ...region }: Region, at: number, seconds: number
   };
 }
 
-/** All of them together; times are those of the slowest. */
-export function sum(of: readonly Figures[]): Figures {
+/** Sums traffic metrics. Latency percentiles take the maximum. */
+export function sumMetrics(of: readonly Figures[]): Figures {
   const slowest = new Set(["p50Us", "p95Us", "p99Us"]);
-  const total = { ...figures({ name: "", nodes: 0, rate: 0, hitRate: 0, p95Us: 0 }, 0, 0) };
+  const total = { ...trafficMetrics({ name: "", nodes: 0, rate: 0, hitRate: 0, p95Us: 0 }, 0, 0) };
   for (const name of Object.keys(total) as (keyof Figures)[]) {
     const values = of.map((it) => it[name]);
     total[name] = slowest.has(name) ? Math.max(0, ...values) : values.reduce((a, b) => a + b, 0);

@@ -1,4 +1,4 @@
-/** Every part, in every state that it has. */
+/** Gallery of the shared UI components in each of their states. */
 
 import { ApiError } from "@wcdn/client";
 import { Ellipsis, Plus, Webhook } from "lucide-react";
@@ -10,16 +10,16 @@ import { Chart } from "@/ui/chart";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { CopyLine, Id } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Facts, Meter } from "@/ui/facts";
+import { DescriptionList, Meter } from "@/ui/facts";
 import { Checkbox, Field, Input, SearchField, Select } from "@/ui/field";
 import { Bytes, Time, Value } from "@/ui/figure";
 import { Menu, MenuItem } from "@/ui/menu";
 import { Notice } from "@/ui/notice";
 import { PageHeader } from "@/ui/page-header";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
+import { SegmentedControl } from "@/ui/segments";
 import { Stat, Stats } from "@/ui/stat";
-import { Blank, Failed, RowsLoading } from "@/ui/state-view";
+import { EmptyState, LoadError, RowsLoading } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
 import { MINUTE, NOW, noise } from "./night";
 
@@ -62,7 +62,7 @@ const COLUMNS: Column<Row>[] = [
   },
 ];
 
-export default function Parts() {
+export default function ComponentGallery() {
   const [measure, setMeasure] = useState("hits");
   return (
     <>
@@ -100,7 +100,7 @@ export default function Parts() {
         <Panel title="Chart" note="missing data is shown as a gap">
           <Chart label="TTFB" times={TIMES} series={SERIES} format={micros} marks={MARKS} />
         </Panel>
-        <Panel title="Badges, values and buttons" aside={<More />}>
+        <Panel title="Badges, values and buttons" aside={<ToastMenu />}>
           <PanelBody className="grid gap-3">
             <Line>
               <Badge>served</Badge> <Badge tone="warn">unreachable</Badge>{" "}
@@ -118,7 +118,7 @@ export default function Parts() {
               <Button kind="risk">Risk…</Button> <Button kind="harm">Harm</Button>{" "}
               <Button disabled>Disabled</Button>
             </Line>
-            <Segments
+            <SegmentedControl
               label="Metric"
               value={measure}
               change={setMeasure}
@@ -127,14 +127,14 @@ export default function Parts() {
                 ["errors", "Errors"],
               ]}
             />
-            <Facts
+            <DescriptionList
               of={[
                 ["Size", <Bytes key="size" of={1e9} />],
                 ["Region", "eu-west"],
               ]}
             />
             <Meter label="Cache" value={61} most={100} />
-            <Confirms />
+            <ConfirmExamples />
           </PanelBody>
           <PanelFoot>The footer explains the panel.</PanelFoot>
         </Panel>
@@ -160,7 +160,7 @@ export default function Parts() {
           <RowsLoading />
         </Panel>
         <Panel>
-          <Blank
+          <EmptyState
             icon={Webhook}
             title="No webhooks yet"
             line="wcdn webhooks create"
@@ -171,10 +171,10 @@ export default function Parts() {
             }
           >
             Webhooks notify your systems when an upload is available or a purge completes.
-          </Blank>
+          </EmptyState>
         </Panel>
         <Panel>
-          <Failed
+          <LoadError
             what="the audit log"
             retry={() => {}}
             error={
@@ -213,7 +213,7 @@ function Line({ children }: { children: ReactNode }) {
   return <div className="flex flex-wrap items-center gap-3">{children}</div>;
 }
 
-function More() {
+function ToastMenu() {
   return (
     <Menu
       trigger={
@@ -236,7 +236,7 @@ function More() {
   );
 }
 
-function Confirms() {
+function ConfirmExamples() {
   const [open, setOpen] = useState<"one" | "some" | "all">();
   const close = () => setOpen(undefined);
   return (

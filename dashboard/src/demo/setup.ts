@@ -1,20 +1,20 @@
-/** What tests need of a browser that jsdom lacks. */
+/** Stubs for browser APIs that jsdom lacks. */
 
 import { cleanup, configure } from "@testing-library/react";
 import { afterEach, vi } from "vitest";
 
-// A window as wide as can be, of somebody who wants nothing special.
+// Simulates the widest viewport, with no user preferences.
 vi.stubGlobal("matchMedia", (query: string) => ({
   matches: query.startsWith("(min-width"),
   addEventListener() {},
   removeEventListener() {},
 }));
 vi.stubGlobal("scrollTo", () => {});
-// Nothing has a size here, and of rows without a height any number can be seen.
+// jsdom has no layout, and a virtual list would render any number of zero-height rows.
 Object.defineProperty(HTMLElement.prototype, "offsetHeight", { get: () => 33 });
-// Charts are drawn on a paper that keeps nothing.
-const paper = new Proxy({}, { get: () => () => ({ width: 0 }), set: () => true });
-HTMLCanvasElement.prototype.getContext = () => paper as never;
+// Charts draw on a no-op canvas context.
+const canvasContext = new Proxy({}, { get: () => () => ({ width: 0 }), set: () => true });
+HTMLCanvasElement.prototype.getContext = () => canvasContext as never;
 vi.stubGlobal(
   "ResizeObserver",
   class {
@@ -24,7 +24,7 @@ vi.stubGlobal(
   },
 );
 
-// A busy machine takes its time.
+// Allow for slow test hosts.
 configure({ asyncUtilTimeout: 15_000 });
 
 afterEach(() => {

@@ -1,16 +1,16 @@
-/** Opens a page as a browser does, for tests: `await visit("/nodes", { listNodes: () => … })`. */
+/** Test helper that renders a page as a browser would: `await visit("/nodes", { listNodes: () => … })`. */
 
 import { QueryClientProvider } from "@tanstack/react-query";
 import { createMemoryHistory, createRouter, RouterProvider } from "@tanstack/react-router";
 import { render, screen } from "@testing-library/react";
 import { useLive } from "@/api/live";
-import { queries } from "@/api/queries";
-import { callInstead, signIn } from "@/api/session";
+import { queryClient } from "@/api/queries";
+import { setApiFetch, signIn } from "@/api/session";
 import { routeTree } from "@/routeTree.gen";
-import { type Answers, controlPlane } from "./control-plane";
-import { forget } from "./memory";
+import { type MockHandlers, mockControlPlane } from "./control-plane";
+import { resetMockState } from "./memory";
 
-// What browsers load once it is wanted is there from the start: no test waits for a busy machine to read files.
+// Import lazily loaded modules up front, so that tests do not wait for them on a busy host.
 import "@/shell/key-sheet";
 import "@/shell/menu-sheet";
 import "@/shell/palette";
@@ -18,19 +18,19 @@ import "@/ui/chart/plot";
 import "@/ui/picker/choices";
 import "@/ui/toast/shown";
 
-/** Answers that are not given are those of the demo. It is there once the page has a heading. */
-export async function visit(path: string, answers: Answers = {}) {
-  forget();
-  queries.clear();
+/** Renders a page and waits for its heading. Operations without a handler in `answers` use the demo's. */
+export async function visit(path: string, answers: MockHandlers = {}) {
+  resetMockState();
+  queryClient.clear();
   useLive.setState(useLive.getInitialState());
-  callInstead(controlPlane(answers));
+  setApiFetch(mockControlPlane(answers));
   await signIn("wcdn_demo");
   const router = createRouter({
     routeTree,
     history: createMemoryHistory({ initialEntries: [path] }),
   });
   const page = render(
-    <QueryClientProvider client={queries}>
+    <QueryClientProvider client={queryClient}>
       <RouterProvider router={router} />
     </QueryClientProvider>,
   );

@@ -1,7 +1,17 @@
 import { describe, expect, it } from "vitest";
-import { bitrate, bytes, count, grouped, micros, percent, rate, text, whole } from "./numbers";
-import { clock, day, relative, span } from "./times";
-import { errorRate, MEASURES, troubleFrom } from "./traffic";
+import {
+  bitrate,
+  bytes,
+  count,
+  formatInteger,
+  formatQuantity,
+  groupDigits,
+  micros,
+  percent,
+  rate,
+} from "./numbers";
+import { formatClock, formatDate, formatDuration, formatRelative } from "./times";
+import { degradedSince, errorRate, METRICS } from "./traffic";
 import { plural } from "./words";
 
 describe("figures", () => {
@@ -21,18 +31,18 @@ describe("figures", () => {
       [micros(31_000), "31 ms"],
       [micros(1_250_000), "1.25 s"],
     ] as const;
-    for (const [figure, expected] of told) expect(text(figure)).toBe(expected);
-    expect(whole(1_204)).toBe("1,204");
+    for (const [figure, expected] of told) expect(formatQuantity(figure)).toBe(expected);
+    expect(formatInteger(1_204)).toBe("1,204");
     for (const value of [0, 0.0005, 1.005, 12.5, 999.9996, 1_000, 1_234_567.89, -48_200.5]) {
-      expect(grouped(value)).toBe(value.toLocaleString("en"));
+      expect(groupDigits(value)).toBe(value.toLocaleString("en"));
     }
   });
 
   it("do not call nearly all all, nor hardly anything nothing", () => {
-    expect(text(percent(0.99996))).toBe("99.9 %");
-    expect(text(percent(1))).toBe("100 %");
-    expect(text(percent(0.0004))).toBe("0.04 %");
-    expect(text(percent(0))).toBe("0 %");
+    expect(formatQuantity(percent(0.99996))).toBe("99.9 %");
+    expect(formatQuantity(percent(1))).toBe("100 %");
+    expect(formatQuantity(percent(0.0004))).toBe("0.04 %");
+    expect(formatQuantity(percent(0))).toBe("0 %");
   });
 });
 
@@ -44,25 +54,25 @@ describe("times", () => {
       const at = new Date(Date.UTC(2025, month, 1 + month * 2, month * 2, 5, 9));
       const told = (options: Intl.DateTimeFormatOptions) =>
         at.toLocaleString("en-GB", { timeZone: "UTC", ...options });
-      expect(clock(at, { seconds: true })).toBe(told({ timeStyle: "medium" }));
-      expect(day(at, now)).toBe(told({ day: "numeric", month: "short", year: "numeric" }));
+      expect(formatClock(at, { seconds: true })).toBe(told({ timeStyle: "medium" }));
+      expect(formatDate(at, now)).toBe(told({ day: "numeric", month: "short", year: "numeric" }));
     }
   });
 
   it("are told by their largest unit", () => {
-    expect(span(8 * 60_000 + 59_000)).toBe("8 minutes");
-    expect(span(1_000)).toBe("1 second");
-    expect(relative(new Date("2026-12-22T03:04:00Z"), now)).toBe("8 minutes ago");
-    expect(relative(new Date("2027-03-15T03:12:00Z"), now)).toBe("in 83 days");
+    expect(formatDuration(8 * 60_000 + 59_000)).toBe("8 minutes");
+    expect(formatDuration(1_000)).toBe("1 second");
+    expect(formatRelative(new Date("2026-12-22T03:04:00Z"), now)).toBe("8 minutes ago");
+    expect(formatRelative(new Date("2027-03-15T03:12:00Z"), now)).toBe("in 83 days");
   });
 });
 
 describe("trouble", () => {
   it("begins where a line went wrong that is still wrong", () => {
     const line = [0.95, 0.95, null, 0.9, 0.91, null];
-    expect(troubleFrom(line, 0.95, MEASURES.hits)).toBe(2);
-    expect(troubleFrom([...line, 0.95], 0.95, MEASURES.hits)).toBeUndefined();
-    expect(troubleFrom([], 0.95, MEASURES.hits)).toBeUndefined();
+    expect(degradedSince(line, 0.95, METRICS.hits)).toBe(2);
+    expect(degradedSince([...line, 0.95], 0.95, METRICS.hits)).toBeUndefined();
+    expect(degradedSince([], 0.95, METRICS.hits)).toBeUndefined();
   });
 
   it("is not known where nobody asked for anything", () => {

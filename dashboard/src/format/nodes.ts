@@ -1,13 +1,13 @@
-/** What the state of a node means to whoever looks at it. */
+/** Predicates on the state of a node. */
 
 import type { Node } from "@wcdn/client";
 
-/** Whether viewers can count on it: it is there, hears what is purged, and takes them. */
+/** Returns whether a node is live, so that it applies purges, and receives traffic. */
 export function isServing({ state, cordoned }: Node): boolean {
   return state === "live" && !cordoned;
 }
 
-/** Whether nothing was heard of it for a while. */
-export function isSilent({ state }: Node): boolean {
+/** Returns whether a node has stopped reporting. */
+export function isUnreachable({ state }: Node): boolean {
   return state === "lost" || state === "fenced" || state === "unconfirmed";
 }

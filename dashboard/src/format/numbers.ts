@@ -1,7 +1,7 @@
-/** Figures as people read them: three digits that count, and a unit. */
+/** Number formatting with three significant digits and a unit. */
 
-/** A figure, with its unit apart so that it can be smaller. */
-export interface Figure {
+/** A formatted number. The unit is separate so that it can be rendered smaller. */
+export interface Quantity {
   value: string;
   unit: string;
 }
@@ -9,10 +9,10 @@ export interface Figure {
 const MINUS = "−";
 
 /**
- * As `toLocaleString("en")` says it, with so many digits behind the point at most. That needs what browsers know of
- * languages, and a phone reads it for longer than it takes to show a page.
+ * Formats like `toLocaleString("en")`, with at most `fraction` decimals. Avoids `Intl`, whose locale data takes longer
+ * to load on a phone than the page takes to render.
  */
-export function grouped(value: number, fraction = 3): string {
+export function groupDigits(value: number, fraction = 3): string {
   const [whole = "", rest = ""] = value.toFixed(fraction).split(".");
   const digits = rest.replace(/0+$/, "");
   return whole.replace(/\B(?=(?:\d{3})+$)/g, ",") + (digits && `.${digits}`);
@@ -21,13 +21,13 @@ export function grouped(value: number, fraction = 3): string {
 function digits(value: number, most = 3): string {
   const whole = Math.abs(value) >= 1 ? Math.floor(Math.log10(Math.abs(value))) + 1 : 0;
   const fraction = Math.max(0, most - whole);
-  return grouped(value, fraction).replace("-", MINUS);
+  return groupDigits(value, fraction).replace("-", MINUS);
 }
 
-function scaled(value: number, step: number, units: readonly string[]): Figure {
+function scaled(value: number, step: number, units: readonly string[]): Quantity {
   let at = 0;
   let rest = value;
-  // What would be rounded to a thousand is one of the next unit.
+  // A value that would round up to `step` moves to the next unit.
   while (Math.abs(rest) >= step * 0.9995 && at < units.length - 1) {
     rest /= step;
     at += 1;
@@ -36,47 +36,47 @@ function scaled(value: number, step: number, units: readonly string[]): Figure {
 }
 
 /** A size in binary units, as in the CLI: 48,200,000 is "46 MiB". */
-export function bytes(value: number): Figure {
+export function bytes(value: number): Quantity {
   return scaled(value, 1_024, ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"]);
 }
 
-/** Bits of a line: 1,500,000,000 as "1.5 Gbit/s". */
-export function bitrate(bitsPerSecond: number): Figure {
+/** Formats a bit rate: 1,500,000,000 is "1.5 Gbit/s". */
+export function bitrate(bitsPerSecond: number): Quantity {
   return scaled(bitsPerSecond, 1_000, ["bit/s", "kbit/s", "Mbit/s", "Gbit/s", "Tbit/s"]);
 }
 
-/** 18,400 as "18.4 k". */
-export function count(value: number): Figure {
+/** Formats a count with an SI prefix: 18,400 is "18.4 k". */
+export function count(value: number): Quantity {
   return scaled(value, 1_000, ["", "k", "M", "G", "T"]);
 }
 
-/** All digits, for whom each counts: "1,204". */
-export function whole(value: number): string {
-  return grouped(value, 0).replace("-", MINUS);
+/** Formats an integer with all its digits: "1,204". */
+export function formatInteger(value: number): string {
+  return groupDigits(value, 0).replace("-", MINUS);
 }
 
-/** So many in a second: "18.4 k/s". */
-export function rate(perSecond: number): Figure {
+/** Formats a per-second rate: "18.4 k/s". */
+export function rate(perSecond: number): Quantity {
   if (perSecond > 0 && perSecond < 10) return { value: digits(perSecond, 2), unit: "/s" };
   const { value, unit } = count(perSecond);
   return { value, unit: `${unit}/s` };
 }
 
-/** A share of one as "94.8 %"; those next to all or nothing are not rounded to it. */
-export function percent(share: number): Figure {
+/** Formats a fraction as "94.8 %". Values close to 0 % or 100 % are not rounded to them. */
+export function percent(share: number): Quantity {
   const value = share * 100;
   const text = Math.abs(value) < 1 ? digits(value, 2) : value.toFixed(1).replace("-", MINUS);
   const told = value < 100 && text === "100.0" ? "99.9" : text.replace(/^(100|0)\.0$/, "$1");
   return { value: told, unit: "%" };
 }
 
-/** A time in microseconds as "31 ms". */
-export function micros(value: number): Figure {
+/** Formats a duration given in microseconds: "31 ms". */
+export function micros(value: number): Quantity {
   if (value >= 999_500) return { value: digits(value / 1_000_000), unit: "s" };
   return { value: digits(value / 1_000, value < 10_000 ? 2 : 3), unit: "ms" };
 }
 
-/** As one text: "48.2 MiB", "18.4 k/s". */
-export function text({ value, unit }: Figure): string {
+/** Joins a value and its unit: "48.2 MiB", "18.4 k/s". */
+export function formatQuantity({ value, unit }: Quantity): string {
   return unit === "" ? value : `${value} ${unit}`;
 }

@@ -1,15 +1,15 @@
-/** What the figures of edges say: shares, rates and times that can be compared. */
+/** Ratios, rates and latencies derived from the edges' traffic counters. */
 
 import type { Figures } from "@wcdn/client";
-import { type Figure, micros, percent, rate } from "./numbers";
+import { micros, percent, type Quantity, rate } from "./numbers";
 
-/** Of what was looked up, the share that was there; null where nothing was. */
+/** Returns the fraction of cache lookups that hit, or null if there were none. */
 export function hitRate({ memoryHits, redisHits, misses }: Figures): number | null {
   const hits = memoryHits + redisHits;
   return hits + misses > 0 ? hits / (hits + misses) : null;
 }
 
-/** The share of requests that edges could not answer. */
+/** Returns the fraction of requests that failed with a server error. */
 export function errorRate({ serverErrors, requests }: Figures): number | null {
   return requests > 0 ? serverErrors / requests : null;
 }
@@ -18,15 +18,15 @@ export function p95({ p95Us, requests }: Figures): number | null {
   return requests > 0 ? p95Us : null;
 }
 
-/** What can be looked at over time, and when it is for the worse. */
-export interface Measure {
+/** A metric that can be charted, and its test for degradation. */
+export interface Metric {
   of: (figures: Figures, seconds: number) => number | null;
-  format: (value: number) => Figure;
-  /** Whether it is so much worse than it usually is that somebody should look. */
+  format: (value: number) => Quantity;
+  /** Returns whether a value is far enough from the baseline to need attention. */
   isWorse?: (value: number, usual: number) => boolean;
 }
 
-export const MEASURES = {
+export const METRICS = {
   hits: { of: hitRate, format: percent, isWorse: (value, usual) => value < usual - 0.02 },
   p95: {
     of: p95,
@@ -35,15 +35,15 @@ export const MEASURES = {
   },
   errors: { of: errorRate, format: percent, isWorse: (value, usual) => value > usual * 2 + 0.0005 },
   requests: { of: ({ requests }, seconds) => requests / seconds, format: rate },
-} as const satisfies Record<string, Measure>;
+} as const satisfies Record<string, Metric>;
 
-export type MeasureName = keyof typeof MEASURES;
+export type MetricName = keyof typeof METRICS;
 
-/** Where a line that ends in trouble got into it; undefined if it ends well. */
-export function troubleFrom(
+/** Returns the index at which an ongoing degradation began, or undefined if the series ends healthy. */
+export function degradedSince(
   values: readonly (number | null)[],
   usual: number | null,
-  { isWorse }: Measure,
+  { isWorse }: Metric,
 ): number | undefined {
   if (usual === null || !isWorse) return undefined;
   const isBad = (value: number | null | undefined) => value != null && isWorse(value, usual);

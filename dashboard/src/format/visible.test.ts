@@ -1,36 +1,36 @@
 import { describe, expect, it } from "vitest";
 import { HOSTILE } from "@/demo/hostile";
-import { quoted, wcdn, wcdnOf } from "./shell";
-import { named, visible } from "./visible";
+import { shellQuote, wcdn, wcdnWithIds } from "./shell";
+import { escapeInvisible, inlineName } from "./visible";
 
 describe("text that others wrote", () => {
   it("cannot be read backwards, nor have parts that are not seen", () => {
-    expect(visible("invoice\u202efdp.exe")).toBe("invoice[U+202E]fdp.exe");
-    expect(visible("a\nb\u200b")).toBe("a[U+000A]b[U+200B]");
-    expect(visible("pay\u200dpal")).toBe("pay[U+200D]pal");
-    expect(visible('<b>"חוזה".pdf</b>')).toBe('<b>"חוזה".pdf</b>');
+    expect(escapeInvisible("invoice\u202efdp.exe")).toBe("invoice[U+202E]fdp.exe");
+    expect(escapeInvisible("a\nb\u200b")).toBe("a[U+000A]b[U+200B]");
+    expect(escapeInvisible("pay\u200dpal")).toBe("pay[U+200D]pal");
+    expect(escapeInvisible('<b>"חוזה".pdf</b>')).toBe('<b>"חוזה".pdf</b>');
   });
 
   it("keeps what joins letters and emoji that need it", () => {
     for (const text of ["می\u200cخواهم", "क्\u200dष", "👩🏽\u200d💻", "❤\ufe0f"]) {
-      expect(visible(text)).toBe(text);
+      expect(escapeInvisible(text)).toBe(text);
     }
   });
 });
 
 describe("a name in a sentence", () => {
   it("is no longer than a line, and turns nothing around", () => {
-    expect(named("ci")).toBe("ci");
-    expect([...named(HOSTILE.long)].length).toBeLessThan(41);
-    expect(named("a\u202eb")).toBe("a[U+202E]b");
-    expect(named("ש")).toBe("\u2068ש\u2069");
+    expect(inlineName("ci")).toBe("ci");
+    expect([...inlineName(HOSTILE.long)].length).toBeLessThan(41);
+    expect(inlineName("a\u202eb")).toBe("a[U+202E]b");
+    expect(inlineName("ש")).toBe("\u2068ש\u2069");
   });
 });
 
 it("a word of a command line is one, whatever is in it", () => {
-  expect(quoted("https://a.example/photos/2026")).toBe("https://a.example/photos/2026");
-  expect(quoted("it's; rm -rf $HOME")).toBe("'it'\\''s; rm -rf $HOME'");
-  for (const word of ["--force", "~root", ""]) expect(quoted(word)).toBe(`'${word}'`);
+  expect(shellQuote("https://a.example/photos/2026")).toBe("https://a.example/photos/2026");
+  expect(shellQuote("it's; rm -rf $HOME")).toBe("'it'\\''s; rm -rf $HOME'");
+  for (const word of ["--force", "~root", ""]) expect(shellQuote(word)).toBe(`'${word}'`);
 });
 
 it("a command line says what was asked for, and takes no name for an option", () => {
@@ -43,5 +43,5 @@ it("a command line says what was asked for, and takes no name for an option", ()
   expect(wcdn("keys set", ["ci"], { vault: ["a", "b"] })).toBe(
     "wcdn keys set ci --vault a --vault b",
   );
-  expect(wcdnOf("purge", ["a", "b", "c", "d"])).toBe("wcdn purge --from-file FILE");
+  expect(wcdnWithIds("purge", ["a", "b", "c", "d"])).toBe("wcdn purge --from-file FILE");
 });

@@ -1,13 +1,13 @@
-/** Words of a page, ready for other languages. */
+/** Localization helpers for the text of pages. */
 
-import { grouped } from "./numbers";
+import { groupDigits } from "./numbers";
 
 type Words = Record<string, unknown>;
 
 /**
- * What a page says, by language. English is the measure: a language that lacks a word does not compile.
+ * Selects the text table for the browser's language. A table that lacks one of the English keys does not compile.
  *
- * A sentence with figures in it is a function, so that each language has its own order and plurals.
+ * A message with values is a function, so that each language controls its word order and plurals.
  */
 export function translated<English extends Words>(
   tables: { en: English } & Record<string, NoInfer<English>>,
@@ -16,7 +16,7 @@ export function translated<English extends Words>(
   return tables[wanted.find((tag) => tag in tables) ?? "en"] ?? tables.en;
 }
 
-/** "1 node", "13 nodes": `plural(13, "# node", "# nodes")`. */
+/** Selects the singular or plural form: `plural(13, "# node", "# nodes")` is "13 nodes". */
 export function plural(count: number, one: string, other: string): string {
-  return (count === 1 ? one : other).replace("#", () => grouped(count));
+  return (count === 1 ? one : other).replace("#", () => groupDigits(count));
 }

@@ -1,4 +1,4 @@
-/** All pages: the frame for whoever is signed in, the question for a key for others. */
+/** The root route: the app layout for signed-in users, and the sign-in form for everyone else. */
 
 import {
   createRootRoute,
@@ -10,45 +10,45 @@ import {
 import { Compass } from "lucide-react";
 import { useDeferredValue } from "react";
 import { useSession } from "@/api/session";
-import { type View, viewOf } from "@/api/view";
-import { Frame } from "@/shell/frame";
+import { parseView, type View } from "@/api/view";
+import { AppLayout } from "@/shell/frame";
 import { SignIn } from "@/shell/sign-in";
 import { words } from "@/shell/words";
 import { button } from "@/ui/button";
 import { Panel } from "@/ui/panel";
-import { Blank } from "@/ui/state-view";
+import { EmptyState } from "@/ui/state-view";
 import { Toasts } from "@/ui/toast";
 
 export const Route = createRootRoute({
-  validateSearch: (search): View => viewOf(search),
+  validateSearch: (search): View => parseView(search),
   search: { middlewares: [retainSearchParams<View>(["region", "range"])] },
   component: Root,
-  notFoundComponent: Lost,
+  notFoundComponent: NotFound,
 });
 
-/** For screens that nobody works at: nothing stands around them. */
-const BARE = "/wall";
+/** The page for unattended screens, which is rendered without navigation. */
+const KIOSK_PATH = "/wall";
 
 function Root() {
   const isSignedIn = useSession(({ key }) => key !== undefined);
-  // Pages are made piece by piece, so that a phone goes on while they are; whoever leaves does so at once.
+  // Defer rendering after sign-in to keep phones responsive. Sign-out takes effect immediately.
   const isReady = useDeferredValue(isSignedIn) && isSignedIn;
-  const isBare = useLocation().pathname === BARE;
+  const isBare = useLocation().pathname === KIOSK_PATH;
   return (
     <>
       {!isSignedIn && <SignIn />}
       {isReady && isBare && <Outlet />}
       {isReady && !isBare && (
-        <Frame>
+        <AppLayout>
           <Outlet />
-        </Frame>
+        </AppLayout>
       )}
       <Toasts />
     </>
   );
 }
 
-function Lost() {
+function NotFound() {
   const home = (
     <Link to="/" className={button()}>
       {words.home}
@@ -56,9 +56,9 @@ function Lost() {
   );
   return (
     <Panel>
-      <Blank icon={Compass} title={words.lost} actions={home}>
+      <EmptyState icon={Compass} title={words.lost} actions={home}>
         {words.lostDetail}
-      </Blank>
+      </EmptyState>
     </Panel>
   );
 }

@@ -1,9 +1,9 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { texts } from "@/format/search";
+import { stringParams } from "@/format/search";
 import { Analytics } from "@/pages/analytics/page";
 
 export const Route = createFileRoute("/analytics")({
-  validateSearch: texts(
+  validateSearch: stringParams(
     "node",
     "vault",
     "content",

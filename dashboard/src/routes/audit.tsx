@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { fromAddress } from "@/pages/audit/filter";
+import { parseAuditSearch } from "@/pages/audit/filter";
 import { Audit } from "@/pages/audit/page";
 
 export const Route = createFileRoute("/audit")({
-  validateSearch: fromAddress,
+  validateSearch: parseAuditSearch,
   component: Audit,
 });

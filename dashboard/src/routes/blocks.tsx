@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { texts } from "@/format/search";
+import { stringParams } from "@/format/search";
 import { Blocks } from "@/pages/blocks/page";
 
 export const Route = createFileRoute("/blocks")({
-  validateSearch: texts("id"),
+  validateSearch: stringParams("id"),
   component: Blocks,
 });

@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { texts } from "@/format/search";
+import { stringParams } from "@/format/search";
 import { Keys } from "@/pages/keys/page";
 
 export const Route = createFileRoute("/keys")({
-  validateSearch: texts("id", "ended"),
+  validateSearch: stringParams("id", "ended"),
   component: Keys,
 });

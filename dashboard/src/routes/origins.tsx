@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { texts } from "@/format/search";
+import { stringParams } from "@/format/search";
 import { Origins } from "@/pages/origins/page";
 
 export const Route = createFileRoute("/origins")({
-  validateSearch: texts("name", "kind"),
+  validateSearch: stringParams("name", "kind"),
   component: Origins,
 });

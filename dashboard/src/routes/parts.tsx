@@ -1,4 +1,4 @@
-/** What pages are made of, to be looked at while they are. It is not there in what is built for use. */
+/** A component gallery for development. Production builds omit it. */
 
 import { createFileRoute, notFound } from "@tanstack/react-router";
 import { lazy } from "react";

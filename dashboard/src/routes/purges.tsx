@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { texts } from "@/format/search";
+import { stringParams } from "@/format/search";
 import { Purges } from "@/pages/purges/page";
 
 export const Route = createFileRoute("/purges")({
-  validateSearch: texts("id"),
+  validateSearch: stringParams("id"),
   component: Purges,
 });

@@ -1,4 +1,4 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { Wall } from "@/pages/overview/wall";
+import { KioskView } from "@/pages/overview/wall";
 
-export const Route = createFileRoute("/wall")({ component: Wall });
+export const Route = createFileRoute("/wall")({ component: KioskView });

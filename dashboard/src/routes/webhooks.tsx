@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { texts } from "@/format/search";
+import { stringParams } from "@/format/search";
 import { Webhooks } from "@/pages/webhooks/page";
 
 export const Route = createFileRoute("/webhooks")({
-  validateSearch: texts("id", "delivery"),
+  validateSearch: stringParams("id", "delivery"),
   component: Webhooks,
 });

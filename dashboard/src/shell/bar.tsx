@@ -1,14 +1,20 @@
-/** The bar above every page: find, where and when, whether it is live. */
+/** The toolbar above every page: search, region and time range pickers, and live update status. */
 
 import { Menu as MenuIcon, Search, SunMoon } from "lucide-react";
 import { Button } from "@/ui/button";
 import { Kbd } from "@/ui/kbd";
 import { LiveState } from "./live-state";
 import { Pickers } from "./pickers";
-import { turnTheme } from "./theme";
+import { toggleTheme } from "./theme";
 import { words } from "./words";
 
-export function Bar({ openMenu, openPalette }: { openMenu: () => void; openPalette: () => void }) {
+export function Toolbar({
+  openMenu,
+  openPalette,
+}: {
+  openMenu: () => void;
+  openPalette: () => void;
+}) {
   return (
     <header className="sticky top-0 z-10 flex h-12 items-center gap-2 border-b bg-background px-6 max-sm:static max-sm:h-auto max-sm:flex-wrap max-sm:gap-1.5 max-sm:px-3 max-sm:py-1.5">
       <div className="flex min-w-0 flex-[0_1_420px] gap-2 max-sm:flex-1">
@@ -38,7 +44,7 @@ export function Bar({ openMenu, openPalette }: { openMenu: () => void; openPalet
         size="icon"
         aria-label={words.theme}
         title={words.theme}
-        onClick={turnTheme}
+        onClick={toggleTheme}
       >
         <SunMoon />
       </Button>

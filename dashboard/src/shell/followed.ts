@@ -1,10 +1,10 @@
-/** Follows the log while the tab is seen; a hidden one asks for nothing. */
+/** Subscribes to the event log while the tab is visible. A hidden tab sends no requests. */
 
 import { useEffect } from "react";
-import { follow } from "@/api/live";
-import { queries } from "@/api/queries";
+import { followEvents } from "@/api/live";
+import { queryClient } from "@/api/queries";
 
-export function useFollowed(): void {
+export function useLiveUpdates(): void {
   useEffect(() => {
     let following: AbortController | undefined;
     const turn = () => {
@@ -12,11 +12,11 @@ export function useFollowed(): void {
       following = undefined;
       if (document.hidden) return;
       following = new AbortController();
-      void follow(following.signal);
+      void followEvents(following.signal);
     };
     const seen = () => {
       turn();
-      if (!document.hidden) void queries.invalidateQueries();
+      if (!document.hidden) void queryClient.invalidateQueries();
     };
     turn();
     document.addEventListener("visibilitychange", seen);

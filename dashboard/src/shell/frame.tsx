@@ -1,30 +1,30 @@
-/** What stands around every page, once somebody is signed in. */
+/** The layout around every page for signed-in users. */
 
 import { lazy, type ReactNode, Suspense, useCallback, useState } from "react";
-import { ahead } from "@/ui/ahead";
+import { prefetch } from "@/ui/ahead";
 import { useMedia } from "@/ui/media";
-import { Bar } from "./bar";
-import { useFollowed } from "./followed";
+import { Toolbar } from "./bar";
+import { useLiveUpdates } from "./followed";
 import { Offline } from "./offline";
 import { useShortcuts } from "./shortcuts";
 import { Sidebar } from "./sidebar";
 import { words } from "./words";
 
-/** They come once they are asked for. */
-const MenuSheet = lazy(ahead(() => import("./menu-sheet")));
-const Palette = lazy(ahead(() => import("./palette")));
-const KeySheet = lazy(ahead(() => import("./key-sheet")));
+/** Overlays, which are loaded lazily. */
+const MenuSheet = lazy(prefetch(() => import("./menu-sheet")));
+const Palette = lazy(prefetch(() => import("./palette")));
+const ShortcutsDialog = lazy(prefetch(() => import("./key-sheet")));
 
-type Open = "menu" | "palette" | "keys" | undefined;
+type OpenOverlay = "menu" | "palette" | "keys" | undefined;
 
-export function Frame({ children }: { children: ReactNode }) {
-  const [open, setOpen] = useState<Open>();
+export function AppLayout({ children }: { children: ReactNode }) {
+  const [open, setOpen] = useState<OpenOverlay>();
   const close = useCallback(() => setOpen(undefined), []);
   const palette = useCallback(() => setOpen("palette"), []);
   const sheet = useCallback(() => setOpen("keys"), []);
   useShortcuts({ palette, sheet });
-  useFollowed();
-  // As in `lg:`. A phone has it in the menu, and is spared all its questions until then.
+  useLiveUpdates();
+  // Matches the `lg:` breakpoint. On phones the sidebar is in the menu, so its queries run only once that opens.
   const hasRoom = useMedia("(min-width: 1001px)");
   return (
     <div className="grid min-h-dvh lg:grid-cols-[204px_minmax(0,1fr)]">
@@ -40,7 +40,7 @@ export function Frame({ children }: { children: ReactNode }) {
         </div>
       )}
       <div className="min-w-0">
-        <Bar openMenu={() => setOpen("menu")} openPalette={palette} />
+        <Toolbar openMenu={() => setOpen("menu")} openPalette={palette} />
         <main
           id="main"
           tabIndex={-1}
@@ -53,7 +53,7 @@ export function Frame({ children }: { children: ReactNode }) {
       <Suspense>
         {open === "menu" && <MenuSheet close={close} />}
         {open === "palette" && <Palette close={close} />}
-        {open === "keys" && <KeySheet close={close} />}
+        {open === "keys" && <ShortcutsDialog close={close} />}
       </Suspense>
     </div>
   );

@@ -1,19 +1,22 @@
-/** `?`: all keys that work. */
+/** The list of keyboard shortcuts, opened with `?`. */
 
 import { useSession } from "@/api/session";
 import { Dialog } from "@/ui/dialog";
 import { Kbd } from "@/ui/kbd";
 import { SECTIONS } from "./sections";
-import { offered } from "./sidebar";
+import { visibleSections } from "./sidebar";
 import { words } from "./words";
 
-export default function KeySheet({ close }: { close: () => void }) {
+export default function ShortcutsDialog({ close }: { close: () => void }) {
   const scopes = useSession(({ key }) => key?.scopes) ?? [];
   const { keys } = words;
   const lines: [keys: string, does: string][] = [
     ["⌘K", keys.find],
     ["/", keys.search],
-    ...offered(SECTIONS, scopes).map(({ letter, name }): [string, string] => [`g ${letter}`, name]),
+    ...visibleSections(SECTIONS, scopes).map(({ letter, name }): [string, string] => [
+      `g ${letter}`,
+      name,
+    ]),
     ["j k", keys.rows],
     ["x", keys.select],
     ["Space", keys.pause],

@@ -1,16 +1,16 @@
-/** Whether the page is up to date, always with the button that changes it. */
+/** Live update indicator, with a button to pause, resume or reconnect. */
 
 import { Pause, Play, RotateCw } from "lucide-react";
 import { useEffect, useState } from "react";
-import { type Live, pause, resume, useLive } from "@/api/live";
-import { clock, useZone, zoned } from "@/format/times";
+import { type LiveStatus, pause, resume, useLive } from "@/api/live";
+import { formatClock, useZone, withZone } from "@/format/times";
 import { cn } from "@/ui/classes";
 import { words } from "./words";
 
 export function LiveState() {
   const live = useLive();
   useZone();
-  const now = useSeconds(live.state === "reconnecting");
+  const now = useNow(live.state === "reconnecting");
   const isWell = live.state === "live";
   const isPaused = live.state === "paused";
   const action = isWell ? words.live.pause : isPaused ? words.live.resume : words.live.retry;
@@ -26,7 +26,7 @@ export function LiveState() {
             !isWell && !isPaused && "rotate-45 rounded-none bg-warn",
           )}
         />
-        {said(live, now)}
+        {liveStateLabel(live, now)}
       </span>
       <button
         type="button"
@@ -41,8 +41,8 @@ export function LiveState() {
   );
 }
 
-/** The state in a few words. */
-export function said({ state, missed, retryAt, asOf }: Live, now: number): string {
+/** Returns a short label for the live update state. */
+export function liveStateLabel({ state, missed, retryAt, asOf }: LiveStatus, now: number): string {
   const { live } = words;
   switch (state) {
     case "live":
@@ -52,12 +52,12 @@ export function said({ state, missed, retryAt, asOf }: Live, now: number): strin
     case "reconnecting":
       return live.reconnecting(Math.max(0, Math.ceil(((retryAt?.getTime() ?? now) - now) / 1_000)));
     case "stale":
-      return live.stale(zoned(clock(asOf)));
+      return live.stale(withZone(formatClock(asOf)));
   }
 }
 
-/** The time, anew each second while somebody counts. */
-function useSeconds(isCounting: boolean): number {
+/** Returns the current time, updated every second while `isCounting` is true. */
+function useNow(isCounting: boolean): number {
   const [now, setNow] = useState(Date.now);
   useEffect(() => {
     if (!isCounting) return;

@@ -1,4 +1,4 @@
-/** The sidebar, where it has no room beside the page. */
+/** The sidebar as a drawer, for narrow screens. */
 
 import { Dialog } from "@base-ui/react/dialog";
 import { Backdrop } from "@/ui/dialog";

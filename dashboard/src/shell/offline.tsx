@@ -1,8 +1,8 @@
-/** Says that the control plane does not answer, and first whether viewers feel it. */
+/** Banner shown while the control plane is unreachable. It explains whether viewers are affected. */
 
 import { PlugZap } from "lucide-react";
 import { resume, useLive } from "@/api/live";
-import { clock, useZone, zoned } from "@/format/times";
+import { formatClock, useZone, withZone } from "@/format/times";
 import { Button } from "@/ui/button";
 import { Notice } from "@/ui/notice";
 import { words } from "./words";
@@ -18,7 +18,7 @@ export function Offline() {
   );
   return (
     <Notice tone="warn" action={retry}>
-      <b>{words.offline(zoned(clock(asOf, { seconds: true })))}</b> {words.offlineDetail}
+      <b>{words.offline(withZone(formatClock(asOf, { seconds: true })))}</b> {words.offlineDetail}
     </Notice>
   );
 }

@@ -1,4 +1,4 @@
-/** ⌘K: takes what was pasted, says what it is, and leads there; or does what it is asked. */
+/** The command palette (⌘K). It opens the page for a pasted ID or URL, or runs a command. */
 
 import { Autocomplete } from "@base-ui/react/autocomplete";
 import { Dialog } from "@base-ui/react/dialog";
@@ -35,7 +35,7 @@ function Finder({ close }: { close: () => void }) {
       items={groups}
       value={text}
       onValueChange={setText}
-      // What fits was found by those who know it.
+      // `useCommands` has already filtered the items.
       filter={null}
       itemToStringValue={(command: Command) => command.name}
       autoHighlight="always"

@@ -2,8 +2,8 @@
 
 import { useLocation } from "@tanstack/react-router";
 import { Clock, Globe } from "lucide-react";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { RANGES, type Range, useView } from "@/api/view";
 import { isServing } from "@/format/nodes";
 import { useZone, zoneName } from "@/format/times";
@@ -29,8 +29,8 @@ export function Pickers() {
 
 function RegionPicker() {
   const { region = "", show } = useView();
-  const seesNodes = useMay("listNodes");
-  const { data } = useCall("listNodes", {}, { every: 10, enabled: seesNodes });
+  const seesNodes = useCanCall("listNodes");
+  const { data } = useApiQuery("listNodes", {}, { every: 10, enabled: seesNodes });
   const nodes = data?.items ?? [];
   const names = [...new Set(nodes.map((node) => node.region))].sort();
   if (!seesNodes && !region) return null;

@@ -1,25 +1,25 @@
-/** What somebody pasted: an id, a CID, an address or a name, and the page that knows of it. */
+/** A pasted ID, CID, URL or name that was recognized, with the page that shows it. */
 
-export interface Found {
+export interface RecognisedInput {
   kind: "blob" | "quilt patch" | "CID" | "file" | "change" | "request" | "name";
-  /** What the page is to be asked for. */
+  /** The identifier to look up on that page. */
   id: string;
   to: "/explorer" | "/files" | "/purges" | "/audit";
   search: Record<string, string>;
 }
 
-/** 32 bytes in Base64 for URLs; a patch has its place in the quilt behind it. */
+/** A blob ID is 32 bytes in URL-safe Base64. A patch ID appends the patch's position in the quilt. */
 const BLOB = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
 const PATCH = /^[\w-]{42}[AEIMQUYcgkosw048]B[\w-]{5}[AQgw]$/;
 const CID = /^(Qm[1-9A-HJ-NP-Za-km-z]{44}|b[a-z2-7]{50,}|z[1-9A-HJ-NP-Za-km-z]{40,})$/;
 const REQUEST = /^[0-9a-z]{24}$/;
 
-/** None if the text may be anything. */
-export function recognise(pasted: string): Found | undefined {
+/** Identifies pasted text, or returns undefined if it matches no known format. */
+export function recognise(pasted: string): RecognisedInput | undefined {
   const text = pasted.trim();
-  if (BLOB.test(text)) return explored("blob", text);
-  if (PATCH.test(text)) return explored("quilt patch", text);
-  if (CID.test(text)) return explored("CID", text);
+  if (BLOB.test(text)) return explorerTarget("blob", text);
+  if (PATCH.test(text)) return explorerTarget("quilt patch", text);
+  if (CID.test(text)) return explorerTarget("CID", text);
   if (text.startsWith("fil_"))
     return { kind: "file", id: text, to: "/files", search: { id: text } };
   if (text.startsWith("chg_"))
@@ -27,20 +27,20 @@ export function recognise(pasted: string): Found | undefined {
   if (REQUEST.test(text)) {
     return { kind: "request", id: text, to: "/audit", search: { requestId: text } };
   }
-  return addressed(text);
+  return recogniseUrl(text);
 }
 
-function explored(kind: Found["kind"], id: string): Found {
+function explorerTarget(kind: RecognisedInput["kind"], id: string): RecognisedInput {
   return { kind, id, to: "/explorer", search: { id } };
 }
 
-/** What an address of an edge or an aggregator leads to, such as `https://…/cdn/{id}` or `/v1/blobs/{id}`. */
-function addressed(text: string): Found | undefined {
+/** Parses an edge or aggregator URL, such as `https://…/cdn/{id}` or `/v1/blobs/{id}`. */
+function recogniseUrl(text: string): RecognisedInput | undefined {
   if (!URL.canParse(text)) return undefined;
-  const parts = new URL(text).pathname.split("/").filter(Boolean).map(decoded);
+  const parts = new URL(text).pathname.split("/").filter(Boolean).map(safeDecode);
   const [cdn, by, ...rest] = parts;
   if (cdn === "cdn" && (by === "n" || by === "l")) {
-    // A link has its terms before the name.
+    // A signed URL has its token before the vault and file name.
     const [vault = "", ...path] = by === "l" ? rest.slice(1) : rest;
     const name = path.join("/");
     return { kind: "name", id: `${vault}/${name}`, to: "/files", search: { vault, q: name } };
@@ -49,7 +49,7 @@ function addressed(text: string): Found | undefined {
   return id === undefined ? undefined : recognise(id);
 }
 
-function decoded(part: string): string {
+function safeDecode(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {

@@ -1,4 +1,4 @@
-/** The pages of the sidebar, in its order, with the letter that leads there after `g`. */
+/** The sidebar's pages in order, each with the shortcut letter that opens it after `g`. */
 
 import {
   Ban,
@@ -26,11 +26,11 @@ export interface Section {
   name: string;
   icon: LucideIcon;
   letter: string;
-  /** Without these calls the page has nothing to show, and is not offered; one of them is enough. */
+  /** The page is listed only if the key may call at least one of these operations. Empty means always. */
   needs: readonly Operation[];
 }
 
-/** Each has a file of its own in `routes/`. */
+/** Page paths. Each has its own file in `routes/`. */
 const PATHS = [
   "/",
   "/analytics",

@@ -1,11 +1,11 @@
-/** Keys that work everywhere: `g` and a letter go to a page, `/` searches, `?` lists them. */
+/** Global keyboard shortcuts: `g` and a letter open a page, `/` searches, and `?` lists the shortcuts. */
 
 import { useNavigate } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
 import { pause, resume, useLive } from "@/api/live";
 import { SECTIONS } from "./sections";
 
-/** Whether keys mean letters just now, or something of the browser. */
+/** Returns whether a key press is not a shortcut: a field has focus, a dialog is open or a modifier is held. */
 export function isTyping({ target, ctrlKey, metaKey, altKey }: KeyboardEvent): boolean {
   if (ctrlKey || metaKey || altKey) return true;
   const isField =
@@ -13,15 +13,15 @@ export function isTyping({ target, ctrlKey, metaKey, altKey }: KeyboardEvent): b
   return isField || document.querySelector("[role=dialog], [role=alertdialog]") !== null;
 }
 
-interface Opening {
+interface ShortcutHandlers {
   palette: () => void;
   sheet: () => void;
 }
 
-/** So long after `g` its letter may come. */
+/** Maximum delay between `g` and the page's letter. */
 const CHORD_MS = 1_200;
 
-export function useShortcuts({ palette, sheet }: Opening): void {
+export function useShortcuts({ palette, sheet }: ShortcutHandlers): void {
   const navigate = useNavigate();
   const begun = useRef(0);
   useEffect(() => {

@@ -1,16 +1,19 @@
-/** Where one can go, and as whom one is here. What the key may not see is not offered. */
+/** The navigation sidebar and the signed-in key. Pages that the key may not view are hidden. */
 
 import { Link } from "@tanstack/react-router";
 import { KeyRound, LogOut } from "lucide-react";
-import { admits, type Operation, signOutAllTabs, useSession } from "@/api/session";
+import { type Operation, scopesAllow, signOutAllTabs, useSession } from "@/api/session";
 import { Button } from "@/ui/button";
 import { GROUPS, type Section } from "./sections";
-import { Trouble } from "./trouble";
+import { SidebarWarning } from "./trouble";
 import { words } from "./words";
 
-/** Sections that a key with these scopes has something to see in. */
-export function offered(sections: readonly Section[], scopes: readonly string[]): Section[] {
-  const may = (operation: Operation) => admits(scopes, operation);
+/** Returns the sections that a key with these scopes may view. */
+export function visibleSections(
+  sections: readonly Section[],
+  scopes: readonly string[],
+): Section[] {
+  const may = (operation: Operation) => scopesAllow(scopes, operation);
   return sections.filter(({ needs }) => needs.length === 0 || needs.some(may));
 }
 
@@ -23,7 +26,7 @@ export function Sidebar({ leave }: { leave: () => void }) {
         <span className="truncate text-muted-foreground">{location.hostname}</span>
       </div>
       {GROUPS.map(([group, sections]) => {
-        const shown = offered(sections, scopes);
+        const shown = visibleSections(sections, scopes);
         if (shown.length === 0) return null;
         return (
           <div key={group}>
@@ -40,7 +43,7 @@ export function Sidebar({ leave }: { leave: () => void }) {
           </div>
         );
       })}
-      <Caller />
+      <SignedInKey />
     </nav>
   );
 }
@@ -61,12 +64,12 @@ function Entry({
     >
       <Shape aria-hidden className="text-muted-foreground" />
       {name}
-      <Trouble of={to} />
+      <SidebarWarning of={to} />
     </Link>
   );
 }
 
-function Caller() {
+function SignedInKey() {
   const key = useSession((session) => session.key);
   if (!key) return null;
   const rights = key.scopes.includes("*") ? words.allRights : words.scopes(key.scopes.length);

@@ -1,17 +1,17 @@
 import { render, screen, waitFor } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { beforeEach, describe, expect, it } from "vitest";
-import { isTrusted, linkKey, takeLinkKey } from "@/api/link-key";
-import { callInstead, keptKey, signIn, signOut, useSession } from "@/api/session";
-import { type Answers, controlPlane, Refusal } from "@/demo/control-plane";
+import { isTrustedHost, linkKey, takeLinkKey } from "@/api/link-key";
+import { setApiFetch, signIn, signOut, storedKey, useSession } from "@/api/session";
+import { MockApiError, type MockHandlers, mockControlPlane } from "@/demo/control-plane";
 import { SignIn } from "./sign-in";
 
 /** What was asked, and by which key. */
 let asked: string[][];
 
-function answer(answers: Answers = {}) {
-  const plane = controlPlane(answers);
-  callInstead((input, init) => {
+function answer(answers: MockHandlers = {}) {
+  const plane = mockControlPlane(answers);
+  setApiFetch((input, init) => {
     asked.push([String(input), new Headers(init?.headers).get("x-api-key") ?? ""]);
     return plane(input, init);
   });
@@ -57,12 +57,12 @@ describe("a link with a key", () => {
     await open("/#key=wcdn_link", "wcdn_kept");
     await signedIn();
     expect(asked).toEqual([["/api/v1/sign-in", "wcdn_link"]]);
-    expect([keptKey(), linkKey()]).toEqual(["wcdn_link", undefined]);
+    expect([storedKey(), linkKey()]).toEqual(["wcdn_link", undefined]);
   });
 
   it("signs in by itself on the machine of whoever opens it alone", () => {
-    expect(["localhost", "127.0.0.1", "[::1]"].map(isTrusted)).toEqual([true, true, true]);
-    expect(["cdn.example.com", "127.0.0.1.example.com", "10.0.0.1"].map(isTrusted)).toEqual([
+    expect(["localhost", "127.0.0.1", "[::1]"].map(isTrustedHost)).toEqual([true, true, true]);
+    expect(["cdn.example.com", "127.0.0.1.example.com", "10.0.0.1"].map(isTrustedHost)).toEqual([
       false,
       false,
       false,
@@ -72,12 +72,12 @@ describe("a link with a key", () => {
   it("says why it did not sign in, and asks for another key", async () => {
     answer({
       signIn: () => {
-        throw new Refusal(401, "API_KEY_REVOKED", "the API key was revoked");
+        throw new MockApiError(401, "API_KEY_REVOKED", "the API key was revoked");
       },
     });
     await open("/#key=wcdn_old", "wcdn_kept");
     await screen.findByText("Could not sign in with the link: the API key was revoked");
-    expect([keptKey(), linkKey()]).toEqual([undefined, undefined]);
+    expect([storedKey(), linkKey()]).toEqual([undefined, undefined]);
     answer();
     await userEvent.type(screen.getByLabelText("API key"), "wcdn_new{Enter}");
     await signedIn();

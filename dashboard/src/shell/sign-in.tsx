@@ -1,24 +1,26 @@
-/** Asks for an API key, and says why one is not taken. */
+/** The sign-in form, which takes an API key and explains why one is rejected. */
 
 import { ApiError } from "@wcdn/client";
 import { type FormEvent, useCallback, useEffect, useState } from "react";
-import { forgetLinkKey, isTrusted, linkKey } from "@/api/link-key";
-import { keptKey, signIn, signOut } from "@/api/session";
+import { clearLinkKey, isTrustedHost, linkKey } from "@/api/link-key";
+import { signIn, signOut, storedKey } from "@/api/session";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Field, Input } from "@/ui/field";
 import { words } from "./words";
 
-/** There is nothing else to do here. */
+/** Focuses the input, which is the only field on the page. */
 const focus = (input: HTMLInputElement | null) => input?.focus();
 
 export function SignIn() {
-  // A key that a link brought, if it is to be asked about. The next time that the tab is loaded, it goes on as before.
-  const [offered] = useState(() => (isTrusted() ? undefined : linkKey()));
+  // A key from an untrusted link, which the user must confirm. After a reload, the tab uses its previous key.
+  const [offered] = useState(() => (isTrustedHost() ? undefined : linkKey()));
   const [text, setText] = useState(offered ?? "");
   const [problem, setProblem] = useState<string>();
-  // A link brings a key, and a tab that was loaded anew has one already.
-  const [isAsking, setAsking] = useState(() => !offered && (linkKey() ?? keptKey()) !== undefined);
+  // Sign-in starts automatically with a key from a link, or with the stored key after a reload.
+  const [isAsking, setAsking] = useState(
+    () => !offered && (linkKey() ?? storedKey()) !== undefined,
+  );
   const ask = useCallback(async (key: string, by: "signIn" | "getCaller") => {
     const isOfLink = key === linkKey();
     setAsking(true);
@@ -32,8 +34,8 @@ export function SignIn() {
     }
   }, []);
   useEffect(() => {
-    if (offered) return forgetLinkKey();
-    const [brought, kept] = [linkKey(), keptKey()];
+    if (offered) return clearLinkKey();
+    const [brought, kept] = [linkKey(), storedKey()];
     if (brought) void ask(brought, "signIn");
     else if (kept) void ask(kept, "getCaller");
   }, [ask, offered]);

@@ -1,20 +1,20 @@
-/** Light or dark: as the system says, until the reader says otherwise. */
+/** The light or dark theme. It follows the system until the user chooses one. */
 
 export type Theme = "light" | "dark";
 
-const KEPT = "wcdn-theme";
+const STORAGE_KEY = "wcdn-theme";
 
-/** What the reader chose; undefined if it is the system's. */
+/** Returns the user's chosen theme, or undefined to follow the system. */
 export function chosenTheme(): Theme | undefined {
-  const kept = localStorage.getItem(KEPT);
+  const kept = localStorage.getItem(STORAGE_KEY);
   return kept === "light" || kept === "dark" ? kept : undefined;
 }
 
 export function chooseTheme(theme: Theme | undefined): void {
-  if (theme) localStorage.setItem(KEPT, theme);
-  else localStorage.removeItem(KEPT);
+  if (theme) localStorage.setItem(STORAGE_KEY, theme);
+  else localStorage.removeItem(STORAGE_KEY);
   applyTheme();
-  // Charts are drawn, not styled: they read colours anew.
+  // Charts draw on a canvas, which CSS does not restyle, so they must read their colours again.
   dispatchEvent(new Event("themechange"));
 }
 
@@ -25,7 +25,7 @@ export function applyTheme(): void {
   classList.toggle("dark", chosen === "dark");
 }
 
-export function turnTheme(): void {
+export function toggleTheme(): void {
   const isDark = matchMedia("(prefers-color-scheme: dark)").matches;
   const shown = chosenTheme() ?? (isDark ? "dark" : "light");
   chooseTheme(shown === "dark" ? "light" : "dark");

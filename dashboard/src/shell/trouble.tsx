@@ -1,13 +1,13 @@
-/** What is wrong behind an entry of the sidebar, in a word. */
+/** Warning counts shown next to sidebar entries. */
 
 import { TriangleAlert } from "lucide-react";
 import type { ReactNode } from "react";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { isServing } from "@/format/nodes";
 import type { Section } from "./sections";
 
-export function Trouble({ of }: { of: Section["to"] }) {
+export function SidebarWarning({ of }: { of: Section["to"] }) {
   switch (of) {
     case "/alerts":
       return <Alerts />;
@@ -21,27 +21,27 @@ export function Trouble({ of }: { of: Section["to"] }) {
 }
 
 function Alerts() {
-  const { data } = useCall("listAlerts", {}, { every: 30, enabled: useMay("listAlerts") });
+  const { data } = useApiQuery("listAlerts", {}, { every: 30, enabled: useCanCall("listAlerts") });
   const open = data?.items.filter((alert) => !alert.silenced).length ?? 0;
-  return open > 0 && <Mark>{open}</Mark>;
+  return open > 0 && <WarningCount>{open}</WarningCount>;
 }
 
 function Nodes() {
-  const { data } = useCall("listNodes", {}, { every: 10, enabled: useMay("listNodes") });
+  const { data } = useApiQuery("listNodes", {}, { every: 10, enabled: useCanCall("listNodes") });
   const nodes = data?.items ?? [];
   const serving = nodes.filter(isServing).length;
-  return serving < nodes.length && <Mark>{`${serving}/${nodes.length}`}</Mark>;
+  return serving < nodes.length && <WarningCount>{`${serving}/${nodes.length}`}</WarningCount>;
 }
 
 function Origins() {
-  const enabled = useMay("getOriginHealth");
-  const { data } = useCall("getOriginHealth", { brief: true }, { every: 30, enabled });
+  const enabled = useCanCall("getOriginHealth");
+  const { data } = useApiQuery("getOriginHealth", { brief: true }, { every: 30, enabled });
   const origins = data?.items ?? [];
   const well = origins.filter(({ state }) => state === "healthy" || state === "degraded").length;
-  return well < origins.length && <Mark>{`${well}/${origins.length}`}</Mark>;
+  return well < origins.length && <WarningCount>{`${well}/${origins.length}`}</WarningCount>;
 }
 
-function Mark({ children }: { children: ReactNode }) {
+function WarningCount({ children }: { children: ReactNode }) {
   return (
     <span className="ml-auto inline-flex items-center gap-[3px] text-xs font-semibold text-warn">
       <TriangleAlert aria-hidden className="size-3.5 stroke-2" />

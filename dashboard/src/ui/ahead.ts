@@ -1,19 +1,19 @@
-/** What nobody needs at once is loaded when there is time: then it opens at a touch, also while nobody answers. */
+/** Prefetches lazy modules when idle, so that they open instantly, even if the server is unreachable. */
 
 type Load<Module> = () => Promise<Module>;
 
 const waiting: Load<unknown>[] = [];
 
-/** Has `load` be called later, if nobody wants it before: `lazy(ahead(() => import("./dialog")))`. */
-export function ahead<Module>(load: Load<Module>): Load<Module> {
+/** Registers `load` for prefetching and returns it: `lazy(prefetch(() => import("./dialog")))`. */
+export function prefetch<Module>(load: Load<Module>): Load<Module> {
   waiting.push(load);
   return load;
 }
 
-/** One after the other, so that the page goes on. */
-export async function loadAhead(): Promise<void> {
+/** Loads the registered modules one at a time, to keep the page responsive. */
+export async function runPrefetches(): Promise<void> {
   for (const load of waiting.splice(0)) {
-    // Whoever opens it hears why it does not come.
+    // The error is reported when the user opens the component.
     await load().catch(() => {});
   }
 }

@@ -1,24 +1,24 @@
-/** A state: a shape, a word and, only when something is wrong, a colour. */
+/** Status badge: an icon and a label, coloured only when there is a problem. */
 
 import { Check, CircleX, type LucideIcon, TriangleAlert } from "lucide-react";
 import type { ReactNode } from "react";
 import { cn } from "./classes";
 
-/** Health is quiet; "warn" says look, "bad" says act. */
+/** Severity: "ok" is muted, "warn" needs a look, and "bad" needs action. */
 export type Tone = "ok" | "warn" | "bad";
 
-const SHAPES: Record<Tone, LucideIcon> = { ok: Check, warn: TriangleAlert, bad: CircleX };
+const ICONS: Record<Tone, LucideIcon> = { ok: Check, warn: TriangleAlert, bad: CircleX };
 
 interface Props {
   tone?: Tone;
-  /** Instead of the shape that the tone has. */
+  /** Overrides the tone's default icon. */
   icon?: LucideIcon;
   children: ReactNode;
   className?: string;
 }
 
 export function Badge({ tone = "ok", icon, children, className }: Props) {
-  const Shape = icon ?? SHAPES[tone];
+  const Shape = icon ?? ICONS[tone];
   return (
     <span
       className={cn(
@@ -37,7 +37,7 @@ export function Badge({ tone = "ok", icon, children, className }: Props) {
   );
 }
 
-/** A word about a thing that is no state, such as "pinned". */
+/** Shows a label that is not a status, such as "pinned". */
 export function Tag({ children }: { children: ReactNode }) {
   return (
     <span className="inline-block rounded-sm border px-[5px] text-xs whitespace-nowrap text-muted-foreground">

@@ -1,16 +1,16 @@
-/** A list, and beside it the one of its things that is open; above it, where there is no room beside. */
+/** List and detail layout. The selected item appears beside the list, or above it on narrow screens. */
 
 import { type ReactNode, useEffect, useRef } from "react";
 import { cn } from "./classes";
 
 interface Props {
-  /** Which one is open, so that it is brought into sight. */
+  /** The selected item's ID. The detail pane scrolls into view when it changes. */
   openId: string | undefined;
   one: ReactNode;
   children: ReactNode;
 }
 
-export function Beside({ openId, one, children }: Props) {
+export function ListDetailLayout({ openId, one, children }: Props) {
   const place = useRef<HTMLDivElement>(null);
   useEffect(() => {
     if (openId) place.current?.scrollIntoView?.({ block: "nearest" });

@@ -1,4 +1,4 @@
-/** What is pressed. Its text is a verb with its object; an ellipsis if a question follows. */
+/** Buttons. A label is a verb with its object, and ends in an ellipsis if a dialog follows. */
 
 import { cva, type VariantProps } from "class-variance-authority";
 import { X } from "lucide-react";
@@ -16,12 +16,12 @@ export const button = cva(
     variants: {
       kind: {
         plain: "border-border bg-card hover:border-input [&>svg]:text-muted-foreground",
-        /** The one thing to do. */
+        /** The primary action. */
         main: "border-primary bg-primary text-primary-foreground hover:brightness-108",
         bare: "border-transparent px-2 hover:bg-muted [&>svg]:text-muted-foreground",
-        /** What leads to harm, before it is asked about. */
+        /** Opens the confirmation for a destructive action. */
         risk: "border-border bg-card text-destructive hover:border-destructive-line hover:bg-destructive-soft",
-        /** The last one before harm. */
+        /** Confirms a destructive action. */
         harm: "border-destructive-fill bg-destructive-fill text-white",
       },
       size: { text: "", icon: "size-control px-0 py-0" },
@@ -32,12 +32,12 @@ export const button = cva(
 
 type Props = ComponentProps<"button"> & VariantProps<typeof button>;
 
-/** Links that look so take `className={button()}`. */
+/** Renders a button. To style a link as a button, use `className={button()}`. */
 export function Button({ kind, size, className, type = "button", ...rest }: Props) {
   return <button type={type} className={cn(button({ kind, size }), className)} {...rest} />;
 }
 
-/** Closes a panel, or what it is about. */
+/** Closes a panel or detail view. */
 export function CloseButton({ close }: { close: () => void }) {
   return (
     <Button kind="bare" size="icon" aria-label={words.close} onClick={close}>

@@ -1,35 +1,35 @@
-/** Lines over time, with a legend that tells the values under the cursor, a table of them, and a summary in words. */
+/** Time series chart, with a legend that shows the values under the cursor, a table view and a text summary. */
 
 import { lazy, Suspense, useMemo, useState } from "react";
-import { type Figure, text } from "@/format/numbers";
-import { clock, day, moment, useZone } from "@/format/times";
+import { formatQuantity, type Quantity } from "@/format/numbers";
+import { formatClock, formatDate, formatTimestamp, useZone } from "@/format/times";
 import { translated } from "@/format/words";
 import { cn } from "./classes";
 import { type Column, DataTable } from "./data-table";
-import { Segments } from "./segments";
+import { SegmentedControl } from "./segments";
 
-/** What draws takes a third of what the first page may; it comes when there is something to draw. */
+/** The plotting code is a third of the first page's size budget, so it loads only when there is a chart to draw. */
 const Plot = lazy(() => import("./chart/plot"));
 
 export interface Series {
   name: string;
-  /** One for each time; null where nothing is known: a hole stays one. */
+  /** One value per timestamp. A null value is missing data, and is drawn as a gap. */
   values: readonly (number | null)[];
-  /** The measure itself, its counterpart, or the period before. */
+  /** The line's role: the main metric, a counterpart, or the previous period. */
   kind?: "main" | "other" | "past";
 }
 
 export interface ChartProps {
-  /** What is measured: "First byte". */
+  /** The metric's name, such as "First byte". */
   label: string;
-  /** In milliseconds since 1970, ascending. */
+  /** Timestamps in Unix milliseconds, ascending. */
   times: readonly number[];
   series: readonly Series[];
-  format: (value: number) => Figure;
-  /** What happened meanwhile. */
+  format: (value: number) => Quantity;
+  /** Events to mark on the time axis. */
   marks?: readonly { at: number; name: string }[];
   height?: number;
-  /** Charts with the same name share their cursor. */
+  /** Charts in the same group share their cursor. */
   group?: string;
 }
 
@@ -51,24 +51,29 @@ export function Chart(props: ChartProps) {
   useZone();
   const summary = series
     .filter(({ kind }) => kind !== "past")
-    .map((it) => summed(it, format))
+    .map((it) => summarizeSeries(it, format))
     .join(" ");
   return (
     <figure className="px-4 pt-2 pb-3 max-sm:px-3">
       <div className="flex flex-wrap items-center gap-x-4 gap-y-0.5 pb-2 text-xs text-muted-foreground">
-        {at !== undefined && <b className="text-foreground">{moment(new Date(times[at] ?? 0))}</b>}
+        {at !== undefined && (
+          <b className="text-foreground">{formatTimestamp(new Date(times[at] ?? 0))}</b>
+        )}
         {series.map(({ name, values, kind = "main" }) => {
           const value = at === undefined ? undefined : values[at];
           return (
             <span key={name} className="inline-flex items-center gap-1.5">
-              <span aria-hidden className={cn("h-0 w-3.5 border-t-2 border-chart-1", KEYS[kind])} />
+              <span
+                aria-hidden
+                className={cn("h-0 w-3.5 border-t-2 border-chart-1", LEGEND_CLASSES[kind])}
+              />
               {name}
-              {value != null && <b className="text-foreground">{text(format(value))}</b>}
+              {value != null && <b className="text-foreground">{formatQuantity(format(value))}</b>}
             </span>
           );
         })}
         <span className="ml-auto">
-          <Segments
+          <SegmentedControl
             label={words.view}
             value={view}
             change={setView}
@@ -80,7 +85,7 @@ export function Chart(props: ChartProps) {
         </span>
       </div>
       {view === "table" ? (
-        <Values {...props} />
+        <ValuesTable {...props} />
       ) : (
         <div aria-hidden style={{ height }}>
           <Suspense>
@@ -95,46 +100,48 @@ export function Chart(props: ChartProps) {
   );
 }
 
-const KEYS = {
+const LEGEND_CLASSES = {
   main: "",
   other: "border-chart-2",
   past: "border-t border-dashed border-chart-past",
 };
 
-/** A line in words, for those who do not see it. */
-export function summed({ name, values }: Series, format: ChartProps["format"]): string {
+/** Summarizes a series for screen readers. */
+export function summarizeSeries({ name, values }: Series, format: ChartProps["format"]): string {
   const known = values.filter((value) => value !== null);
   const last = known.at(-1);
   if (last === undefined) return "";
-  const told = [Math.min(...known), Math.max(...known), last].map((value) => text(format(value)));
+  const told = [Math.min(...known), Math.max(...known), last].map((value) =>
+    formatQuantity(format(value)),
+  );
   const [from = "", to = "", now = ""] = told;
   return words.summary(name, from, to, now);
 }
 
-interface Line {
+interface ValueRow {
   index: number;
   time: number;
 }
 
-function Values({ label, times, series, format }: ChartProps) {
+function ValuesTable({ label, times, series, format }: ChartProps) {
   const lines = useMemo(
-    () => times.map((time, index): Line => ({ time, index })).reverse(),
+    () => times.map((time, index): ValueRow => ({ time, index })).reverse(),
     [times],
   );
   const columns = useMemo(
-    (): Column<Line>[] => [
+    (): Column<ValueRow>[] => [
       {
         id: "time",
         head: words.time,
-        cell: ({ time }) => `${day(new Date(time))} ${clock(new Date(time))}`,
+        cell: ({ time }) => `${formatDate(new Date(time))} ${formatClock(new Date(time))}`,
       },
       ...series.map(({ name, values }) => ({
         id: name,
         head: name,
         isFigure: true,
-        cell: ({ index }: Line) => {
+        cell: ({ index }: ValueRow) => {
           const value = values[index];
-          return value == null ? "–" : text(format(value));
+          return value == null ? "–" : formatQuantity(format(value));
         },
       })),
     ],

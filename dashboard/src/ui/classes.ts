@@ -1,15 +1,16 @@
-/** Class names of Tailwind, of which later ones win. */
+/** Merges Tailwind class names, so that later classes override earlier ones. */
 
 import { type ClassValue, clsx } from "clsx";
 
 const SIDES: Record<string, string> = { x: "rl", y: "tb", "": "trbl" };
 
 /**
- * What a class sets, by how it is called; the first that fits. `*` is each side that its name says, or all.
+ * The properties that a class sets, by name pattern. The first match wins. `*` expands to the sides that the class
+ * names, or to all sides.
  *
- * Of all others it is what stands before their last "-": `min-w-0` sets "min-w".
+ * Any other class sets the text before its last "-": `min-w-0` sets "min-w".
  */
-const SETS: readonly (readonly [name: RegExp, sets: string])[] = [
+const CLASS_PROPERTIES: readonly (readonly [name: RegExp, sets: string])[] = [
   [/^(?:block|contents|flex|grid|hidden|table|inline(?:-\w+)?)$/, "display"],
   [/^(?:absolute|fixed|relative|static|sticky)$/, "position"],
   [/^(?:collapse|(?:in)?visible)$/, "visibility"],
@@ -45,11 +46,11 @@ const SETS: readonly (readonly [name: RegExp, sets: string])[] = [
   [/^(?:divide-[xy]|\[[^:]+)/, "$&"],
 ];
 
-/** The same of a class with its conditions, such as `max-sm:hover:`, each of which is a place of its own. */
-function setBy(name: string): string[] {
+/** Returns the properties that a class sets. Each variant prefix, such as `max-sm:hover:`, is a separate namespace. */
+function propertiesSetBy(name: string): string[] {
   const [, conditions = "", own = ""] = /^((?:(?:\[[^\]]*\]|[^[:])*:)*)(.*?)!?$/.exec(name) ?? [];
   const isFirst = name.endsWith("!") ? "!" : "";
-  for (const [called, sets] of SETS) {
+  for (const [called, sets] of CLASS_PROPERTIES) {
     const found = called.exec(own);
     if (!found) continue;
     const sides = SIDES[found[1] ?? ""] ?? found[1] ?? "";
@@ -61,23 +62,23 @@ function setBy(name: string): string[] {
   return [conditions + own.replace(/(?<=.)-[^-[]*(?:\[.*)?$/, "") + isFirst];
 }
 
-const known = new Map<string, string>();
+const cache = new Map<string, string>();
 
-/** Joins them, without those of which later ones set all that they set. */
+/** Joins class names, dropping any that later classes override completely. */
 export function cn(...classes: ClassValue[]): string {
   const given = clsx(classes);
-  let kept = known.get(given);
+  let kept = cache.get(given);
   if (kept === undefined) {
     const set = new Set<string>();
     const names = given.split(" ").reverse();
     const own = names.filter((name) => {
-      const sets = setBy(name);
+      const sets = propertiesSetBy(name);
       const isOver = sets.every((it) => set.has(it));
       for (const it of sets) set.add(it);
       return !isOver;
     });
     kept = own.reverse().join(" ");
-    known.set(given, kept);
+    cache.set(given, kept);
   }
   return kept;
 }

@@ -1,4 +1,4 @@
-/** Asks by what is at stake: one sentence; its reach in figures; and, for everything, the words typed. */
+/** Confirmation dialog that scales with the risk: a sentence, then impact counts, then a phrase to type. */
 
 import { type ReactNode, useId, useState } from "react";
 import { translated } from "@/format/words";
@@ -13,19 +13,19 @@ interface Props {
   close: () => void;
   /** A question: "Purge 3 files?" */
   title: string;
-  /** What it does, and how it can be taken back. */
+  /** What the action does, and how to undo it. */
   children: ReactNode;
   /** A verb with its object: "Purge 3 files". */
   action: string;
   run: () => void;
   isRunning?: boolean;
-  /** Viewers or origins will feel it: the button is red. */
+  /** Whether the action affects viewers or origins. Makes the button red. */
   harms?: boolean;
-  /** How far it goes: `[["Copies", "31"], ["Nodes", "14"]]`. */
+  /** Counts of what the action affects: `[["Copies", "31"], ["Nodes", "14"]]`. */
   reach?: readonly (readonly [name: string, value: ReactNode])[];
-  /** What has to be typed first, only for what touches everything: "purge production". */
+  /** A phrase that the user must type, only for actions that affect everything: "purge production". */
   typed?: string;
-  /** The same in a shell. */
+  /** The equivalent CLI command. */
   line?: string;
 }
 
@@ -52,7 +52,7 @@ export function ConfirmDialog({ isOpen, close, children, action, run, ...rest }:
   );
   return (
     <Dialog isOpen={isOpen} close={leave} title={title} actions={actions}>
-      {reach && <Reach of={reach} harms={typed !== undefined} />}
+      {reach && <ImpactSummary of={reach} harms={typed !== undefined} />}
       <div>{children}</div>
       {line && <CopyLine>{line}</CopyLine>}
       <form
@@ -80,7 +80,7 @@ export function ConfirmDialog({ isOpen, close, children, action, run, ...rest }:
   );
 }
 
-function Reach({ of, harms }: { of: NonNullable<Props["reach"]>; harms: boolean }) {
+function ImpactSummary({ of, harms }: { of: NonNullable<Props["reach"]>; harms: boolean }) {
   return (
     <dl className="flex flex-wrap divide-x border-y">
       {of.map(([name, value]) => (

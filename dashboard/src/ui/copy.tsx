@@ -1,8 +1,8 @@
-/** Things to take along: ids, addresses, and command lines that do what the page does. */
+/** Copy-to-clipboard controls for IDs, URLs and CLI commands. */
 
 import { Check, Copy } from "lucide-react";
 import { useEffect, useState } from "react";
-import { visible } from "@/format/visible";
+import { escapeInvisible } from "@/format/visible";
 import { translated } from "@/format/words";
 import { cn } from "./classes";
 import { toast } from "./toast";
@@ -19,7 +19,7 @@ const words = translated({
 
 interface CopyProps {
   text: string;
-  /** What is copied, such as "Copy ID". */
+  /** The button's accessible label, such as "Copy ID". */
   label?: string;
   className?: string;
 }
@@ -53,7 +53,7 @@ export function CopyButton({ text, label = words.copy, className }: CopyProps) {
   );
 }
 
-/** The ends of an id, which is copied whole: ids that look alike differ at their ends. */
+/** Shows the start and end of an ID, where similar IDs differ. The button copies the whole ID. */
 export function Id({ of, whole = false }: { of: string; whole?: boolean }) {
   const isShort = whole || of.length <= 14;
   return (
@@ -69,13 +69,13 @@ export function Id({ of, whole = false }: { of: string; whole?: boolean }) {
   );
 }
 
-/** The line that does the same in a shell: `<CopyLine>wcdn purge --all</CopyLine>`. */
+/** Shows a copyable CLI command: `<CopyLine>wcdn purge --all</CopyLine>`. */
 export function CopyLine({ children }: { children: string }) {
   return (
     <div className="flex min-h-control min-w-0 items-center gap-2 rounded-sm bg-muted pl-2 font-mono text-xs">
       <code className="min-w-0 flex-1 py-[5px] wrap-anywhere">
         <span className="text-muted-foreground select-none">$ </span>
-        {visible(children)}
+        {escapeInvisible(children)}
       </code>
       <CopyButton text={children} label={words.copyCommand} className="mr-0.5" />
     </div>

@@ -1,4 +1,4 @@
-/** A table of any length: only the rows that can be seen are there, and the page scrolls, not the table. */
+/** Virtualized table of any length. It renders only the visible rows and scrolls with the page. */
 
 import {
   createSortedRowModel,
@@ -18,21 +18,21 @@ import { type Column, cellClass } from "./table";
 export type { Column };
 
 interface Props<Item extends RowData> {
-  /** What the rows are, for those who do not see them: "Pins". */
+  /** The table's accessible name, such as "Pins". */
   label: string;
-  /** As the API gives them. Keep both the same from one render to the next: `useList` does, and so do constants. */
+  /** The rows, in API order. Keep `items` and `columns` stable between renders, as `useApiList` and constants do. */
   items: readonly Item[];
   columns: readonly Column<Item>[];
   idOf: (item: Item) => string;
-  /** Rows that wait for somebody: they come first, whatever the order. */
+  /** Selects rows that need attention. They come first, regardless of the sort order. */
   isUrgent?: (item: Item) => boolean;
   sortedBy?: { id: string; desc?: boolean };
-  /** By Enter or a click on a row. */
+  /** Called when a row is clicked or Enter is pressed on it. */
   open?: (item: Item) => void;
   openId?: string | undefined;
-  /** What can be done with those that are selected; rows can be, if it is there. */
+  /** Renders bulk actions for the selected rows. Setting it enables row selection. */
   bulk?: (items: Item[], clear: () => void) => ReactNode;
-  /** Of a list with pages: what `useList` returns. */
+  /** Pagination state, as returned by `useApiList`. */
   more?: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
 }
 
@@ -42,7 +42,7 @@ export const features = tableFeatures({
   sortedRowModel: createSortedRowModel(),
 });
 
-/** Of a row before it is measured. */
+/** Estimated height of a row before it is measured. */
 const ROW_PX = 33;
 
 export function DataTable<Item extends RowData>({
@@ -55,7 +55,7 @@ export function DataTable<Item extends RowData>({
   ...rest
 }: Props<Item>) {
   const { isUrgent, sortedBy, open, openId } = rest;
-  const defined = useMemo(() => columns.map((it) => definition(it)), [columns]);
+  const defined = useMemo(() => columns.map((it) => toColumnDef(it)), [columns]);
   const table = useTable({
     features,
     columns: defined,
@@ -65,7 +65,7 @@ export function DataTable<Item extends RowData>({
     initialState: { sorting: sortedBy ? [{ id: sortedBy.id, desc: sortedBy.desc ?? false }] : [] },
   });
   const sorted = table.getRowModel().rows as unknown as Row<Item>[];
-  const rows = useMemo(() => first(sorted, isUrgent), [sorted, isUrgent]);
+  const rows = useMemo(() => urgentFirst(sorted, isUrgent), [sorted, isUrgent]);
   const body = useRef<HTMLTableSectionElement>(null);
   const [scrollMargin, setScrollMargin] = useState(0);
   useLayoutEffect(() => {
@@ -74,7 +74,7 @@ export function DataTable<Item extends RowData>({
       setScrollMargin(top + window.scrollY);
     };
     measure();
-    // What stands above the table may come after it.
+    // Content above the table may load later and move it.
     const sizes = new ResizeObserver(measure);
     sizes.observe(document.body);
     return () => sizes.disconnect();
@@ -113,7 +113,7 @@ export function DataTable<Item extends RowData>({
       <table aria-label={label} aria-rowcount={rows.length + 1} className="w-full border-collapse">
         <Head table={table} columns={columns} selectable={bulk !== undefined} />
         <tbody ref={body} onKeyDown={keys}>
-          {above > 0 && <Gap height={above} span={span} />}
+          {above > 0 && <SpacerRow height={above} span={span} />}
           {shown.map(({ index }) => {
             const row = rows[index];
             if (!row) return null;
@@ -146,15 +146,15 @@ export function DataTable<Item extends RowData>({
               </tr>
             );
           })}
-          {below > 0 && <Gap height={below} span={span} />}
+          {below > 0 && <SpacerRow height={below} span={span} />}
         </tbody>
       </table>
     </>
   );
 }
 
-/** The rows that are not there, as one that is as high as they are. */
-function Gap({ height, span }: { height: number; span: number }) {
+/** Renders a spacer with the height of the rows that are off screen. */
+function SpacerRow({ height, span }: { height: number; span: number }) {
   return (
     <tr aria-hidden>
       <td colSpan={span} style={{ height }} />
@@ -162,7 +162,7 @@ function Gap({ height, span }: { height: number; span: number }) {
   );
 }
 
-function definition<Item>({ id, sort }: Column<Item>) {
+function toColumnDef<Item>({ id, sort }: Column<Item>) {
   return {
     id,
     accessorFn: (item: Item) => sort?.(item),
@@ -175,7 +175,7 @@ function definition<Item>({ id, sort }: Column<Item>) {
   };
 }
 
-function first<Item>(rows: Row<Item>[], isUrgent?: (item: Item) => boolean): Row<Item>[] {
+function urgentFirst<Item>(rows: Row<Item>[], isUrgent?: (item: Item) => boolean): Row<Item>[] {
   if (!isUrgent) return rows;
   const [urgent, calm]: [Row<Item>[], Row<Item>[]] = [[], []];
   for (const row of rows) (isUrgent(row.original) ? urgent : calm).push(row);

@@ -1,4 +1,4 @@
-/** What is asked above the page. Focus goes into it, and back to where it came from. */
+/** Modal dialog. It takes focus when it opens, and restores focus when it closes. */
 
 import { Dialog as Base } from "@base-ui/react/dialog";
 import type { ReactNode } from "react";
@@ -9,11 +9,11 @@ interface Props {
   close: () => void;
   title: string;
   children: ReactNode;
-  /** Buttons, the last one does it. */
+  /** Footer buttons, with the primary action last. */
   actions?: ReactNode;
-  /** For forms and tables. */
+  /** Widens the dialog for forms and tables. */
   wide?: boolean;
-  /** Cannot be closed by a click beside it, since what it shows comes once. */
+  /** Prevents closing by a click outside, for content that is shown only once. */
   isBinding?: boolean;
 }
 

@@ -1,10 +1,14 @@
-/** Small ways to say what is known of one thing: names with values, and how full something is. */
+/** Components for detail views: a list of names and values, and a usage meter. */
 
 import { Fragment, type ReactNode } from "react";
 import { cn } from "./classes";
 
-/** `<Facts of={[["Size", <Bytes of={n} />], …]} />`; a value that is undefined leaves its line out. */
-export function Facts({ of }: { of: readonly (readonly [name: string, value: ReactNode])[] }) {
+/** Lists names and values, omitting undefined values: `<DescriptionList of={[["Size", <Bytes of={n} />], …]} />`. */
+export function DescriptionList({
+  of,
+}: {
+  of: readonly (readonly [name: string, value: ReactNode])[];
+}) {
   return (
     <dl className="grid grid-cols-[minmax(84px,max-content)_minmax(0,1fr)] gap-x-4 gap-y-1.5">
       {of
@@ -20,7 +24,7 @@ export function Facts({ of }: { of: readonly (readonly [name: string, value: Rea
 }
 
 interface MeterProps {
-  /** What is measured, for those who do not see it. */
+  /** The meter's accessible name. */
   label: string;
   value: number;
   most: number;
@@ -32,7 +36,7 @@ export function Meter({ label, value, most, tone = "ok", className }: MeterProps
   const share = most > 0 ? Math.min(1, value / most) : 0;
   const fill = { ok: "bg-chart-1", warn: "bg-warn-line", bad: "bg-destructive-line" }[tone];
   return (
-    // biome-ignore lint/a11y/useSemanticElements: no browser lets a <meter> look so
+    // biome-ignore lint/a11y/useSemanticElements: a native <meter> cannot be styled this way
     <div
       role="meter"
       aria-label={label}

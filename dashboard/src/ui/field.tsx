@@ -1,4 +1,4 @@
-/** What is typed and chosen. */
+/** Form controls. */
 
 import { Search } from "lucide-react";
 import { type ComponentProps, type ReactNode, useId } from "react";
@@ -15,7 +15,7 @@ export function TextArea({ className, ...rest }: ComponentProps<"textarea">) {
   return <textarea className={cn(FIELD, "h-auto min-h-20 py-1.5", className)} {...rest} />;
 }
 
-/** The browser's own list: it works everywhere, by keyboard and thumb. */
+/** Renders a native select, which works everywhere with keyboard and touch. */
 export function Select({ className, ...rest }: ComponentProps<"select">) {
   return <select className={cn(FIELD, "w-auto", className)} {...rest} />;
 }
@@ -26,7 +26,7 @@ export function Checkbox({ className, ...rest }: Omit<ComponentProps<"input">, "
   );
 }
 
-/** Finds things of this page; `/` leads here. */
+/** Renders the page's search box, which the `/` shortcut focuses. */
 export function SearchField({ className, ...rest }: ComponentProps<"input">) {
   return (
     <div className={cn("relative", className)}>
@@ -41,11 +41,11 @@ export function SearchField({ className, ...rest }: ComponentProps<"input">) {
 
 interface FieldProps {
   label: string;
-  /** What it does, or what it has to look like. */
+  /** Help text that explains the field's purpose or format. */
   hint?: ReactNode;
-  /** What is wrong with what was typed, as the control plane says it. */
+  /** The validation error, as reported by the control plane. */
   problem?: string | undefined;
-  /** One control, which gets an id and what describes it. */
+  /** Renders the control, given its ID and ARIA attributes. */
   children: (control: {
     id: string;
     "aria-describedby": string;

@@ -1,10 +1,10 @@
-/** Figures with a smaller unit, and points in time. */
+/** Components that show numbers with units, and timestamps. */
 
-import { bytes, type Figure, grouped, text } from "@/format/numbers";
-import { moment, relative, useZone, zoneName } from "@/format/times";
+import { bytes, formatQuantity, groupDigits, type Quantity } from "@/format/numbers";
+import { formatRelative, formatTimestamp, useZone, zoneName } from "@/format/times";
 
-/** `<Value of={rate(18_400)} />` */
-export function Value({ of }: { of: Figure }) {
+/** Shows a number with a smaller unit: `<Value of={rate(18_400)} />`. */
+export function Value({ of }: { of: Quantity }) {
   return (
     <span className="whitespace-nowrap">
       {of.value}
@@ -13,34 +13,34 @@ export function Value({ of }: { of: Figure }) {
   );
 }
 
-/** A size, with all its digits in the title. */
+/** Shows a size, with the exact byte count in the tooltip. */
 export function Bytes({ of }: { of: number }) {
   return (
-    <span title={`${grouped(of)} bytes`} className="whitespace-nowrap">
-      {text(bytes(of))}
+    <span title={`${groupDigits(of)} bytes`} className="whitespace-nowrap">
+      {formatQuantity(bytes(of))}
     </span>
   );
 }
 
 interface TimeProps {
   at: string | Date | null | undefined;
-  /** "8 minutes ago" instead of the time, which is in the title. */
+  /** Shows a relative time such as "8 minutes ago", with the exact time in the tooltip. */
   ago?: boolean;
 }
 
-/** When something was, in the zone that the reader chose. */
+/** Shows a timestamp in the user's chosen time zone. */
 export function Time({ at, ago = false }: TimeProps) {
   useZone();
   if (!at) return <span className="text-muted-foreground">–</span>;
   const time = typeof at === "string" ? new Date(at) : at;
-  const exact = `${moment(time)} ${zoneName()}`;
+  const exact = `${formatTimestamp(time)} ${zoneName()}`;
   return (
     <time
       dateTime={time.toISOString()}
-      title={ago ? exact : relative(time)}
+      title={ago ? exact : formatRelative(time)}
       className="whitespace-nowrap"
     >
-      {ago ? relative(time) : moment(time)}
+      {ago ? formatRelative(time) : formatTimestamp(time)}
     </time>
   );
 }

@@ -1,30 +1,30 @@
-/** Text that others wrote: it ends where it ends, and shows what would turn it around or hide in it. */
+/** Renders untrusted text. It isolates the text's direction, and reveals bidirectional and invisible characters. */
 
-import { visible } from "@/format/visible";
+import { escapeInvisible } from "@/format/visible";
 import { cn } from "./classes";
 
-/** Words stand left in lists, whichever way they are read. */
-const FITS = {
+/** Truncation styles. Text is left-aligned in lists, whatever its writing direction. */
+const TRUNCATION_CLASSES = {
   line: "block truncate text-left",
   lines: "line-clamp-2 text-left wrap-anywhere",
 };
 
 interface Props {
   of: string | null | undefined;
-  /** As much as a line has room for, or two of them, with all of it in the title; all of it if left out. */
-  fit?: keyof typeof FITS;
-  /** What stands there if it is empty. */
+  /** Truncates to one or two lines, with the full text in the tooltip. Omit it to show all the text. */
+  fit?: keyof typeof TRUNCATION_CLASSES;
+  /** Placeholder for empty text. */
   none?: string;
   className?: string;
 }
 
-export function Foreign({ of, fit, none, className }: Props) {
+export function UntrustedText({ of, fit, none, className }: Props) {
   if (!of && none) return <span className="text-muted-foreground">{none}</span>;
-  const text = visible(of ?? "");
+  const text = escapeInvisible(of ?? "");
   return (
     <bdi
       title={fit && text}
-      className={cn(fit === undefined ? "wrap-anywhere" : FITS[fit], className)}
+      className={cn(fit === undefined ? "wrap-anywhere" : TRUNCATION_CLASSES[fit], className)}
     >
       {text}
     </bdi>

@@ -1,38 +1,38 @@
-/** A dialog with a form in it. What the control plane does not take is said there, and nothing typed is lost. */
+/** Dialog that contains a form. It shows errors from the control plane and keeps the user's input. */
 
 import { type ReactNode, useEffect, useId, useReducer, useRef, useState } from "react";
 import { translated } from "@/format/words";
 import { Button } from "./button";
 import { CopyLine } from "./copy";
 import { Dialog } from "./dialog";
-import { Refused } from "./refused";
+import { ErrorNotice } from "./refused";
 
-type Line = string | ((fields: FormData) => string);
+type CliCommand = string | ((fields: FormData) => string);
 
 interface Props {
   title: string;
   /** A verb with its object: "Cordon node". */
   action: string;
   close: () => void;
-  /** Fields by their names. */
+  /** Called with the form's fields. */
   submit: (fields: FormData) => void;
-  /** The change that is asked for: what `useChange` returns. */
+  /** The state of the form's mutation. */
   change: { isPending: boolean; error: Error | null };
-  /** Viewers or origins will feel it: the button is red. */
+  /** Whether the action affects viewers or origins. Makes the button red. */
   harms?: boolean;
   wide?: boolean;
-  /** Cannot be closed by a click beside it, since much may have been typed. */
+  /** Prevents closing by a click outside, which could discard a lot of input. */
   isBinding?: boolean;
-  /** Whether all is there without which it makes no sense to ask. */
+  /** Whether all required input is present. */
   isReady?: boolean;
-  /** The same in a shell; a function of the fields where the form alone knows them. */
-  line?: Line | undefined;
+  /** The equivalent CLI command, or a function that builds it from uncontrolled fields. */
+  line?: CliCommand | undefined;
   children: ReactNode;
 }
 
 const words = translated({ en: { cancel: "Cancel" } });
 
-/** Shown as long as it is there: `{asked && <FormDialog …>}`. */
+/** Renders a dialog that is open while mounted: `{isOpen && <FormDialog …>}`. */
 export function FormDialog({ title, action, close, submit, change, children, ...rest }: Props) {
   const { harms = false, wide = false, isBinding = false, isReady = true, line } = rest;
   const id = useId();
@@ -65,18 +65,18 @@ export function FormDialog({ title, action, close, submit, change, children, ...
       >
         {children}
         {typeof line === "function" ? (
-          <LineOf fields={line} />
+          <FormCommand fields={line} />
         ) : (
           line && <CopyLine>{line}</CopyLine>
         )}
       </form>
-      {change.error && <Refused error={change.error} />}
+      {change.error && <ErrorNotice error={change.error} />}
     </Dialog>
   );
 }
 
-/** Reads the form after each change of it, when fields that come with a choice are there, too. */
-function LineOf({ fields }: { fields: (fields: FormData) => string }) {
+/** Rebuilds the command after each render of the form, so that conditional fields are included. */
+function FormCommand({ fields }: { fields: (fields: FormData) => string }) {
   const place = useRef<HTMLDivElement>(null);
   const [line, setLine] = useState("");
   useEffect(() => {

@@ -1,4 +1,4 @@
-/** A key of the keyboard. */
+/** A keyboard key label. */
 
 import type { ReactNode } from "react";
 import { cn } from "./classes";

@@ -1,4 +1,4 @@
-/** What the window has room for, where a page would do work for something that is not seen. */
+/** Media query hook, used to avoid work for content that the viewport hides. */
 
 import { useCallback, useSyncExternalStore } from "react";
 

@@ -1,17 +1,17 @@
-/** A button with a list of things to do below it. */
+/** A button with a dropdown menu of actions. */
 
 import { Menu as Base } from "@base-ui/react/menu";
 import type { LucideIcon } from "lucide-react";
 import type { ReactElement, ReactNode } from "react";
 
-/** What lists look like that open, and the lines in them. */
+/** Classes for dropdown popups and their items. */
 export const POPUP =
   "min-w-48 max-w-[calc(100vw-1rem)] animate-appear rounded-md border bg-popover p-1 shadow-pop outline-none";
 export const ITEM =
   "grid min-h-[30px] cursor-pointer grid-cols-[14px_1fr_auto] items-center gap-2 rounded-sm px-2 outline-none data-highlighted:bg-accent max-sm:min-h-9";
 
 interface MenuProps {
-  /** The button. */
+  /** The button that opens the menu. */
   trigger: ReactElement;
   children: ReactNode;
 }

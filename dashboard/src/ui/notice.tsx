@@ -1,16 +1,16 @@
-/** What concerns the whole page, above it. */
+/** Banner for a message that concerns the whole page. */
 
 import { CircleX, Info, TriangleAlert } from "lucide-react";
 import type { ReactNode } from "react";
 import type { Tone } from "./badge";
 import { cn } from "./classes";
 
-const LOOKS = {
+const TONE_CLASSES = {
   ok: "bg-card [&>svg]:text-muted-foreground",
   warn: "border-warn-line bg-warn-soft [&>svg]:text-warn",
   bad: "border-destructive-line bg-destructive-soft [&>svg]:text-destructive",
 };
-const SHAPES = { ok: Info, warn: TriangleAlert, bad: CircleX };
+const ICONS = { ok: Info, warn: TriangleAlert, bad: CircleX };
 
 interface Props {
   tone?: Tone;
@@ -19,13 +19,13 @@ interface Props {
 }
 
 export function Notice({ tone = "ok", children, action }: Props) {
-  const Shape = SHAPES[tone];
+  const Shape = ICONS[tone];
   return (
     <div
       role="status"
       className={cn(
         "grid grid-cols-[16px_minmax(0,1fr)_auto] items-center gap-2 rounded-md border px-3 py-2",
-        LOOKS[tone],
+        TONE_CLASSES[tone],
       )}
     >
       <Shape aria-hidden className="mt-0.5 self-start" />

@@ -5,7 +5,7 @@ import { type ReactNode, useEffect } from "react";
 import type { Tone } from "./badge";
 
 /** The status of a page. */
-export interface Said {
+export interface PageStatus {
   tone: Tone;
   sentence: string;
   detail?: string;

@@ -1,19 +1,19 @@
-/** A surface with a head, which holds a table or a chart to its edge. */
+/** Card with a header, which holds a table or chart without padding. */
 
 import { type ReactNode, useId } from "react";
 import { cn } from "./classes";
 
 interface Props {
   title?: ReactNode;
-  /** Small, beside the title. */
+  /** Small text beside the title. */
   note?: ReactNode;
-  /** At the right end of the head: a link, a figure, segments. */
+  /** Content at the right end of the header, such as a link, a number or a segmented control. */
   aside?: ReactNode;
   children?: ReactNode;
   className?: string;
 }
 
-/** What is in it asks for the panel's own width (`@max-[480px]:hidden`), not that of the window. */
+/** Renders a panel as a CSS container, so that `@max-[480px]:hidden` refers to its width, not the window's. */
 export function Panel({ title, note, aside, children, className }: Props) {
   const id = useId();
   return (
@@ -35,12 +35,12 @@ export function Panel({ title, note, aside, children, className }: Props) {
   );
 }
 
-/** Room around what is no table. */
+/** Adds padding around panel content other than tables. */
 export function PanelBody({ children, className }: { children: ReactNode; className?: string }) {
   return <div className={cn("px-4 pt-3 pb-4 max-sm:px-3", className)}>{children}</div>;
 }
 
-/** What explains the panel, below it. */
+/** Shows explanatory text at the bottom of a panel. */
 export function PanelFoot({ children }: { children: ReactNode }) {
   return (
     <footer className="flex flex-wrap justify-between gap-3 border-t px-4 py-2 text-xs text-muted-foreground max-sm:px-3">
@@ -50,9 +50,9 @@ export function PanelFoot({ children }: { children: ReactNode }) {
 }
 
 /**
- * Two columns: what is so, and what you can do about it.
+ * Lays out two columns: the main content, and an aside with actions.
  *
- * Where there is room for one, the first panel of `aside` comes first and the others last.
+ * On narrow screens, the first panel of `aside` comes first and its other panels come last.
  */
 export function Columns({ children, aside }: { children: ReactNode; aside: ReactNode }) {
   const column = "grid min-w-0 grid-cols-[minmax(0,1fr)] gap-4 max-xl:contents";

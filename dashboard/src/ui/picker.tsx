@@ -1,21 +1,21 @@
-/** A button that says what is chosen, and has a list below it of all that can be. */
+/** Dropdown selector: a button that shows the current value and opens the list of options. */
 
 import { ChevronDown, type LucideIcon } from "lucide-react";
 import { lazy, type ReactNode, Suspense, useCallback, useRef, useState } from "react";
-import { ahead } from "./ahead";
+import { prefetch } from "./ahead";
 import { Button } from "./button";
 
-/** Lists that open are much to load, and nobody opens one at once. */
-const Choices = lazy(ahead(() => import("./picker/choices")));
+/** Loaded lazily, because the menu code is large and is not needed immediately. */
+const Choices = lazy(prefetch(() => import("./picker/choices")));
 
 interface Props<Value extends string> {
   label: string;
   icon: LucideIcon;
   value: Value;
-  /** With what is to be known of each, such as that some of its nodes are silent. */
+  /** The options, each with an optional note, such as how many of a region's nodes are serving. */
   of: readonly { value: Value; name: ReactNode; note?: ReactNode }[];
   change: (value: Value) => void;
-  /** Beside the name on the button. */
+  /** Extra text on the button, beside the name. */
   aside?: ReactNode;
 }
 

@@ -1,4 +1,4 @@
-/** Why something was not done, as the control plane says it, and the id by which its logs have the request. */
+/** Shows a failed request's error message, with the request ID for finding it in the logs. */
 
 import { ApiError } from "@wcdn/client";
 import { translated } from "@/format/words";
@@ -7,13 +7,13 @@ import { Notice } from "./notice";
 
 interface Props {
   error: Error;
-  /** What did not happen: "Nothing was purged". */
+  /** A summary of what failed, such as "Nothing was purged". */
   title?: string;
 }
 
 const words = translated({ en: { request: "Request ID" } });
 
-export function Refused({ error, title }: Props) {
+export function ErrorNotice({ error, title }: Props) {
   const fields = error instanceof ApiError ? error.fields : [];
   return (
     <Notice tone="bad">
@@ -34,7 +34,7 @@ export function Refused({ error, title }: Props) {
   );
 }
 
-/** Nothing, where nobody answered: then no log has it. */
+/** Shows an error's request ID. Renders nothing if there was no response, because then no log has the request. */
 export function RequestId({ of: error }: { of: Error }) {
   if (!(error instanceof ApiError) || !error.requestId) return null;
   return (

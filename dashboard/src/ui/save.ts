@@ -1,6 +1,6 @@
-/** Gives the reader a file to keep. */
+/** Downloads a blob as a file. */
 
-export function save(content: Blob, name: string): void {
+export function downloadFile(content: Blob, name: string): void {
   // Without a byte order mark, Excel reads a CSV file in the system's legacy encoding.
   const isCsv = name.endsWith(".csv");
   const file = isCsv ? new Blob(["\ufeff", content], { type: content.type }) : content;
@@ -9,6 +9,6 @@ export function save(content: Blob, name: string): void {
   link.href = url;
   link.download = name;
   link.click();
-  // Browsers begin to read it after the click.
+  // Revoke the URL later, because browsers start reading it only after the click.
   setTimeout(() => URL.revokeObjectURL(url), 60_000);
 }

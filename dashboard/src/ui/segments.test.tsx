@@ -2,12 +2,12 @@ import { render, screen } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { useState } from "react";
 import { expect, it } from "vitest";
-import { Segments } from "./segments";
+import { SegmentedControl } from "./segments";
 
 function Measures() {
   const [value, change] = useState("hits");
   const of = ["hits", "errors", "bytes"].map((name) => [name, name] as const);
-  return <Segments label="Measure" of={of} value={value} change={change} />;
+  return <SegmentedControl label="Measure" of={of} value={value} change={change} />;
 }
 
 it("one of a few is reached by tab, the others by arrows", async () => {

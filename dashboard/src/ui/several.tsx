@@ -1,11 +1,11 @@
-/** Names that are added one after the other, such as vaults and networks. */
+/** Input for a list of values that are added one at a time, such as vaults or IP ranges. */
 
 import { X } from "lucide-react";
 import { useId, useState } from "react";
 import { translated } from "@/format/words";
 import { Button } from "./button";
 import { Field, Input } from "./field";
-import { Foreign } from "./foreign";
+import { UntrustedText } from "./foreign";
 
 const words = translated({ en: { add: "Add", remove: (name: string) => `Remove ${name}` } });
 
@@ -15,11 +15,11 @@ interface Props {
   problem?: string | undefined;
   value: readonly string[];
   change: (value: string[]) => void;
-  /** What is offered while somebody types. */
+  /** Autocomplete suggestions. */
   known?: readonly string[];
 }
 
-export function Several({ label, hint, problem, value, change, known = [] }: Props) {
+export function MultiValueInput({ label, hint, problem, value, change, known = [] }: Props) {
   const [text, setText] = useState("");
   const list = useId();
   const add = () => {
@@ -37,7 +37,7 @@ export function Several({ label, hint, problem, value, change, known = [] }: Pro
               list={list}
               value={text}
               onChange={(event) => setText(event.target.value)}
-              // What was typed counts, also if nobody pressed the button.
+              // Add the typed value even if the user does not press the button.
               onBlur={add}
               onKeyDown={(event) => {
                 if (event.key !== "Enter" || text.trim() === "") return;
@@ -62,7 +62,7 @@ export function Several({ label, hint, problem, value, change, known = [] }: Pro
         <ul className="flex flex-wrap gap-1.5">
           {value.map((name) => (
             <li key={name} className="flex max-w-full items-center rounded-sm border bg-card pl-2">
-              <Foreign fit="lines" of={name} />
+              <UntrustedText fit="lines" of={name} />
               <button
                 type="button"
                 aria-label={words.remove(name)}

@@ -1,4 +1,4 @@
-/** A secret that is told this once: it stays until somebody says that it is stored. */
+/** Dialog for a secret that is shown only once. It stays open until the user confirms having stored the secret. */
 
 import { TriangleAlert } from "lucide-react";
 import type { ReactNode } from "react";
@@ -18,21 +18,21 @@ const words = translated({
 
 interface Props {
   title: string;
-  /** With what each is: `[["Secret", "whsec_…"]]`. */
+  /** Labels and values: `[["Secret", "whsec_…"]]`. */
   secrets: readonly (readonly [name: string, text: string])[];
-  /** What to do with it. */
+  /** Instructions for using the secret. */
   children: ReactNode;
   stored: () => void;
 }
 
-export function ShownOnce({ title, secrets, children, stored }: Props) {
+export function OneTimeSecretDialog({ title, secrets, children, stored }: Props) {
   const action = (
     <Button kind="main" onClick={stored}>
       {words.done}
     </Button>
   );
   return (
-    // Neither Escape nor a click beside it ends what cannot be shown again.
+    // Escape and clicks outside do not close the dialog, because the secret cannot be shown again.
     <Dialog isOpen isBinding wide close={() => {}} title={title} actions={action}>
       <p className="flex items-start gap-2 font-semibold text-warn">
         <TriangleAlert aria-hidden className="mt-0.5" />

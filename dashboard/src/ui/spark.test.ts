@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
-import { path, scale } from "./spark";
+import { paddedRange, path } from "./spark";
 
 it("draws a series of zeros on the baseline", () => {
-  expect(path([0, 0, 0], ...scale([0, 0, 0]))).toBe("M0.00 24.00L50.00 24.00L100.00 24.00");
+  expect(path([0, 0, 0], ...paddedRange([0, 0, 0]))).toBe("M0.00 24.00L50.00 24.00L100.00 24.00");
 });
 
 it("pads the scale, but not below zero", () => {
-  expect(scale([0, null, 10])).toEqual([0, 11]);
-  expect(scale([10, 10])).toEqual([9, 11]);
+  expect(paddedRange([0, null, 10])).toEqual([0, 11]);
+  expect(paddedRange([10, 10])).toEqual([9, 11]);
 });

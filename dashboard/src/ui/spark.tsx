@@ -1,15 +1,15 @@
-/** A line so small that only its shape counts. It has no axes; its figures stand beside it. */
+/** Sparkline: a small line chart without axes, shown next to its numbers. */
 
 import { cn } from "./classes";
 
 interface Props {
-  /** Equally apart in time; null where nothing is known. */
+  /** Values at equal time intervals, with null for missing data. */
   points: readonly (number | null)[];
-  /** Of the period before, in the same scale. */
+  /** Values for the previous period, drawn on the same scale. */
   past?: readonly (number | null)[];
-  /** The scale; that of the points if left out. */
+  /** The vertical range. Defaults to the range of the points. */
   range?: readonly [least: number, most: number];
-  /** From this point on the line is amber. */
+  /** The index from which the line is drawn in amber. */
   warnFrom?: number | undefined;
   className?: string;
 }
@@ -17,8 +17,8 @@ interface Props {
 const WIDTH = 100;
 const HEIGHT = 24;
 
-export function Spark({ points, past = [], range, warnFrom, className }: Props) {
-  const [least, most] = range ?? scale([...points, ...past]);
+export function Sparkline({ points, past = [], range, warnFrom, className }: Props) {
+  const [least, most] = range ?? paddedRange([...points, ...past]);
   const line = (of: readonly (number | null)[]) => path(of, least, most);
   const split = warnFrom ?? points.length;
   const calm = points.map((point, at) => (at <= split ? point : null));
@@ -43,7 +43,7 @@ export function Spark({ points, past = [], range, warnFrom, className }: Props) 
 }
 
 /** Returns the range of the points with padding. Non-negative data is not padded below zero. */
-export function scale(points: readonly (number | null)[]): [least: number, most: number] {
+export function paddedRange(points: readonly (number | null)[]): [least: number, most: number] {
   const known = points.filter((point) => point !== null);
   if (known.length === 0) return [0, 1];
   const [least, most] = [Math.min(...known), Math.max(...known)];
@@ -51,7 +51,7 @@ export function scale(points: readonly (number | null)[]): [least: number, most:
   return [least < 0 ? least - room : Math.max(0, least - room), most + room];
 }
 
-/** Lines with holes where nothing is known. */
+/** Returns an SVG path for the points, with gaps for missing data. */
 export function path(points: readonly (number | null)[], least: number, most: number): string {
   const step = WIDTH / Math.max(1, points.length - 1);
   let isDrawn = false;
@@ -66,7 +66,7 @@ export function path(points: readonly (number | null)[], least: number, most: nu
     .join("");
 }
 
-/** The same lines, each down to the ground. */
+/** Closes each segment of a path down to the baseline, for filling. */
 function area(lines: string): string {
   return lines
     .split("M")

@@ -1,24 +1,24 @@
-/** Key figures: one strip, each with what it was before and a way to more of it. */
+/** Metric tiles, each with its change from the previous period and a link to details. */
 
 import type { ReactNode } from "react";
-import type { Figure } from "@/format/numbers";
+import type { Quantity } from "@/format/numbers";
 import { cn } from "./classes";
-import { Spark } from "./spark";
+import { Sparkline } from "./spark";
 import { Skeleton } from "./state-view";
 
 interface Props {
   name: string;
-  /** Undefined while it is not known. */
-  value: Figure | undefined;
-  /** How it changed: "+7 %". */
+  /** Undefined while loading. */
+  value: Quantity | undefined;
+  /** The change, such as "+7 %". */
   change?: ReactNode;
-  /** From what: "from 17.2 k/s". */
+  /** The baseline of the change, such as "from 17.2 k/s". */
   since?: ReactNode;
-  /** Whether the change is for the worse, and large enough to look at. */
+  /** Whether the metric has worsened enough to need attention. */
   warn?: boolean;
   points?: readonly (number | null)[];
   past?: readonly (number | null)[];
-  /** Wraps the figure in a link to the page that has more: `(inside) => <Link to="/analytics">{inside}</Link>`. */
+  /** Wraps the title in a link to a details page: `(inside) => <Link to="/analytics">{inside}</Link>`. */
   link?: (inside: ReactNode) => ReactNode;
 }
 
@@ -39,13 +39,13 @@ export function Stat({ name, value, change, since, warn = false, points, past, l
         <b className={cn("font-semibold text-foreground", warn && "text-warn")}>{change}</b> {since}
       </span>
       <div className="-mx-4 mt-1.5 max-sm:-mx-3">
-        {points && <Spark points={points} past={past ?? []} className="h-7" />}
+        {points && <Sparkline points={points} past={past ?? []} className="h-7" />}
       </div>
     </div>
   );
 }
 
-/** A strip of them. */
+/** Lays out a row of `Stat` tiles. */
 export function Stats({ label, children }: { label: string; children: ReactNode }) {
   return (
     <section

@@ -1,9 +1,9 @@
-/** What stands where data will be, or would be: loading, empty, refused, failed. */
+/** Placeholders for a query's loading, empty, forbidden and error states. */
 
 import { ApiError } from "@wcdn/client";
 import { CircleX, Lock, type LucideIcon, RotateCw } from "lucide-react";
 import { type ReactNode, useEffect, useState } from "react";
-import type { Problem } from "@/api/calls";
+import type { RequestError } from "@/api/calls";
 import { translated } from "@/format/words";
 import { Button } from "./button";
 import { cn } from "./classes";
@@ -21,42 +21,42 @@ const words = translated({
 
 interface Query<Data> {
   data: Data | undefined;
-  error: Problem | null;
+  error: RequestError | null;
   refetch: () => unknown;
 }
 
 interface Props<Data> {
   query: Query<Data>;
-  /** What was to be read, as in "Could not load the audit log". */
+  /** The data's name in error messages, as in "Could not load the audit log". */
   what: string;
-  /** Of the size that the data will have; rows if left out. */
+  /** A loading placeholder of the same size as the data. Defaults to skeleton rows. */
   loading?: ReactNode;
-  /** Instead of the data, if this says that there is nothing. */
+  /** Returns an empty state to show instead of the data, or a falsy value if there is data to show. */
   empty?: (data: Data) => ReactNode;
   children: (data: Data) => ReactNode;
 }
 
-/** Shows what a call answered, or why there is nothing. Old data stays while new data fails. */
+/** Renders a query's data, or the reason that there is none. Stale data stays visible if a refetch fails. */
 export function StateView<Data>({ query, what, loading, empty, children }: Props<Data>) {
   const { data, error, refetch } = query;
   if (data !== undefined) return empty?.(data) || children(data);
-  if (error) return <Failed what={what} error={error} retry={refetch} />;
-  return <Late>{loading ?? <RowsLoading />}</Late>;
+  if (error) return <LoadError what={what} error={error} retry={refetch} />;
+  return <DelayedReveal>{loading ?? <RowsLoading />}</DelayedReveal>;
 }
 
-interface BlankProps {
+interface EmptyStateProps {
   icon: LucideIcon;
   title: string;
   tone?: "bad";
   children?: ReactNode;
-  /** One way to begin. */
+  /** An action to get started. */
   actions?: ReactNode;
-  /** The same in a shell. */
+  /** The equivalent CLI command. */
   line?: string;
 }
 
-/** Says what would be here and what it is good for, or which filter hides it. */
-export function Blank({ icon: Shape, title, tone, children, actions, line }: BlankProps) {
+/** Shows an empty state that explains what would appear here, or which filter hides it. */
+export function EmptyState({ icon: Shape, title, tone, children, actions, line }: EmptyStateProps) {
   return (
     <div className="grid grid-cols-[24px_minmax(0,1fr)] content-start justify-items-start gap-2 p-6 *:col-start-2 *:max-w-full max-sm:px-3 max-sm:py-4">
       <Shape
@@ -74,21 +74,21 @@ export function Blank({ icon: Shape, title, tone, children, actions, line }: Bla
   );
 }
 
-/** What failed, why, and the id by which somebody finds it in the logs. */
-export function Failed({
+/** Shows what failed to load and why, with the request ID for finding it in the logs. */
+export function LoadError({
   what,
   error,
   retry,
 }: {
   what: string;
-  error: Problem;
+  error: RequestError;
   retry: () => unknown;
 }) {
   if (error instanceof ApiError && error.status === 403) {
     return (
-      <Blank icon={Lock} title={words.refused(what)}>
+      <EmptyState icon={Lock} title={words.refused(what)}>
         {error.message}
-      </Blank>
+      </EmptyState>
     );
   }
   const actions = (
@@ -98,15 +98,15 @@ export function Failed({
   );
   return (
     <div role="alert">
-      <Blank icon={CircleX} tone="bad" title={words.failed(what)} actions={actions}>
+      <EmptyState icon={CircleX} tone="bad" title={words.failed(what)} actions={actions}>
         <p>{error.message}</p>
         <RequestId of={error} />
-      </Blank>
+      </EmptyState>
     </div>
   );
 }
 
-/** A block in the place of words or figures, of their size. */
+/** Renders a loading placeholder with the size of the text that it replaces. */
 export function Skeleton({ className }: { className?: string }) {
   return (
     <span
@@ -125,7 +125,7 @@ export function RowsLoading({ rows = 5 }: { rows?: number }) {
     <div role="status" aria-label={words.loading}>
       {Array.from({ length: rows }, (_, row) => (
         <div
-          // biome-ignore lint/suspicious/noArrayIndexKey: they are all alike
+          // biome-ignore lint/suspicious/noArrayIndexKey: the rows are identical
           key={row}
           className="flex h-row items-center justify-between border-t px-4 first:border-t-0"
         >
@@ -137,8 +137,8 @@ export function RowsLoading({ rows = 5 }: { rows?: number }) {
   );
 }
 
-/** Nothing for a fifth of a second, in which most answers come: no flicker. The room is taken at once. */
-function Late({ children }: { children: ReactNode }) {
+/** Reserves space for its children but hides them for 200 ms, so that fast responses cause no flicker. */
+function DelayedReveal({ children }: { children: ReactNode }) {
   const [isLate, setLate] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => setLate(true), 200);

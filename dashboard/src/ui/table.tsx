@@ -1,4 +1,4 @@
-/** A short table: what it shows is all there is. Long ones, and those to sort or select in, are a `DataTable`. */
+/** Static table for short lists. Use `DataTable` for long lists, sorting or selection. */
 
 import type { ReactNode } from "react";
 import { cn } from "./classes";
@@ -7,18 +7,18 @@ export interface Column<Item> {
   id: string;
   head: string;
   cell: (item: Item) => ReactNode;
-  /** By what a `DataTable` sorts it; such a column can be sorted, others not. */
+  /** Returns the sort key. In a `DataTable`, only columns that have one are sortable. */
   sort?: (item: Item) => string | number;
-  /** Figures stand right, words left. */
+  /** Whether the column is numeric. Numbers are right-aligned, and text is left-aligned. */
   isFigure?: boolean;
-  /** Where there is no room, 4 leaves first, then 3, then 2. */
+  /** The order in which columns are hidden as space shrinks: 4 first, then 3, then 2. */
   rank?: 2 | 3 | 4;
-  /** Such as "30%"; columns share what is left. */
+  /** A CSS width such as "30%". Other columns share the remaining space. */
   width?: string;
 }
 
 interface Props<Item> {
-  /** What the rows are, for those who do not see them. */
+  /** The table's accessible name. */
   label: string;
   items: readonly Item[];
   columns: readonly Column<Item>[];
@@ -57,18 +57,18 @@ export function Table<Item>({ label, items, columns, idOf }: Props<Item>) {
   );
 }
 
-const RANKS = {
+const HIDE_CLASS_BY_RANK = {
   2: "@max-[480px]:hidden",
   3: "@max-[680px]:hidden",
   4: "@max-[860px]:hidden",
 };
 
-/** Of all cells of a column. */
+/** Returns the classes that all cells of a column share. */
 export function cellClass<Item>({ isFigure, rank }: Column<Item>): string {
   return cn(
     "h-row px-3 py-1 align-middle first:pl-4 last:pr-4 max-sm:first:pl-3 max-sm:last:pr-3 @max-[480px]:px-1.5",
     isFigure && "text-right whitespace-nowrap",
-    rank && RANKS[rank],
+    rank && HIDE_CLASS_BY_RANK[rank],
   );
 }
 

@@ -1,15 +1,15 @@
-/** A box with what it stands for, which can be pressed as well. */
+/** Checkbox with a clickable label. */
 
 import { type ComponentProps, useId } from "react";
 import { cn } from "./classes";
 import { Checkbox } from "./field";
 
 interface Props extends ComponentProps<typeof Checkbox> {
-  /** Where somebody listens to each change; forms need none. */
+  /** Called on each change. Uncontrolled forms do not need it. */
   change?: (isOn: boolean) => void;
 }
 
-export function Tick({ change, title, className, children, ...rest }: Props) {
+export function LabeledCheckbox({ change, title, className, children, ...rest }: Props) {
   const id = useId();
   return (
     <span title={title} className={cn("flex min-h-7 items-start gap-2 py-1", className)}>

@@ -1,9 +1,9 @@
-/** Alerts, rules, channels and silences. What people wrote into them tries to be more than text. */
+/** Mock alerts, rules, channels and silences. User-supplied fields contain injection attempts. */
 
 import type { Alert, AlertChannel, AlertRule, Silence } from "@wcdn/client";
-import { type Answers, Refusal } from "../control-plane";
-import { remembered } from "../memory";
-import { ago, EJECTED, MINUTE, SILENT } from "../night";
+import { MockApiError, type MockHandlers } from "../control-plane";
+import { mockState } from "../memory";
+import { ago, EJECTED_AT, MINUTE, NODE_LOST_AT } from "../night";
 
 const HOSTILE = `"><img src=x onerror=alert(1)> \u202egnp.exe`;
 
@@ -22,7 +22,7 @@ const ALERTS: Alert[] = [
   {
     ...alert("yz", "node-lost", "lost edges in asia-pacific: 1, above the threshold of 0 for 2m"),
     subject: "asia-pacific",
-    beganAt: new Date(SILENT).toISOString(),
+    beganAt: new Date(NODE_LOST_AT).toISOString(),
   },
   {
     ...alert(
@@ -30,7 +30,7 @@ const ALERTS: Alert[] = [
       "certificate-ends",
       "days until the certificate expires: 9, below the threshold of 14",
     ),
-    beganAt: new Date(EJECTED).toISOString(),
+    beganAt: new Date(EJECTED_AT).toISOString(),
   },
   {
     ...alert("yv", "origins-failing", "healthy origins: 44 %, below the threshold of 50 % for 10m"),
@@ -73,7 +73,7 @@ const rule = (name: string, figure: string, bound: number, note: string): AlertR
   note,
 });
 
-const CAME: readonly AlertRule[] = [
+const BUILT_IN_RULES: readonly AlertRule[] = [
   {
     ...rule(
       "region-dark",
@@ -135,8 +135,8 @@ const CAME: readonly AlertRule[] = [
   },
 ];
 
-const rules = remembered((): AlertRule[] => [
-  ...CAME,
+const rules = mockState((): AlertRule[] => [
+  ...BUILT_IN_RULES,
   {
     ...rule("slow-eu", "p95", 120, `Contact ${HOSTILE} ${"why-".repeat(60)}`),
     by: "region",
@@ -145,7 +145,7 @@ const rules = remembered((): AlertRule[] => [
   },
 ]);
 
-const channels = remembered((): AlertChannel[] => [
+const channels = mockState((): AlertChannel[] => [
   { name: "ops", kind: "slack", least: "notice", settings: { url: "https://hooks.slack.com/…" } },
   {
     name: "night",
@@ -156,7 +156,7 @@ const channels = remembered((): AlertChannel[] => [
   },
 ]);
 
-const silences = remembered((): Silence[] => [
+const silences = mockState((): Silence[] => [
   {
     id: "sil_06h9rvqz6zf12zykve91z3yx",
     rule: "region-busy",
@@ -167,37 +167,41 @@ const silences = remembered((): Silence[] => [
   },
 ]);
 
-const figure = (name: string, unit: string, by: string[], note: string) => ({
+const metric = (name: string, unit: string, by: string[], note: string) => ({
   name,
   unit,
   by,
   note,
 });
 
-export const answers: Answers = {
-  // What comes in a query is text.
+export const answers: MockHandlers = {
+  // Query parameters arrive as strings.
   listAlerts: ({ ended }) => ({
     items: ALERTS.filter(({ endedAt }) => String(ended) === "true" || !endedAt),
   }),
   listRules: () => ({
     items: rules.now,
     figures: [
-      figure(
+      metric(
         "requests",
         "/s",
         ["region", "node"],
         "Viewer requests per second over the last minute",
       ),
-      figure("p95", "ms", ["region", "node"], "95th percentile of request latency"),
-      figure("disk", "%", ["region", "node"], "Usage of the file system that holds a node's state"),
-      figure("nodes_live", "", ["region"], "Nodes that follow the event log and are not cordoned"),
-      figure("nodes_lost", "", ["region", "node"], "Nodes lost in the last hour"),
-      figure("certificate_days", "d", [], "Days until the control plane's certificate expires"),
+      metric("p95", "ms", ["region", "node"], "95th percentile of request latency"),
+      metric("disk", "%", ["region", "node"], "Usage of the file system that holds a node's state"),
+      metric("nodes_live", "", ["region"], "Nodes that follow the event log and are not cordoned"),
+      metric("nodes_lost", "", ["region", "node"], "Nodes lost in the last hour"),
+      metric("certificate_days", "d", [], "Days until the control plane's certificate expires"),
     ],
   }),
   setRule: ({ body }) => {
     if (!/^[a-z0-9-]+$/.test(body.name)) {
-      throw new Refusal(400, "INVALID", "rule.name: use lowercase letters, digits and hyphens");
+      throw new MockApiError(
+        400,
+        "INVALID",
+        "rule.name: use lowercase letters, digits and hyphens",
+      );
     }
     const set = { ...body, builtIn: false };
     const isKnown = rules.now.some(({ name }) => name === body.name);
@@ -207,7 +211,7 @@ export const answers: Answers = {
     return set;
   },
   deleteRule: ({ id }) => {
-    const came = CAME.find(({ name }) => name === id);
+    const came = BUILT_IN_RULES.find(({ name }) => name === id);
     rules.now = rules.now.flatMap((it) => (it.name === id ? (came ?? []) : it));
     return undefined;
   },

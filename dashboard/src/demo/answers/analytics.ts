@@ -1,7 +1,7 @@
-/** What was asked for most, and what owners took in a month. Names are chosen by strangers. */
+/** Mock top requests and monthly usage per tenant. Some names contain injection attempts. */
 
 import type { Top, Usage } from "@wcdn/client";
-import type { Answers } from "../control-plane";
+import type { MockHandlers } from "../control-plane";
 import { NODES, NOW, REGIONS } from "../night";
 
 const CONTENTS: readonly (readonly [file: string, requests: number, bytes: number])[] = [
@@ -55,7 +55,7 @@ const TOPS: Record<string, readonly (readonly [name: string, requests: number, b
     ],
   };
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   listTop: ({ kind, limit = 20, format }) => {
     const items = kind === "content" ? contents() : (TOPS[kind] ?? []).map(top);
     const shown = items.slice(0, Number(limit));
@@ -80,7 +80,7 @@ function top([name, requests, bytes = 0]: readonly [string, number, number?]): T
   return { name, requests, bytes };
 }
 
-const used = (owner: string, vault: string, requests: number): Usage => ({
+const usageRow = (owner: string, vault: string, requests: number): Usage => ({
   owner,
   vault,
   requests,
@@ -92,9 +92,9 @@ const used = (owner: string, vault: string, requests: number): Usage => ({
 });
 
 const USAGES: Usage[] = [
-  used("", "maps", 3_384_000),
-  used("acme", "releases", 8_316_000),
-  used("acme", "site", 7_960_113),
-  used(`O'Hara & <i>Sons</i> \u202e.dtl`, "media", 5_148_000),
-  used(`O'Hara & <i>Sons</i> \u202e.dtl`, "very-long-".repeat(9), 12),
+  usageRow("", "maps", 3_384_000),
+  usageRow("acme", "releases", 8_316_000),
+  usageRow("acme", "site", 7_960_113),
+  usageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "media", 5_148_000),
+  usageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "very-long-".repeat(9), 12),
 ];

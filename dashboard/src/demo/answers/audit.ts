@@ -1,19 +1,19 @@
-/** The audit log: a chain that is whole, in which some names try to be something else. */
+/** Mock audit log with a valid hash chain. Some names contain injection attempts. */
 
 import type { AuditEntry } from "@wcdn/client";
 import { digest } from "@/pages/audit/chain";
-import type { Answers } from "../control-plane";
-import { MINUTE, NOW, SILENT } from "../night";
+import type { MockHandlers } from "../control-plane";
+import { MINUTE, NODE_LOST_AT, NOW } from "../night";
 import { HOSTILE } from "./keys";
 
-interface Done {
+interface EntrySpec {
   by: string;
   action: string;
   target: string;
   detail?: Record<string, unknown>;
   outcome?: string;
   count?: number;
-  /** Minutes ago, if not as long after the one before as usual. */
+  /** Age in minutes. Overrides the regular spacing between entries. */
   ago?: number;
   /** The class, if it is neither an operation by a key nor a system event. */
   kind?: string;
@@ -30,8 +30,8 @@ const FLOOR = { seq: FIRST - 1, hash: "5d".repeat(32) };
 
 const settings = { scopes: ["cache:purge"], networks: [], perMinute: 0, expiresAtMs: 0 };
 
-/** The latest first. */
-const LATEST: readonly Done[] = [
+/** The most recent entries, newest first. */
+const LATEST: readonly EntrySpec[] = [
   { by: "ci-deploy", action: "purge", target: CHANGE, detail: { ids: 3, some: [BLOB] } },
   { by: "ops-oncall", action: "pin", target: CHANGE, detail: { ids: 1, some: [BLOB] } },
   {
@@ -40,7 +40,7 @@ const LATEST: readonly Done[] = [
     target: file(101),
     detail: { vault: "docs", name: "handbook.pdf" },
   },
-  { by: "", action: "node.lost", target: "asia-pacific-3", ago: (NOW - SILENT) / MINUTE },
+  { by: "", action: "node.lost", target: "asia-pacific-3", ago: (NOW - NODE_LOST_AT) / MINUTE },
   {
     by: "ops-oncall",
     action: "key.update",
@@ -94,7 +94,7 @@ const LATEST: readonly Done[] = [
   { by: "ops-oncall", action: "link.create", target: "vlt_talks" },
 ];
 
-const USUAL: readonly Done[] = [
+const FILLER: readonly EntrySpec[] = [
   { by: "ci-deploy", action: "purge", target: CHANGE, detail: { ids: 1, some: [BLOB] } },
   {
     by: "docs-bot",
@@ -105,13 +105,13 @@ const USUAL: readonly Done[] = [
   { by: "", action: "certify", target: CHANGE, detail: { ids: 1, files: 1, some: [BLOB] } },
 ];
 
-/** The oldest first, as an exported file has them. */
-function made(): { entries: AuditEntry[]; lines: string[] } {
+/** Builds the log oldest first, as in an export. */
+function buildLog(): { entries: AuditEntry[]; lines: string[] } {
   const [entries, lines]: [AuditEntry[], string[]] = [[], []];
   let previous = FLOOR.hash;
   for (let seq = FIRST; seq <= LAST; seq += 1) {
     const back = LAST - seq;
-    const done = LATEST[back] ?? USUAL[back % USUAL.length];
+    const done = LATEST[back] ?? FILLER[back % FILLER.length];
     if (!done) continue;
     const detail = JSON.stringify(done.detail ?? {});
     const line = {
@@ -142,14 +142,14 @@ function made(): { entries: AuditEntry[]; lines: string[] } {
   return { entries, lines };
 }
 
-let kept: ReturnType<typeof made> | undefined;
+let cachedLog: ReturnType<typeof buildLog> | undefined;
 
 function log() {
-  kept ??= made();
-  return kept;
+  cachedLog ??= buildLog();
+  return cachedLog;
 }
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   listAudit: ({ limit, cursor, action, outcome, class: kind, from, until, ...rest }) => {
     const fits = (it: AuditEntry) =>
       (!action || (action.endsWith(".") ? it.action.startsWith(action) : it.action === action)) &&

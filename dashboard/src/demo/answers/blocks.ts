@@ -1,9 +1,9 @@
-/** What is withheld: much of it by one list. */
+/** Mock blocks, most of them from one imported list. */
 
 import type { Block } from "@wcdn/client";
-import { type Answers, Refusal } from "../control-plane";
+import { MockApiError, type MockHandlers } from "../control-plane";
 import { HOSTILE } from "../hostile";
-import { remembered } from "../memory";
+import { mockState } from "../memory";
 import { ago, MINUTE } from "../night";
 import { commit } from "./purges";
 
@@ -12,7 +12,7 @@ const idOf = (at: number) =>
 
 const REASONS = ["takedown 2026-311", "court order 2026/117", ...Object.values(HOSTILE), ""];
 
-const blocks = remembered(
+const blocks = mockState(
   () =>
     new Map<string, Block>(
       Array.from({ length: 1_204 }, (_, at): [string, Block] => {
@@ -30,7 +30,7 @@ export const isBlocked = (id: string) => blocks.now.has(id);
 
 const PAGE = 1_000;
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   listBlocks: ({ cursor }) => {
     const from = Number(cursor ?? 0);
     const items = [...blocks.now.values()].slice(from, from + PAGE);
@@ -45,7 +45,7 @@ export const answers: Answers = {
     const good = read.filter(({ id }) => /^[\w-]{43}$/.test(id));
     const damaged = read.filter((line) => !good.includes(line));
     if (damaged[0] && String(lenient) !== "true") {
-      throw new Refusal(400, "INVALID", `line ${damaged[0].number} does not contain an ID`);
+      throw new MockApiError(400, "INVALID", `line ${damaged[0].number} does not contain an ID`);
     }
     const fresh = good.filter(({ id }) => !blocks.now.has(id));
     const isDry = String(dryRun) === "true";

@@ -1,8 +1,8 @@
-/** What nodes hold of a blob, and edges that are not there: tests go nowhere in demos. */
+/** Mock cache status of a blob, and mock edges, so that edge probes send no requests in demos. */
 
 import type { Explanation, Holding, NodeHolding } from "@wcdn/client";
-import { askEdgesInstead } from "@/pages/explorer/edges";
-import type { Answers } from "../control-plane";
+import { setEdgeFetch } from "@/pages/explorer/edges";
+import type { MockHandlers } from "../control-plane";
 import { ago, MINUTE, NODES } from "../night";
 import { isBlocked } from "./blocks";
 import { isPinned } from "./pins";
@@ -14,7 +14,7 @@ function holdingOf(node: string, region: string): Holding {
   const known = { blocked: false, pinned: false, length: SIZE, contentType: "video/webm" };
   const fetched = { ...known, insertedAt: ago(64 * MINUTE) };
   if (node === "asia-pacific-4") return { ...known, tier: "filling" };
-  // Nobody has asked for it there.
+  // The blob was never requested in this region.
   if (region === "sa-east") return { ...known, length: 0, tier: null };
   if (!isFirst || node === "asia-pacific-1") return { ...fetched, tier: "redis", verified: "full" };
   const verified = node === "eu-west-2" ? "full" : "attested";
@@ -37,7 +37,7 @@ const TIERS: Record<string, readonly [source: string, ms: string]> = {
   "sa-east": ["walrus", "212.390"],
 };
 
-askEdgesInstead(async (input) => {
+setEdgeFetch(async (input) => {
   const { hostname, pathname } = new URL(String(input));
   const node = hostname.split(".")[0] ?? "";
   const [source, ms] = TIERS[node.replace(/-\d+$/, "")] ?? ["memory", "0.4"];
@@ -66,7 +66,7 @@ askEdgesInstead(async (input) => {
   return new Response("w", { status: 206, headers });
 });
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   explain: ({ id }) => explain(id),
   getBlob: ({ id }) => ({
     id,

@@ -1,69 +1,73 @@
-/** Vaults and files: some names are not what they seem, one vault is nearly full, and one is encrypted. */
+/** Mock vaults and files, including deceptive names, a nearly full vault and an encrypted vault. */
 
 import type { File, Vault, Version } from "@wcdn/client";
-import { type Answers, Refusal } from "../control-plane";
-import { DAY, stored, VAULTS, vault } from "../holdings";
-import { remembered } from "../memory";
+import { MockApiError, type MockHandlers } from "../control-plane";
+import { DAY, mockFile, VAULTS, vault } from "../holdings";
+import { mockState } from "../memory";
 import { ago, NOW, REGIONS } from "../night";
 
-const soon = { endsAt: new Date(NOW + 9 * DAY).toISOString() };
+const expiringSoon = { endsAt: new Date(NOW + 9 * DAY).toISOString() };
 
-const files = remembered((): File[] => [
-  stored(1, "2026-12/CHANGELOG.md", 18_200, {
+const files = mockState((): File[] => [
+  mockFile(1, "2026-12/CHANGELOG.md", 18_200, {
     contentType: "text/markdown",
     versions: 4,
     version: 4,
   }),
-  stored(2, "2026-12/checksums.txt", 1_100, { served: ["eu-west", "us-west", "sa-east"] }),
-  stored(3, "2026-12/desktop-4.2.AppImage", 1.98e8, soon),
-  stored(4, "2026-12/desktop-4.2.dmg", 2.12e8, {
-    ...soon,
+  mockFile(2, "2026-12/checksums.txt", 1_100, { served: ["eu-west", "us-west", "sa-east"] }),
+  mockFile(3, "2026-12/desktop-4.2.AppImage", 1.98e8, expiringSoon),
+  mockFile(4, "2026-12/desktop-4.2.dmg", 2.12e8, {
+    ...expiringSoon,
     version: 3,
     versions: 3,
     tags: ["desktop", "stable"],
   }),
-  stored(5, "2026-12/desktop-4.2.msi", 1.87e8, soon),
-  stored(6, "2026-12/nightly/server-x64.tar.zst", 7.68e7, { tags: ["nightly"] }),
-  stored(7, "2026-12/nightly/server-arm64.tar.zst", 7.41e7, { tags: ["nightly"] }),
-  stored(8, "2026-12/symbols-4.2.quilt", 1.31e9, {
+  mockFile(5, "2026-12/desktop-4.2.msi", 1.87e8, expiringSoon),
+  mockFile(6, "2026-12/nightly/server-x64.tar.zst", 7.68e7, { tags: ["nightly"] }),
+  mockFile(7, "2026-12/nightly/server-arm64.tar.zst", 7.41e7, { tags: ["nightly"] }),
+  mockFile(8, "2026-12/symbols-4.2.quilt", 1.31e9, {
     status: "failed",
     problem: "3 publishers returned 507 Insufficient Storage",
     blobId: null,
     urls: {},
     served: [],
   }),
-  stored(9, "2026-12/server-4.3-rc1.tar.zst", 7.7e7, { status: "storing", served: [] }),
-  stored(10, 'rollback-plan <script>alert("1")</script>.md', 4_000),
-  stored(11, "invoice\u202efdp.exe", 88_000),
-  stored(12, "חוזה – שכירות.pdf", 310_000, { contentType: "application/pdf" }),
-  stored(13, `it's "quoted" & 'more' \`rm -rf\`.txt`, 12),
-  stored(14, `${"long-".repeat(50)}.txt`.slice(-255), 7),
-  stored(15, "old/desktop-4.1.dmg", 2.09e8, { trashedAt: ago(2 * DAY), urlsByName: {} }),
-  stored(16, "2026/opening.webm", 1.94e9, {
+  mockFile(9, "2026-12/server-4.3-rc1.tar.zst", 7.7e7, { status: "storing", served: [] }),
+  mockFile(10, 'rollback-plan <script>alert("1")</script>.md', 4_000),
+  mockFile(11, "invoice\u202efdp.exe", 88_000),
+  mockFile(12, "חוזה – שכירות.pdf", 310_000, { contentType: "application/pdf" }),
+  mockFile(13, `it's "quoted" & 'more' \`rm -rf\`.txt`, 12),
+  mockFile(14, `${"long-".repeat(50)}.txt`.slice(-255), 7),
+  mockFile(15, "old/desktop-4.1.dmg", 2.09e8, { trashedAt: ago(2 * DAY), urlsByName: {} }),
+  mockFile(16, "2026/opening.webm", 1.94e9, {
     vault: "talks",
     vaultId: "vlt_talks",
     tags: ["film"],
     blobId: "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8",
   }),
-  stored(17, "index.html", 3_100, { vault: "docs", vaultId: "vlt_docs", contentType: "text/html" }),
+  mockFile(17, "index.html", 3_100, {
+    vault: "docs",
+    vaultId: "vlt_docs",
+    contentType: "text/html",
+  }),
 ]);
 
-const vaults = remembered(() => VAULTS.map((vault) => ({ ...vault })));
+const vaults = mockState(() => VAULTS.map((vault) => ({ ...vault })));
 
 const find = (id: string): File => {
   const file = files.now.find((it) => it.id === id);
-  if (!file) throw new Refusal(404, "FILE_UNKNOWN", "file not found");
+  if (!file) throw new MockApiError(404, "FILE_UNKNOWN", "file not found");
   return file;
 };
 
 const findVault = (wanted: string): Vault => {
   const vault = vaults.now.find(({ id, name }) => id === wanted || name === wanted);
-  if (!vault) throw new Refusal(404, "VAULT_UNKNOWN", "vault not found");
+  if (!vault) throw new MockApiError(404, "VAULT_UNKNOWN", "vault not found");
   return vault;
 };
 
-/** Changes files, and tells of each what the control plane would. */
-const each = (ids: readonly string[], change: (file: File) => File | undefined) => {
+/** Applies a change to files, and returns per-file results as the control plane does. */
+const updateFiles = (ids: readonly string[], change: (file: File) => File | undefined) => {
   files.now = files.now.flatMap((file) => (ids.includes(file.id) ? (change(file) ?? []) : file));
   return ids.map((id) => ({ file: id, id }));
 };
@@ -76,12 +80,12 @@ const purge = {
   committedAt: ago(0),
 };
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   listVaults: () => ({ items: vaults.now, next: null }),
   getVault: ({ id }) => findVault(id),
   createVault: ({ body }) => {
     if (vaults.now.some(({ name }) => name === body.name)) {
-      throw new Refusal(
+      throw new MockApiError(
         409,
         "VAULT_EXISTS",
         `a vault named ${JSON.stringify(body.name)} already exists`,
@@ -131,24 +135,24 @@ export const answers: Answers = {
     };
   },
   updateFile: ({ id, body }) => {
-    each([id], (file) => ({ ...file, ...(body as Partial<File>) }));
+    updateFiles([id], (file) => ({ ...file, ...(body as Partial<File>) }));
     return find(id);
   },
   useVersion: ({ id, body: { version } }) => {
-    each([id], (file) => ({ ...file, version }));
+    updateFiles([id], (file) => ({ ...file, version }));
     return find(id);
   },
   retryFile: ({ id }) => {
-    each([id], (file) => ({ ...file, status: "received", problem: null }));
+    updateFiles([id], (file) => ({ ...file, status: "received", problem: null }));
     return find(id);
   },
   trashFiles: ({ body }) => ({
-    results: each(body.files, (file) => ({ ...file, trashedAt: ago(0) })),
+    results: updateFiles(body.files, (file) => ({ ...file, trashedAt: ago(0) })),
   }),
   restoreFiles: ({ body }) => ({
-    results: each(body.files, (file) => ({ ...file, trashedAt: null })),
+    results: updateFiles(body.files, (file) => ({ ...file, trashedAt: null })),
   }),
-  deleteFiles: ({ body }) => ({ purge, results: each(body.files, () => undefined) }),
+  deleteFiles: ({ body }) => ({ purge, results: updateFiles(body.files, () => undefined) }),
   createLink: ({ body: { vault, path = "" } }) => {
     const link = `/cdn/l/1798761600~1~f~2C5q0n3vQbM/${vault}/${encodeURI(path)}`;
     return {
@@ -173,7 +177,7 @@ export const answers: Answers = {
         keyId: "11zvfasma4",
         role: "viewer",
         createdBy: "ops-oncall",
-        until: soon.endsAt,
+        until: expiringSoon.endsAt,
       },
     ],
     next: null,
@@ -187,7 +191,7 @@ export const answers: Answers = {
         role: "viewer",
         uses: 3,
         createdBy: "ops-oncall",
-        expiresAt: soon.endsAt,
+        expiresAt: expiringSoon.endsAt,
       },
     ],
     next: null,

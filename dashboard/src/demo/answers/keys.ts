@@ -1,8 +1,8 @@
-/** Keys: one is overdue, one ends soon, and one has a name that tries to be something else. */
+/** Mock API keys: one overdue for rotation, one that expires soon, and one with a malicious name. */
 
 import type { Key, NewKey } from "@wcdn/client";
-import { type Answers, Refusal } from "../control-plane";
-import { remembered } from "../memory";
+import { MockApiError, type MockHandlers } from "../control-plane";
+import { mockState } from "../memory";
 import { ago, MINUTE } from "../night";
 
 const DAY = 1_440 * MINUTE;
@@ -26,7 +26,7 @@ const key = (id: string, name: string, more: Partial<Key> = {}): Key => ({
 
 export const HOSTILE = `<img src=x onerror="alert(1)">'"\u202egnp.exe ${"long-".repeat(24)}end`;
 
-const keys = remembered((): Key[] => [
+const keys = mockState((): Key[] => [
   key("4f8k2m9q1r", "ops-oncall", { usedAt: ago(2_000), usedFrom: "127.0.0.1" }),
   key("80zvfasma4", "ci-deploy", {
     scopes: ["cache:purge", "cache:preload", "cache:read"],
@@ -63,19 +63,19 @@ const keys = remembered((): Key[] => [
 
 const find = (id: string): Key => {
   const found = keys.now.find((it) => it.id === id || it.name === id);
-  if (!found) throw new Refusal(404, "KEY_UNKNOWN", `API key ${JSON.stringify(id)} not found`);
+  if (!found) throw new MockApiError(404, "KEY_UNKNOWN", `API key ${JSON.stringify(id)} not found`);
   return found;
 };
 
-const change = (id: string, part: Partial<Key>): Key => {
+const patchKey = (id: string, part: Partial<Key>): Key => {
   const changed = { ...find(id), ...part };
   keys.now = keys.now.map((it) => (it.id === changed.id ? changed : it));
   return changed;
 };
 
-const text = (id: string) => `wcdn_${id}_demo0secret0that0is0not0valid0anywhere`;
+const secretFor = (id: string) => `wcdn_${id}_demo0secret0that0is0not0valid0anywhere`;
 
-const made = ({ rotateEveryDays: days, ...rest }: NewKey): Key => ({
+const buildKey = ({ rotateEveryDays: days, ...rest }: NewKey): Key => ({
   ...key(`n${keys.now.length}demo0key`, rest.name),
   ...rest,
   rotateEveryDays: days ?? null,
@@ -86,31 +86,31 @@ const made = ({ rotateEveryDays: days, ...rest }: NewKey): Key => ({
   usedFrom: null,
 });
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   listKeys: ({ ended }) => ({ items: keys.now.filter((it) => ended || !it.revokedAt) }),
   getKey: ({ id }) => find(id),
   createKey: ({ body }) => {
     if (keys.now.some(({ name }) => name === body.name))
-      throw new Refusal(
+      throw new MockApiError(
         409,
         "KEY_EXISTS",
         `the key name ${JSON.stringify(body.name)} is already taken`,
       );
-    const about = made(body);
+    const about = buildKey(body);
     keys.now = [...keys.now, about];
-    return { id: about.id, key: text(about.id), about };
+    return { id: about.id, key: secretFor(about.id), about };
   },
-  updateKey: ({ id, body }) => change(id, body as Partial<Key>),
+  updateKey: ({ id, body }) => patchKey(id, body as Partial<Key>),
   rotateKey: ({ id, body }) => {
     const isAtOnce = body?.grace === "0s";
     const previousUntil = isAtOnce ? null : ago(-DAY);
     const { rotateEveryDays: days } = find(id);
     const rotateAt = days ? ago(-days * DAY) : null;
-    const about = change(id, { rotatedAt: new Date().toISOString(), rotateAt, previousUntil });
-    return { id: about.id, key: text(about.id), about };
+    const about = patchKey(id, { rotatedAt: new Date().toISOString(), rotateAt, previousUntil });
+    return { id: about.id, key: secretFor(about.id), about };
   },
   revokeKey: ({ id }) => {
-    const { name } = change(id, { revokedAt: new Date().toISOString() });
+    const { name } = patchKey(id, { revokedAt: new Date().toISOString() });
     return {
       change: { id: "chg_06h1m438dp3rqpac6ztgkdt5", kind: "key", by: "ops-oncall", ids: 1 },
       made: keys.now.filter((it) => it.createdBy === name && !it.revokedAt).map((it) => it.name),

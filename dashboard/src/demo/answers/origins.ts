@@ -1,9 +1,9 @@
-/** Origins: one of nine sent bytes that were not the blob, one is unsteady, one publisher has no money. */
+/** Mock origins: one of nine returned corrupt data, one is degraded, and one publisher has an empty wallet. */
 
 import type { Cell, Origin, OriginHealth, Probe } from "@wcdn/client";
-import type { Answers } from "../control-plane";
-import { remembered } from "../memory";
-import { ago, EJECTED, MINUTE, NOW } from "../night";
+import type { MockHandlers } from "../control-plane";
+import { mockState } from "../memory";
+import { ago, EJECTED_AT, MINUTE, NOW } from "../night";
 
 const NAMES = [
   "baltic",
@@ -16,18 +16,18 @@ const NAMES = [
   "prairie",
   "atoll",
 ];
-const LIE = "returned data that does not match the blob ID";
-/** Whoever runs an origin chooses what it says: no page may take that for more than text. */
+const CORRUPT_DATA_REASON = "returned data that does not match the blob ID";
+/** An origin's operator controls its error messages, so every page must render them as plain text. */
 const HOSTILE = `returned HTTP 500: "><script>alert('wcdn')</script> \u202etxt.exe ${"and-so-on-".repeat(30)}`;
 
-const pool = remembered(() => ({
+const pool = mockState(() => ({
   revision: 12,
   origins: NAMES.map(
     (name): Origin => ({
       name,
       url: `https://agg.${name}.example`,
       operator: name === "lagoon" ? `<b>Lagoon</b> & "Sons"` : `${name} labs`,
-      ...(name === "baltic" && { ejected: true, automatic: true, reason: LIE }),
+      ...(name === "baltic" && { ejected: true, automatic: true, reason: CORRUPT_DATA_REASON }),
     }),
   ),
   publishers: ["harbour", "quay"].map(
@@ -35,7 +35,7 @@ const pool = remembered(() => ({
   ),
 }));
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   getOrigins: () => pool.now,
   setOrigins: ({ body }) => {
     const { origins, publishers = [] } = body;
@@ -81,7 +81,7 @@ function health({ name, url, ejected, reason }: Origin, kind: string, at: number
   const hasLied = name === "baltic";
   const state = ejected ? "ejected" : isBroke ? "unhealthy" : isUnsteady ? "degraded" : "healthy";
   const why = reason ?? (isUnsteady ? HOSTILE : isBroke ? "the wallet has no WAL left" : null);
-  const since = hasLied ? new Date(EJECTED).toISOString() : ago(9_000 * MINUTE);
+  const since = hasLied ? new Date(EJECTED_AT).toISOString() : ago(9_000 * MINUTE);
   return {
     name,
     kind,
@@ -95,7 +95,7 @@ function health({ name, url, ejected, reason }: Origin, kind: string, at: number
     p50Us: isBroke ? null : 41_000 + at * 6_000,
     probedAt: ago(12_000),
     probes: probes(name, why),
-    strip: strip(name, at),
+    strip: healthTimeline(name, at),
     regions: kind === "publisher" ? [] : traffic(hasLied, at),
     changes:
       hasLied || isBroke
@@ -126,12 +126,12 @@ function probes(name: string, reason: string | null): Probe[] {
   });
 }
 
-/** The last one is not over yet. */
-function strip(name: string, at: number): Cell[] {
+/** Builds the health timeline. The last interval is still in progress. */
+function healthTimeline(name: string, at: number): Cell[] {
   return Array.from({ length: 96 }, (_, index) => {
     const from = ago((96 - index) * 15 * MINUTE);
     const isBad =
-      (name === "baltic" && NOW - (95 - index) * 15 * MINUTE > EJECTED) ||
+      (name === "baltic" && NOW - (95 - index) * 15 * MINUTE > EJECTED_AT) ||
       (name === "mesa" && index > 46 && index < 56) ||
       name === "quay";
     const isUnsteady = name === "sierra" && [26, 30, 31, 52, 60, 61, 80].includes(index);

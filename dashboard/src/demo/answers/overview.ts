@@ -1,12 +1,12 @@
-/** What is known of the whole: who asks, nodes, traffic, alerts, events. */
+/** Mock caller, network status, traffic and event streams. */
 
 import type { LiveTraffic, Traffic } from "@wcdn/client";
-import { type Answers, pass, type Streams } from "../control-plane";
-import { figures, MINUTE, NODES, NOW, REGIONS, type Region, sum } from "../night";
+import { type MockHandlers, type MockStreams, sleep } from "../control-plane";
+import { MINUTE, NODES, NOW, REGIONS, type Region, sumMetrics, trafficMetrics } from "../night";
 
 const HEAD = "1795733607446:8851";
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   getCaller: () => ({
     address: "127.0.0.1",
     defaultEpochs: 26,
@@ -33,13 +33,15 @@ export const answers: Answers = {
     committee: { epoch: 29, nodes: 103, leftOut: 2, ageMs: 41_000, problem: "" },
   }),
   getTraffic: ({ from, until, region, node }) => {
-    const regions = node ? alone(node) : REGIONS.filter(({ name }) => !region || name === region);
+    const regions = node
+      ? singleNodeRegion(node)
+      : REGIONS.filter(({ name }) => !region || name === region);
     return traffic(Date.parse(from ?? ""), Date.parse(until ?? ""), regions);
   },
 };
 
-/** Its region, as if it had no other node. */
-function alone(node: string): Region[] {
+/** Returns the node's region, scaled down to one node's share of the traffic. */
+function singleNodeRegion(node: string): Region[] {
   const region = NODES.find((it) => it.node === node)?.region;
   const found = REGIONS.filter(({ name }) => name === region);
   return found.map((it) => ({ ...it, rate: it.rate / it.nodes }));
@@ -53,7 +55,7 @@ function traffic(from: number, until: number, regions: readonly Region[]): Traff
       const at = begin + index * stepS * 1_000;
       return {
         at: new Date(at).toISOString(),
-        figures: sum(regions.map((it) => figures(it, at, stepS))),
+        figures: sumMetrics(regions.map((it) => trafficMetrics(it, at, stepS))),
       };
     });
   const now = points(from);
@@ -66,12 +68,12 @@ function traffic(from: number, until: number, regions: readonly Region[]): Traff
   };
 }
 
-/** Viewers and times of a stretch are not those of its parts together. */
+/** Totals a time series. Unique viewers and latency percentiles cannot be summed. */
 function total(points: Traffic["points"]) {
   const all = points.map((point) => point.figures);
   const mean = (of: number[]) => Math.round(of.reduce((a, b) => a + b, 0) / Math.max(1, of.length));
   return {
-    ...sum(all),
+    ...sumMetrics(all),
     viewers: Math.max(0, ...all.map((it) => it.viewers)),
     p50Us: mean(all.map((it) => it.p50Us)),
     p95Us: mean(all.map((it) => it.p95Us)),
@@ -79,30 +81,30 @@ function total(points: Traffic["points"]) {
   };
 }
 
-export const streams: Streams = {
+export const streams: MockStreams = {
   async *liveEvents(signal) {
     yield {
       event: "begin",
       id: HEAD,
       data: { kind: "begin", all: false, ids: [], position: HEAD },
     };
-    while (!signal.aborted) await pass(3_600_000, signal);
+    while (!signal.aborted) await sleep(3_600_000, signal);
   },
   async *watchTraffic(signal) {
     while (!signal.aborted) {
-      yield { event: "second", data: second(Date.now()) };
-      await pass(1_000, signal);
+      yield { event: "second", data: liveSample(Date.now()) };
+      await sleep(1_000, signal);
     }
   },
 };
 
-function second(at: number): LiveTraffic {
+function liveSample(at: number): LiveTraffic {
   const nodes = REGIONS.flatMap((region) => {
     const own = NODES.filter((node) => node.region === region.name && node.state === "live");
     return own.map(({ node }) => ({
       node,
       region: region.name,
-      figures: figures({ ...region, rate: region.rate / own.length }, at, 1),
+      figures: trafficMetrics({ ...region, rate: region.rate / own.length }, at, 1),
       load: {
         cpu: 310,
         memoryBytes: 6.1e9,
@@ -116,5 +118,9 @@ function second(at: number): LiveTraffic {
       },
     }));
   });
-  return { at: new Date(at).toISOString(), total: sum(nodes.map((it) => it.figures)), nodes };
+  return {
+    at: new Date(at).toISOString(),
+    total: sumMetrics(nodes.map((it) => it.figures)),
+    nodes,
+  };
 }

@@ -1,9 +1,9 @@
-/** Pins: most are held, one has lost a node, one finds no room. */
+/** Mock pins: most are healthy, one has lost a node, and one exceeds the memory budget. */
 
 import type { Pin } from "@wcdn/client";
-import { type Answers, Refusal } from "../control-plane";
+import { MockApiError, type MockHandlers } from "../control-plane";
 import { HOSTILE } from "../hostile";
-import { remembered } from "../memory";
+import { mockState } from "../memory";
 import { ago, MINUTE } from "../night";
 import { commit } from "./purges";
 
@@ -12,17 +12,17 @@ const idOf = (at: number) =>
 
 const NOTES = ["front page", "fonts", "app.js 4.2", ...Object.values(HOSTILE), ""];
 
-const pins = remembered(
+const pins = mockState(
   () =>
     new Map<string, Pin>(
       Array.from({ length: 318 }, (_, at): [string, Pin] => {
         const id = at === 0 ? "oJijZZEAU6oBTgTYIG9Z2wyXGt3MVgGiGiXr2VsXmOQ" : idOf(at);
-        return [id, { id, ...standing(at) }];
+        return [id, { id, ...pinStatus(at) }];
       }),
     ),
 );
 
-function standing(at: number): Omit<Pin, "id"> {
+function pinStatus(at: number): Omit<Pin, "id"> {
   const known = { by: at % 3 ? "ci-deploy" : "ops-oncall", pinnedAt: ago((at + 1) * 37 * MINUTE) };
   const note = NOTES[at % NOTES.length] ?? "";
   const held = { expected: 8, held: 8, failed: 0, overBudget: 0, state: "held" };
@@ -44,13 +44,13 @@ function standing(at: number): Omit<Pin, "id"> {
 
 export const isPinned = (id: string) => pins.now.has(id);
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   listPins: ({ state }) => ({
     items: [...pins.now.values()].filter((pin) => !state || pin.standing?.state === state),
   }),
   getPin: ({ id }) => {
     const pin = pins.now.get(id);
-    if (!pin) throw new Refusal(404, "NOT_PINNED", `${id} is not pinned`);
+    if (!pin) throw new MockApiError(404, "NOT_PINNED", `${id} is not pinned`);
     return pin;
   },
   pin: ({ id, body }) => {

@@ -1,9 +1,9 @@
-/** Purges of the night: one of them waits for the node that is silent. */
+/** Mock purges. One is still waiting for the unreachable node. */
 
 import type { AuditEntry, NodeReceipt, Receipt } from "@wcdn/client";
-import { type Answers, Refusal } from "../control-plane";
+import { MockApiError, type MockHandlers } from "../control-plane";
 import { HOSTILE } from "../hostile";
-import { remembered } from "../memory";
+import { mockState } from "../memory";
 import { ago, MINUTE, NODES, noise } from "../night";
 import { answers as log } from "./audit";
 
@@ -12,7 +12,7 @@ const BLOBS = [
   "oJijZZEAU6oBTgTYIG9Z2wyXGt3MVgGiGiXr2VsXmOQ",
 ];
 
-interface Made {
+interface MockChange {
   id: string;
   minutes: number;
   by: string;
@@ -21,34 +21,34 @@ interface Made {
   detail: Record<string, unknown>;
 }
 
-/** The latest first. What is made while the demo runs is put before them. */
-const purges = remembered((): Made[] => [
-  made("chg_06h9hdpt44egna0vs5gtfe96", 2, "ci-deploy", 3, { ids: 3, some: BLOBS }),
-  made("chg_06h9hb2m1xk3w8c5p7r9j09t", 25, "docs-bot", 412, {
+/** Purges, newest first. Changes made during the demo are prepended. */
+const purges = mockState((): MockChange[] => [
+  mockChange("chg_06h9hdpt44egna0vs5gtfe96", 2, "ci-deploy", 3, { ids: 3, some: BLOBS }),
+  mockChange("chg_06h9hb2m1xk3w8c5p7r9j09t", 25, "docs-bot", 412, {
     files: `vault ${JSON.stringify(HOSTILE.markup)}`,
   }),
-  made("chg_06h9h7zz5t2v4b6n8m0qa7n3", 41, "ops-oncall", 1, {
+  mockChange("chg_06h9h7zz5t2v4b6n8m0qa7n3", 41, "ops-oncall", 1, {
     ids: 1,
     some: [BLOBS[0]],
     force: true,
   }),
-  made("chg_06h9h1c7r3x5z8k2m4p6xyyk", 116, HOSTILE.turned, 640, {
+  mockChange("chg_06h9h1c7r3x5z8k2m4p6xyyk", 116, HOSTILE.turned, 640, {
     files: `prefix ${JSON.stringify(HOSTILE.long)}`,
   }),
-  made("chg_06h9g5w9q1s3d5f7g9h1pene", 308, "ops-oncall", 0, { all: true }),
+  mockChange("chg_06h9g5w9q1s3d5f7g9h1pene", 308, "ops-oncall", 0, { all: true }),
 ]);
 
-function made(
+function mockChange(
   id: string,
   minutes: number,
   by: string,
   ids: number,
   detail: Record<string, unknown>,
-): Made {
+): MockChange {
   return { id, minutes, by, ids, detail };
 }
 
-/** Notes a change of the demo, so that it has a receipt. */
+/** Records a change made in the demo, so that it has a receipt. */
 export function commit(kind: string, ids: number) {
   const id = `chg_06h9j${purges.now.length.toString(36).padStart(2, "0")}x5d7f9h2k4m6p8r`;
   purges.now.unshift({ id, minutes: 0, by: "ops-oncall", ids, kind, detail: { ids, some: BLOBS } });
@@ -57,7 +57,7 @@ export function commit(kind: string, ids: number) {
 
 function changeOf(id: string) {
   const it = purges.now.find((made) => made.id === id);
-  if (!it) throw new Refusal(404, "CHANGE_UNKNOWN", `change ${id} not found`);
+  if (!it) throw new MockApiError(404, "CHANGE_UNKNOWN", `change ${id} not found`);
   const position = `1795733607446:${8_860 - purges.now.indexOf(it)}`;
   return {
     id,
@@ -72,7 +72,7 @@ function changeOf(id: string) {
 
 function receiptOf(id: string): Receipt {
   const change = changeOf(id);
-  // The node fell silent eight minutes ago: it has what was purged before.
+  // The node became unreachable eight minutes ago, so it applied only earlier purges.
   const isLate = Date.parse(change.committedAt) > Date.now() - 8 * MINUTE;
   const nodes = NODES.map(({ node, region, state }, at): NodeReceipt => {
     if (isLate && state !== "live") return { node, region, state: "unconfirmed" };
@@ -95,7 +95,7 @@ function receiptOf(id: string): Receipt {
   return { change, nodes, complete, settled: true };
 }
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   listAudit: (takes) => {
     if (takes.action === "purge") return { items: purges.now.map(entry) };
     return log.listAudit?.(takes) ?? { items: [] };
@@ -110,7 +110,7 @@ export const answers: Answers = {
   purgeOne: () => ({ purge: commit("purge", 1) }),
 };
 
-function entry({ id, by, detail, minutes }: Made, at: number): AuditEntry {
+function entry({ id, by, detail, minutes }: MockChange, at: number): AuditEntry {
   return {
     seq: 1_842 - at * 7,
     at: ago(minutes * MINUTE),

@@ -1,7 +1,7 @@
-/** Whether the control plane serves. */
+/** Mock health check of the control plane. */
 
-import type { Answers } from "../control-plane";
+import type { MockHandlers } from "../control-plane";
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   health: () => ({ status: "serving", version: "0.1.0" }),
 };

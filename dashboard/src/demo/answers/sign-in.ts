@@ -1,8 +1,8 @@
-/** Whoever gives a key is signed in with it. */
+/** Mock sign-in, which accepts any key. */
 
-import type { Answers } from "../control-plane";
+import type { MockHandlers } from "../control-plane";
 import { answers as overview } from "./overview";
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   signIn: () => overview.getCaller?.({}) ?? {},
 };

@@ -1,21 +1,21 @@
-/** Uploads that go nowhere: a few are under way when the demo begins, and what is dropped on the page joins them. */
+/** Simulated uploads. A few are in progress when the demo starts, and files dropped on the page join the queue. */
 
 import type { File as Stored } from "@wcdn/client";
 import { useSession } from "@/api/session";
 import { add, pause, useUploads } from "@/pages/uploads/queue";
-import { sendInstead } from "@/pages/uploads/send";
-import { type Answers, Refusal } from "../control-plane";
-import { stored, VAULTS } from "../holdings";
+import { setTransport } from "@/pages/uploads/send";
+import { MockApiError, type MockHandlers } from "../control-plane";
+import { mockFile, VAULTS } from "../holdings";
 import { REGIONS } from "../night";
 
 const TICK_MS = 200;
-const PER_TICK = 7_600_000;
+const BYTES_PER_TICK = 7_600_000;
 
-/** What came of uploads, and when the last byte was there. */
-const ended = new Map<string, { at: number; file: Stored }>();
+/** Completed uploads: the resulting file, and the time its last byte arrived. */
+const completed = new Map<string, { at: number; file: Stored }>();
 const received = new Map<string, number>();
 
-sendInstead({
+setTransport({
   send(file, { vaultId, name, url = `/api/v1/uploads/upl_${received.size}` }, listener) {
     const id = url.split("/").at(-1) ?? "";
     if (name.endsWith(".exe")) {
@@ -27,13 +27,16 @@ sendInstead({
     received.set(id, received.get(id) ?? 0);
     listener.began(url);
     const timer = setInterval(() => {
-      const sent = Math.min(file.size, (received.get(id) ?? 0) + PER_TICK);
+      const sent = Math.min(file.size, (received.get(id) ?? 0) + BYTES_PER_TICK);
       received.set(id, sent);
       listener.progress(sent);
       if (sent < file.size) return;
       clearInterval(timer);
       const vault = VAULTS.find((it) => it.id === vaultId)?.name ?? vaultId.replace("vlt_", "");
-      ended.set(id, { at: Date.now(), file: stored(900 + ended.size, name, file.size, { vault }) });
+      completed.set(id, {
+        at: Date.now(),
+        file: mockFile(900 + completed.size, name, file.size, { vault }),
+      });
       listener.done();
     }, TICK_MS);
     return () => clearInterval(timer);
@@ -41,21 +44,21 @@ sendInstead({
   forget: async () => {},
 });
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   getUpload: ({ id }) => {
-    const upload = ended.get(id);
-    if (!upload) throw new Refusal(404, "UPLOAD_UNKNOWN", "upload not found");
-    return { id, received: upload.file.size, file: now(upload) };
+    const upload = completed.get(id);
+    if (!upload) throw new MockApiError(404, "UPLOAD_UNKNOWN", "upload not found");
+    return { id, received: upload.file.size, file: currentFile(upload) };
   },
 };
 
-/** Every half minute. */
+/** Returns the next retry time. Retries run every 30 seconds. */
 function nextTry(): string {
   return new Date(Math.ceil(Date.now() / 30_000) * 30_000).toISOString();
 }
 
-/** Walrus takes some seconds, and regions fetch it one after the other. */
-function now({ at, file }: { at: number; file: Stored }): Stored {
+/** Returns a file's simulated status: storing on Walrus takes a few seconds, then regions fetch it one by one. */
+function currentFile({ at, file }: { at: number; file: Stored }): Stored {
   const seconds = (Date.now() - at) / 1_000;
   if (file.name.endsWith(".sql.zst") && seconds > 2) {
     return { ...file, status: "failed", problem: "3 publishers returned 507 Insufficient Storage" };
@@ -71,7 +74,7 @@ function now({ at, file }: { at: number; file: Stored }): Stored {
   return { ...file, status, served };
 }
 
-const BEGUN: readonly (readonly [name: string, size: number])[] = [
+const INITIAL_UPLOADS: readonly (readonly [name: string, size: number])[] = [
   ["2026-12/logo.svg", 3_100],
   ["2026-12/handbook.pdf", 4_120_000],
   ["backups/database.sql.zst", 6_400_000],
@@ -83,11 +86,11 @@ const BEGUN: readonly (readonly [name: string, size: number])[] = [
   [`${"a very long name ".repeat(15)}.bin`, 640_000_000],
 ];
 
-/** Tests begin with none. */
+/** Seeds the upload queue in the demo only. Tests start with an empty queue. */
 if (import.meta.env.MODE === "demo") {
   useSession.subscribe(({ key }) => {
     if (!key || useUploads.getState().uploads.length > 0) return;
-    const files = BEGUN.map(([name, size]) => {
+    const files = INITIAL_UPLOADS.map(([name, size]) => {
       const file = new File([], name, { lastModified: 0 });
       return { name, file: Object.defineProperty(file, "size", { value: size }) };
     });

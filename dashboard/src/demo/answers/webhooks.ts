@@ -1,8 +1,8 @@
-/** Webhooks: one was disabled, and one answers in markup. Hooks: one of a CMS. */
+/** Mock webhooks, including a disabled one and one that responds with HTML, and mock purge hooks. */
 
 import type { Delivery, Webhook } from "@wcdn/client";
-import { type Answers, Refusal } from "../control-plane";
-import { remembered } from "../memory";
+import { MockApiError, type MockHandlers } from "../control-plane";
+import { mockState } from "../memory";
 import { ago, MINUTE } from "../night";
 import { HOSTILE } from "./keys";
 
@@ -21,7 +21,7 @@ const webhook = (id: string, name: string, more: Partial<Webhook> = {}): Webhook
   ...more,
 });
 
-const webhooks = remembered((): Webhook[] => [
+const webhooks = mockState((): Webhook[] => [
   webhook("whk_cms", "cms", { events: ["file.*", "vault.*"] }),
   webhook("whk_pager", "pager", { events: ["system.*", "key.expiring"] }),
   webhook("whk_ledger", "ledger", {
@@ -85,13 +85,13 @@ const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, at) => {
 
 const find = (id: string): Webhook => {
   const found = webhooks.now.find((it) => it.id === id);
-  if (!found) throw new Refusal(404, "WEBHOOK_UNKNOWN", `webhook ${id} not found`);
+  if (!found) throw new MockApiError(404, "WEBHOOK_UNKNOWN", `webhook ${id} not found`);
   return found;
 };
 
 const SECRET = "whsec_bWFkZSB1cCBmb3IgdGhlIGRlbW8=";
 
-const hooks = remembered(() => [
+const hooks = mockState(() => [
   {
     id: "hok_cms",
     name: "cms",
@@ -104,12 +104,12 @@ const hooks = remembered(() => [
   { id: "hok_odd", name: HOSTILE, all: true, force: true, createdBy: "ci-deploy", networks: [] },
 ]);
 
-export const answers: Answers = {
+export const answers: MockHandlers = {
   listWebhooks: () => ({ items: webhooks.now }),
   getWebhook: ({ id }) => find(id),
   createWebhook: ({ body }) => {
     if (!body.url.startsWith("https://"))
-      throw new Refusal(400, "INVALID_ARGUMENT", `url: ${body.url} is not an HTTPS URL`);
+      throw new MockApiError(400, "INVALID_ARGUMENT", `url: ${body.url} is not an HTTPS URL`);
     const { name, url, events = [], vaults = [] } = body;
     const made = webhook(`whk_${webhooks.now.length}`, name, {
       url,

@@ -1,16 +1,16 @@
-/** Has alerts go somewhere: each kind of channel needs its own. */
+/** Dialog that creates or edits a notification channel. */
 
 import type { AlertChannel } from "@wcdn/client";
 import { useState } from "react";
-import { useChange } from "@/api/calls";
+import { useApiMutation } from "@/api/calls";
 import { Field, Input, Select, TextArea } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { Tick } from "@/ui/tick";
-import { lineOfChannel } from "./line";
+import { LabeledCheckbox } from "@/ui/tick";
+import { channelCommand } from "./line";
 import { SEVERITIES } from "./severity";
 import { words } from "./words";
 
-/** What each kind can be told; what it cannot do without comes with a star. */
+/** Settings of each channel type. A trailing `*` marks a required setting. */
 const SETTINGS: Record<string, readonly string[]> = {
   slack: ["url*"],
   discord: ["url*"],
@@ -20,25 +20,25 @@ const SETTINGS: Record<string, readonly string[]> = {
   webhook: ["url*", "authorization"],
 };
 
-/** Of several lines. */
-const LONG = ["ca", "headers", "body"];
+/** Settings that are entered in a text area. */
+const MULTILINE_SETTINGS = ["ca", "headers", "body"];
 
 const { form } = words;
 
 interface Props {
-  /** Undefined for a new one. */
+  /** The channel to edit, or undefined to create one. */
   channel: AlertChannel | undefined;
   close: () => void;
 }
 
 export function ChannelDialog({ channel, close }: Props) {
   const [kind, setKind] = useState(channel?.kind ?? "slack");
-  const set = useChange("setChannel", {
+  const set = useApiMutation("setChannel", {
     outdates: ["listChannels"],
     done: ({ name }) => words.done.channel(name),
   });
   const submit = (fields: FormData) =>
-    set.mutate({ body: channelOf(fields, channel?.name) }, { onSuccess: close });
+    set.mutate({ body: channelFromForm(fields, channel?.name) }, { onSuccess: close });
   return (
     <FormDialog
       title={channel ? words.editChannel(channel.name) : form.channelTitle}
@@ -46,7 +46,7 @@ export function ChannelDialog({ channel, close }: Props) {
       close={close}
       submit={submit}
       change={set}
-      line={(fields) => lineOfChannel(channelOf(fields, channel?.name), channel)}
+      line={(fields) => channelCommand(channelFromForm(fields, channel?.name), channel)}
     >
       {!channel && (
         <Field label={form.name} hint={form.nameHint}>
@@ -87,7 +87,7 @@ export function ChannelDialog({ channel, close }: Props) {
             hint={words.hints[name]}
           >
             {(control) =>
-              LONG.includes(name) ? (
+              MULTILINE_SETTINGS.includes(name) ? (
                 <TextArea {...control} {...shared} />
               ) : (
                 <Input {...control} {...shared} />
@@ -108,15 +108,18 @@ export function ChannelDialog({ channel, close }: Props) {
           </Select>
         )}
       </Field>
-      <Tick name="enabled" defaultChecked={channel?.enabled ?? true}>
+      <LabeledCheckbox name="enabled" defaultChecked={channel?.enabled ?? true}>
         {form.enabled}
-      </Tick>
+      </LabeledCheckbox>
     </FormDialog>
   );
 }
 
-/** What a form says of a channel; settings that are empty are left out. */
-export function channelOf(fields: FormData, name = String(fields.get("name") ?? "")): AlertChannel {
+/** Builds a channel from the form data, omitting empty settings. */
+export function channelFromForm(
+  fields: FormData,
+  name = String(fields.get("name") ?? ""),
+): AlertChannel {
   const settings = [...fields].flatMap(([field, value]) =>
     field.startsWith("settings.") && value !== ""
       ? [[field.slice("settings.".length), String(value)] as const]

@@ -1,28 +1,28 @@
-/** Where alerts go, whether they arrive there, and a way to try it. */
+/** Panel that lists notification channels with their delivery status, and sends test notifications. */
 
 import type { AlertChannel } from "@wcdn/client";
 import { BellRing, Ellipsis, Pencil, Plus, Trash2 } from "lucide-react";
 import { useState } from "react";
-import { useCall, useChange } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiMutation, useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { Badge, Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Menu, MenuItem } from "@/ui/menu";
 import { Panel } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
 import { ChannelDialog } from "./channel-dialog";
 import { words } from "./words";
 
 export function Channels() {
-  const channels = useCall("listChannels", {}, { every: 30 });
-  const mayEdit = useMay("setChannel");
-  /** "new" for one that is not there yet. */
+  const channels = useApiQuery("listChannels", {}, { every: 30 });
+  const mayEdit = useCanCall("setChannel");
+  /** The channel being edited, or "new" while creating one. */
   const [edited, edit] = useState<AlertChannel | "new">();
   const [deleted, remove] = useState<string>();
-  const forget = useChange("deleteChannel", {
+  const forget = useApiMutation("deleteChannel", {
     outdates: ["listChannels"],
     done: (_, { id }) => words.done.channelGone(id),
     failed: words.done.notChannel,
@@ -39,9 +39,9 @@ export function Channels() {
         what={words.theChannels}
         empty={({ items }) =>
           items.length === 0 && (
-            <Blank icon={BellRing} title={words.noChannels} actions={make}>
+            <EmptyState icon={BellRing} title={words.noChannels} actions={make}>
               {words.noChannelsDetail}
-            </Blank>
+            </EmptyState>
           )
         }
       >
@@ -83,9 +83,9 @@ interface ChannelProps {
 
 function Channel({ of: channel, edit, remove }: ChannelProps) {
   const { name, kind, least, problem, enabled = true } = channel;
-  const mayTest = useMay("testChannel");
-  const mayEdit = useMay("setChannel");
-  const test = useChange("testChannel", {
+  const mayTest = useCanCall("testChannel");
+  const mayEdit = useCanCall("setChannel");
+  const test = useApiMutation("testChannel", {
     outdates: ["listChannels"],
     failed: words.done.notArrived(name),
   });
@@ -109,7 +109,7 @@ function Channel({ of: channel, edit, remove }: ChannelProps) {
         </span>
         {problem ? (
           <Badge tone="bad" className="whitespace-normal">
-            <Foreign className="min-w-0" of={problem} />
+            <UntrustedText className="min-w-0" of={problem} />
           </Badge>
         ) : (
           <small className="text-xs text-muted-foreground">

@@ -1,11 +1,11 @@
-/** When a rule says that something is wrong, in words. */
+/** Describes an alert rule's condition, and parses a rule from its form. */
 
 import type { AlertRule, Figure } from "@wcdn/client";
 import { words } from "./words";
 
 const { condition } = words;
 
-export function told(rule: AlertRule, figures: readonly Figure[]): string {
+export function describeCondition(rule: AlertRule, figures: readonly Figure[]): string {
   const unit = figures.find(({ name }) => name === rule.figure)?.unit ?? "";
   const bound = rule.bound.toLocaleString("en", { maximumFractionDigits: 6 });
   const time = rule.for ?? "";
@@ -20,8 +20,8 @@ export function told(rule: AlertRule, figures: readonly Figure[]): string {
   return `${figure} ${side} ${threshold}${lasts}`;
 }
 
-/** What a form says of a rule. `before` is the rule that it changes. */
-export function ruleOf(fields: FormData, before?: AlertRule): AlertRule {
+/** Builds a rule from the form data. `before` is the rule being edited, if any. */
+export function ruleFromForm(fields: FormData, before?: AlertRule): AlertRule {
   const text = (name: string) => String(fields.get(name) ?? "").trim();
   const time = text("for");
   return {

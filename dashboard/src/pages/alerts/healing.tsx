@@ -1,24 +1,24 @@
-/** What mends itself, and the latest steps that were taken. */
+/** Panel that lists the self-healing features and their most recent actions. */
 
 import { Link } from "@tanstack/react-router";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { words } from "./words";
 
-/** The name by which the control plane does so in the audit log. */
-const HEALING = "healing";
+/** Actor name of self-healing actions in the audit log. */
+const HEALING_ACTOR = "healing";
 
 export function Healing() {
   return (
     <Panel
       title={words.healing}
       aside={
-        useMay("listAudit") && (
-          <Link to="/audit" search={{ key: HEALING }} className="link">
+        useCanCall("listAudit") && (
+          <Link to="/audit" search={{ key: HEALING_ACTOR }} className="link">
             {words.audit}
           </Link>
         )
@@ -34,13 +34,13 @@ export function Healing() {
           ))}
         </ul>
       </PanelBody>
-      {useMay("listAudit") && <Steps />}
+      {useCanCall("listAudit") && <RecentActions />}
     </Panel>
   );
 }
 
-function Steps() {
-  const steps = useCall("listAudit", { key: HEALING, limit: 5 }, { every: 30 });
+function RecentActions() {
+  const steps = useApiQuery("listAudit", { key: HEALING_ACTOR, limit: 5 }, { every: 30 });
   return (
     <div className="border-t">
       <StateView
@@ -60,7 +60,7 @@ function Steps() {
                   <Time at={at} />
                 </span>
                 {action}
-                <Foreign className="min-w-0" of={target} />
+                <UntrustedText className="min-w-0" of={target} />
               </li>
             ))}
           </ul>

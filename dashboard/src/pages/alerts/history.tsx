@@ -1,11 +1,11 @@
-/** Alerts that have ended, the latest first. */
+/** Table of resolved alerts, newest first. */
 
 import { Link } from "@tanstack/react-router";
 import type { Alert } from "@wcdn/client";
-import { span } from "@/format/times";
+import { formatDuration } from "@/format/times";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { severityName } from "./severity";
 import { words } from "./words";
 
@@ -30,7 +30,7 @@ export function History({ items, more, openId, open }: Props) {
   );
 }
 
-const lasted = ({ beganAt, endedAt }: Alert) =>
+const durationMs = ({ beganAt, endedAt }: Alert) =>
   beganAt && endedAt ? Date.parse(endedAt) - Date.parse(beganAt) : 0;
 
 const COLUMNS: readonly Column<Alert>[] = [
@@ -41,7 +41,7 @@ const COLUMNS: readonly Column<Alert>[] = [
     width: "60%",
     cell: ({ id, summary }) => (
       <Link to="/alerts" search={{ id }} resetScroll={false} className="link break-words">
-        <Foreign fit="lines" of={summary} />
+        <UntrustedText fit="lines" of={summary} />
       </Link>
     ),
   },
@@ -56,7 +56,7 @@ const COLUMNS: readonly Column<Alert>[] = [
     head: words.lasted,
     isFigure: true,
     rank: 2,
-    sort: lasted,
-    cell: (alert) => span(lasted(alert)),
+    sort: durationMs,
+    cell: (alert) => formatDuration(durationMs(alert)),
   },
 ];

@@ -1,22 +1,22 @@
-/** One alert: what is wrong, since when, who heard of it, and what to do. */
+/** One alert: its summary, start time, notified channels and runbook note. */
 
 import { Link } from "@tanstack/react-router";
 import type { Alert } from "@wcdn/client";
 import { BellOff } from "lucide-react";
-import { useMay } from "@/api/session";
-import { span } from "@/format/times";
+import { useCanCall } from "@/api/session";
+import { formatDuration } from "@/format/times";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Note } from "./note";
 import { Severity } from "./severity";
 import { words } from "./words";
 
 interface Props {
   alert: Alert;
-  /** What its rule says that is to be done. */
+  /** The runbook note of the alert's rule. */
   note: string | undefined;
   silence: (alert: Alert) => void;
   isChosen?: boolean;
@@ -24,7 +24,7 @@ interface Props {
 
 export function AlertItem({ alert, note, silence, isChosen = false }: Props) {
   const { summary, severity, rule, subject, beganAt, endedAt, told, silenced } = alert;
-  const maySilence = useMay("createSilence");
+  const maySilence = useCanCall("createSilence");
   return (
     <article
       className={cn(
@@ -34,13 +34,15 @@ export function AlertItem({ alert, note, silence, isChosen = false }: Props) {
     >
       <div className="min-w-0">
         <h3 className="break-words">
-          <Foreign of={summary} />
+          <UntrustedText of={summary} />
         </h3>
         <p className="flex flex-wrap items-center gap-x-3 text-xs text-muted-foreground">
           <Severity of={severity} />
           <span>
             <Time at={beganAt} ago={!endedAt} />
-            {beganAt && endedAt && ` · ${span(Date.parse(endedAt) - Date.parse(beganAt))}`}
+            {beganAt &&
+              endedAt &&
+              ` · ${formatDuration(Date.parse(endedAt) - Date.parse(beganAt))}`}
           </span>
           <span>{rule}</span>
           {subject && <Subject of={subject} rule={rule} />}
@@ -63,10 +65,10 @@ export function AlertItem({ alert, note, silence, isChosen = false }: Props) {
   );
 }
 
-/** Where the rule says what it is of, its page has more. */
+/** Shows the alert's subject, linked to the Nodes page if the rule is about nodes, regions or disks. */
 function Subject({ of, rule }: { of: string; rule: string }) {
   const isOfNodes = /^(node|region|disk)-/.test(rule);
-  if (!isOfNodes) return <Foreign of={of} />;
+  if (!isOfNodes) return <UntrustedText of={of} />;
   const search = rule.startsWith("disk-") ? { node: of } : { region: of };
   return (
     <Link to="/nodes" search={search} className="link">

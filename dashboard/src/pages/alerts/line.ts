@@ -1,13 +1,13 @@
-/** What sets rules, channels and silences in a shell. */
+/** Builds the CLI commands for alert rules, channels and silences. */
 
 import type { AlertChannel, AlertRule } from "@wcdn/client";
 import { wcdn } from "@/format/shell";
 
-/** Said by files, which leave no secret in the history of a shell; and what has several lines. */
+/** Settings that are passed as files: secrets, to keep them out of the shell history, and multiline values. */
 const FROM_FILES = ["password", "authorization", "routing_key", "headers", "body", "ca"];
 
-/** Only what differs from `before`, or from a rule of which nothing was said. */
-export function lineOfRule(rule: AlertRule, before?: AlertRule): string {
+/** Builds the command for a rule, with only the options that differ from `before` or from the defaults. */
+export function ruleCommand(rule: AlertRule, before?: AlertRule): string {
   const former: Record<string, string> = before ? optionsOf(before) : { for: "0s" };
   const said = Object.entries(optionsOf(rule)).filter(
     ([name, value]) => value !== (former[name] ?? ""),
@@ -34,7 +34,7 @@ function optionsOf(rule: AlertRule): Record<string, string> {
   };
 }
 
-export function lineOfChannel(channel: AlertChannel, before?: AlertChannel): string {
+export function channelCommand(channel: AlertChannel, before?: AlertChannel): string {
   const isSame = channel.kind === before?.kind;
   const former = isSame ? before.settings : {};
   const settings = Object.entries(channel.settings)
@@ -53,12 +53,12 @@ export function lineOfChannel(channel: AlertChannel, before?: AlertChannel): str
   );
 }
 
-/** Whoever has the address of a chat or a webhook can write there; that of PagerDuty is known to all. */
+/** Returns whether a setting is passed as a file. Chat and webhook URLs grant write access; PagerDuty's URL is public. */
 function isFromFile(kind: string, name: string): boolean {
   return FROM_FILES.includes(name) || (name === "url" && kind !== "pagerduty");
 }
 
-export function lineOfSilence(said: {
+export function silenceCommand(said: {
   rule: string;
   subject: string;
   for: string;

@@ -1,12 +1,12 @@
-/** A note of a rule: what stands between backticks is a command. */
+/** Renders a rule's runbook note, with text between backticks as code. */
 
-import { visible } from "@/format/visible";
-import { Foreign } from "@/ui/foreign";
+import { escapeInvisible } from "@/format/visible";
+import { UntrustedText } from "@/ui/foreign";
 
 export function Note({ children }: { children: string }) {
-  const parts = visible(children).split("`");
-  // Without its counterpart, a backtick is one.
-  if (parts.length % 2 === 0) return <Foreign of={children} />;
+  const parts = escapeInvisible(children).split("`");
+  // If a backtick is unmatched, render the note as plain text.
+  if (parts.length % 2 === 0) return <UntrustedText of={children} />;
   return (
     <bdi>
       {parts.map((part, at) =>

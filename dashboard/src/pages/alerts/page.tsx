@@ -1,36 +1,36 @@
-/** What is wrong now, what was, who hears of it, and when. */
+/** The Alerts page: firing and resolved alerts, rules, channels and silences. */
 
 import { useNavigate } from "@tanstack/react-router";
 import type { Alert } from "@wcdn/client";
 import { Bell } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useCall, useList } from "@/api/calls";
+import { useApiList, useApiQuery } from "@/api/calls";
 import { Route } from "@/routes/alerts";
 import { words as frame } from "@/shell/words";
 import { CloseButton } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel, PanelBody } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { Channels } from "./channels";
 import { Healing } from "./healing";
 import { History } from "./history";
 import { AlertItem } from "./item";
 import { Rules } from "./rules";
-import { sentence } from "./sentence";
+import { alertsStatus } from "./sentence";
 import { SilenceDialog, Silences } from "./silences";
 import { words } from "./words";
 
 export function Alerts() {
   const { id } = Route.useSearch();
   const navigate = useNavigate();
-  const open = useCall("listAlerts", {}, { every: 10 });
-  const all = useList("listAlerts", { ended: true }, { every: 30 });
-  const notes = useCall("listRules").data?.items;
-  const channels = useCall("listChannels").data?.items;
+  const open = useApiQuery("listAlerts", {}, { every: 10 });
+  const all = useApiList("listAlerts", { ended: true }, { every: 30 });
+  const notes = useApiQuery("listRules").data?.items;
+  const channels = useApiQuery("listChannels").data?.items;
   const [silenced, silence] = useState<Alert | "new">();
   const ended = useMemo(() => all.items?.filter(({ endedAt }) => endedAt) ?? [], [all.items]);
   const now = open.data?.items;
-  const said = now && sentence([...now, ...ended], channels?.length);
+  const said = now && alertsStatus([...now, ...ended], channels?.length);
   const choose = (id?: string) =>
     void navigate({ to: "/alerts", search: id ? { id } : {}, resetScroll: false });
   const item = (alert: Alert) => (
@@ -55,9 +55,9 @@ export function Alerts() {
         <Panel title={words.chosen} aside={<CloseButton close={() => choose()} />}>
           {ended.filter((alert) => alert.id === id).map(item)}
           {!ended.some((alert) => alert.id === id) && (
-            <Blank icon={Bell} title={words.noSuch}>
+            <EmptyState icon={Bell} title={words.noSuch}>
               {words.noSuchDetail}
-            </Blank>
+            </EmptyState>
           )}
         </Panel>
       )}

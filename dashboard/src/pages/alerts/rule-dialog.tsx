@@ -1,18 +1,18 @@
-/** Makes a rule, or changes one. */
+/** Dialog that creates or edits an alert rule. */
 
 import type { AlertRule, Figure } from "@wcdn/client";
 import { useState } from "react";
-import { useCall, useChange } from "@/api/calls";
+import { useApiMutation, useApiQuery } from "@/api/calls";
 import { Field, Input, Select, TextArea } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { Tick } from "@/ui/tick";
-import { ruleOf } from "./condition";
-import { lineOfRule } from "./line";
+import { LabeledCheckbox } from "@/ui/tick";
+import { ruleFromForm } from "./condition";
+import { ruleCommand } from "./line";
 import { SEVERITIES, severityName } from "./severity";
 import { words } from "./words";
 
 interface Props {
-  /** Undefined for a new one. */
+  /** The rule to edit, or undefined to create one. */
   rule: AlertRule | undefined;
   figures: readonly Figure[];
   close: () => void;
@@ -21,14 +21,14 @@ interface Props {
 const { form } = words;
 
 export function RuleDialog({ rule, figures, close }: Props) {
-  const channels = useCall("listChannels").data?.items ?? [];
+  const channels = useApiQuery("listChannels").data?.items ?? [];
   const [kind, setKind] = useState(rule?.kind ?? "threshold");
-  const set = useChange("setRule", {
+  const set = useApiMutation("setRule", {
     outdates: ["listRules", "listAlerts"],
     done: ({ name }) => words.done.rule(name),
   });
   const submit = (fields: FormData) =>
-    set.mutate({ body: ruleOf(fields, rule) }, { onSuccess: close });
+    set.mutate({ body: ruleFromForm(fields, rule) }, { onSuccess: close });
   const labels = form.kinds[kind as keyof typeof form.kinds] ?? form.kinds.threshold;
   return (
     <FormDialog
@@ -37,7 +37,7 @@ export function RuleDialog({ rule, figures, close }: Props) {
       close={close}
       submit={submit}
       change={set}
-      line={(fields) => lineOfRule(ruleOf(fields, rule), rule)}
+      line={(fields) => ruleCommand(ruleFromForm(fields, rule), rule)}
       wide
     >
       {!rule && (
@@ -75,7 +75,7 @@ export function RuleDialog({ rule, figures, close }: Props) {
           )}
         </Field>
       ) : (
-        <OfFigure rule={rule} figures={figures} />
+        <MetricFields rule={rule} figures={figures} />
       )}
       <div className="grid grid-cols-2 items-start gap-3">
         <Field label={labels.bound}>
@@ -110,14 +110,14 @@ export function RuleDialog({ rule, figures, close }: Props) {
           <legend className="font-medium">{form.tell}</legend>
           <div className="flex flex-wrap gap-x-4 gap-y-1 py-1">
             {channels.map(({ name }) => (
-              <Tick
+              <LabeledCheckbox
                 key={name}
                 name="channels"
                 value={name}
                 defaultChecked={rule?.channels?.includes(name) ?? false}
               >
                 {name}
-              </Tick>
+              </LabeledCheckbox>
             ))}
           </div>
           <p className="text-xs text-muted-foreground">{form.tellHint}</p>
@@ -128,15 +128,15 @@ export function RuleDialog({ rule, figures, close }: Props) {
           <TextArea {...control} name="note" maxLength={500} defaultValue={rule?.note} />
         )}
       </Field>
-      <Tick name="enabled" defaultChecked={rule?.enabled ?? true}>
+      <LabeledCheckbox name="enabled" defaultChecked={rule?.enabled ?? true}>
         {form.enabled}
-      </Tick>
+      </LabeledCheckbox>
     </FormDialog>
   );
 }
 
-/** Which figure, of what, and on which side of the bound it is wrong. */
-function OfFigure({ rule, figures }: Pick<Props, "rule" | "figures">) {
+/** Form fields for the rule's metric, grouping and comparison. */
+function MetricFields({ rule, figures }: Pick<Props, "rule" | "figures">) {
   const [name, setName] = useState(
     rule && rule.kind !== "pattern" ? rule.figure : (figures[0]?.name ?? ""),
   );

@@ -1,10 +1,10 @@
-/** Rules: when something is wrong, and what to do then. */
+/** Panel that lists alert rules with their conditions and runbook notes. */
 
 import type { AlertRule, AlertRules } from "@wcdn/client";
 import { Ellipsis, Plus, Undo2 } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useCall, useChange } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiMutation, useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
@@ -12,16 +12,16 @@ import { type Column, DataTable } from "@/ui/data-table";
 import { Menu, MenuItem } from "@/ui/menu";
 import { Panel } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
-import { told } from "./condition";
+import { describeCondition } from "./condition";
 import { Note } from "./note";
 import { RuleDialog } from "./rule-dialog";
 import { severityName } from "./severity";
 import { words } from "./words";
 
 export function Rules() {
-  const rules = useCall("listRules");
-  const mayEdit = useMay("setRule");
-  /** "new" for one that is not there yet. */
+  const rules = useApiQuery("listRules");
+  const mayEdit = useCanCall("setRule");
+  /** The rule being edited, or "new" while creating one. */
   const [edited, edit] = useState<AlertRule | "new">();
   return (
     <Panel
@@ -50,7 +50,7 @@ export function Rules() {
 
 function List({ data, edit }: { data: AlertRules; edit: ((rule: AlertRule) => void) | undefined }) {
   const [restored, restore] = useState<string>();
-  const forget = useChange("deleteRule", {
+  const forget = useApiMutation("deleteRule", {
     outdates: ["listRules", "listAlerts"],
     done: (_, { id }) => words.done.ruleGone(id),
     failed: words.done.notRule,
@@ -69,7 +69,7 @@ function List({ data, edit }: { data: AlertRules; edit: ((rule: AlertRule) => vo
         width: "55%",
         cell: (rule) => (
           <>
-            <span className="wrap-anywhere">{told(rule, data.figures)}</span>
+            <span className="wrap-anywhere">{describeCondition(rule, data.figures)}</span>
             {rule.note && (
               <small className="line-clamp-3 text-xs wrap-anywhere text-muted-foreground">
                 <Note>{rule.note}</Note>

@@ -1,8 +1,8 @@
 import type { Alert, AlertRule } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { channelOf } from "./channel-dialog";
-import { ruleOf, told } from "./condition";
-import { sentence } from "./sentence";
+import { channelFromForm } from "./channel-dialog";
+import { describeCondition, ruleFromForm } from "./condition";
+import { alertsStatus } from "./sentence";
 
 const NOW = new Date("2026-12-22T03:12:00Z");
 const open: Alert = {
@@ -19,7 +19,7 @@ const ended = { ...open, endedAt: "2026-12-22T00:12:00Z" };
 
 describe("the sentence of alerts", () => {
   it("says when it was quiet again", () => {
-    expect(sentence([ended], 1, NOW)).toEqual({
+    expect(alertsStatus([ended], 1, NOW)).toEqual({
       tone: "ok",
       sentence: "No alerts firing",
       detail: "The last alert resolved 3 hours ago.",
@@ -27,7 +27,7 @@ describe("the sentence of alerts", () => {
   });
 
   it("says what is wrong if it is one thing", () => {
-    expect(sentence([open, ended], 1, NOW)).toEqual({
+    expect(alertsStatus([open, ended], 1, NOW)).toEqual({
       tone: "warn",
       sentence: "1 alert firing: lost nodes of sa-east: 1, above 0 for 2m",
       detail: "",
@@ -36,7 +36,7 @@ describe("the sentence of alerts", () => {
 
   it("counts several, and says how bad they are", () => {
     const critical = { ...open, severity: "critical", beganAt: "2026-12-22T03:10:00Z" };
-    expect(sentence([open, critical, { ...open, silenced: true }], 0, NOW)).toEqual({
+    expect(alertsStatus([open, critical, { ...open, silenced: true }], 0, NOW)).toEqual({
       tone: "bad",
       sentence: "2 alerts firing, the oldest for 8 minutes",
       detail:
@@ -45,7 +45,7 @@ describe("the sentence of alerts", () => {
   });
 
   it("does not call silence health", () => {
-    expect(sentence([{ ...open, silenced: true }], 1, NOW).sentence).toBe(
+    expect(alertsStatus([{ ...open, silenced: true }], 1, NOW).sentence).toBe(
       "1 alert firing, silenced",
     );
   });
@@ -56,22 +56,24 @@ describe("a rule in words", () => {
   const figures = [{ name: "error_rate", unit: "%", by: ["region"], note: "" }];
 
   it("has its unit, its place and its time", () => {
-    expect(told({ ...rule, by: "region", for: "2m" }, figures)).toBe(
+    expect(describeCondition({ ...rule, by: "region", for: "2m" }, figures)).toBe(
       "error_rate per region is above 5 % for 2m",
     );
-    expect(told({ ...rule, below: true, for: "0s" }, figures)).toBe("error_rate is below 5 %");
+    expect(describeCondition({ ...rule, below: true, for: "0s" }, figures)).toBe(
+      "error_rate is below 5 %",
+    );
   });
 
   it("tells kinds apart", () => {
-    expect(told({ ...rule, kind: "anomaly", for: "10m" }, figures)).toBe(
+    expect(describeCondition({ ...rule, kind: "anomaly", for: "10m" }, figures)).toBe(
       "error_rate is above its usual value for that hour by 5 standard deviations for 10m",
     );
-    expect(told({ ...rule, kind: "trend", for: "6h" }, figures)).toBe(
+    expect(describeCondition({ ...rule, kind: "trend", for: "6h" }, figures)).toBe(
       "error_rate is forecast to exceed 5 % within 6h",
     );
-    expect(told({ ...rule, kind: "pattern", figure: "key.refused", for: "10m" }, figures)).toBe(
-      "key.refused appears in the audit log 5 or more times within 10m",
-    );
+    expect(
+      describeCondition({ ...rule, kind: "pattern", figure: "key.refused", for: "10m" }, figures),
+    ).toBe("key.refused appears in the audit log 5 or more times within 10m");
   });
 });
 
@@ -87,7 +89,9 @@ describe("a form", () => {
     };
     for (const [name, value] of Object.entries(filled)) fields.set(name, value);
     fields.append("channels", "ops");
-    expect(ruleOf(fields, { name: "slow", kind: "trend", figure: "p99", bound: 2 })).toMatchObject({
+    expect(
+      ruleFromForm(fields, { name: "slow", kind: "trend", figure: "p99", bound: 2 }),
+    ).toMatchObject({
       name: "slow",
       kind: "threshold",
       below: true,
@@ -103,6 +107,6 @@ describe("a form", () => {
     for (const name of ["name", "kind", "least"]) fields.set(name, name);
     fields.set("settings.url", "https://a.example");
     fields.set("settings.authorization", "");
-    expect(channelOf(fields).settings).toEqual({ url: "https://a.example" });
+    expect(channelFromForm(fields).settings).toEqual({ url: "https://a.example" });
   });
 });

@@ -1,12 +1,12 @@
-/** The sentence of alerts: what is wrong now, and whether somebody hears of it. */
+/** Status line of the Alerts page: firing alerts, and whether any channel is set up. */
 
 import type { Alert } from "@wcdn/client";
-import { relative, span } from "@/format/times";
-import { visible } from "@/format/visible";
+import { formatDuration, formatRelative } from "@/format/times";
+import { escapeInvisible } from "@/format/visible";
 import type { Tone } from "@/ui/badge";
 import { words } from "./words";
 
-export interface Said {
+export interface AlertsStatus {
   tone: Tone;
   sentence: string;
   detail: string;
@@ -14,12 +14,12 @@ export interface Said {
 
 const { say } = words;
 
-/** `channels` is undefined where that is not known. */
-export function sentence(
+/** Summarizes the alerts. `channels` is the number of channels, or undefined if unknown. */
+export function alertsStatus(
   alerts: readonly Alert[],
   channels: number | undefined,
   now = new Date(),
-): Said {
+): AlertsStatus {
   const open = alerts.filter(({ endedAt }) => !endedAt);
   const loud = open.filter(({ silenced }) => !silenced);
   const silenced = open.length - loud.length;
@@ -28,7 +28,7 @@ export function sentence(
   if (!first) {
     const ends = alerts.flatMap(({ endedAt }) => endedAt ?? []).sort();
     const last = ends.at(-1);
-    const detail = [last && say.last(relative(new Date(last), now)), nobody];
+    const detail = [last && say.last(formatRelative(new Date(last), now)), nobody];
     return {
       tone: "ok",
       sentence: silenced > 0 ? say.onlySilenced(silenced) : say.nothing,
@@ -37,7 +37,7 @@ export function sentence(
   }
   const critical = loud.filter(({ severity }) => severity === "critical").length;
   const begins = loud.flatMap(({ beganAt }) => beganAt ?? []).sort();
-  const since = begins[0] ? span(now.getTime() - Date.parse(begins[0])) : "";
+  const since = begins[0] ? formatDuration(now.getTime() - Date.parse(begins[0])) : "";
   const detail = [
     critical > 0 && say.critical(critical),
     silenced > 0 && say.silenced(silenced),
@@ -45,7 +45,8 @@ export function sentence(
   ];
   return {
     tone: critical > 0 ? "bad" : "warn",
-    sentence: loud.length === 1 ? say.one(visible(first.summary)) : say.some(loud.length, since),
+    sentence:
+      loud.length === 1 ? say.one(escapeInvisible(first.summary)) : say.some(loud.length, since),
     detail: detail.filter(Boolean).join(" "),
   };
 }

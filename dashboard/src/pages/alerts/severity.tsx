@@ -1,4 +1,4 @@
-/** How bad it is: a shape, and a colour from a warning on. */
+/** Severity badge: an icon, colored for warning and critical. */
 
 import { Info } from "lucide-react";
 import { Badge } from "@/ui/badge";
@@ -13,6 +13,6 @@ export function Severity({ of }: { of: string }) {
   return <Badge icon={Info}>{name}</Badge>;
 }
 
-/** Of a rule: nothing is wrong yet, so it has no colour. */
+/** Returns a severity's label without color, for places where no alert is firing. */
 export const severityName = (of: string | undefined) =>
   words.severities[of ?? "warning"] ?? of ?? "";

@@ -1,30 +1,30 @@
-/** Of what nobody is told, until when and why. */
+/** Panel that lists active silences, and the dialog that creates one. */
 
 import type { Alert, Silence } from "@wcdn/client";
 import { Plus } from "lucide-react";
-import { useCall, useChange } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { visible } from "@/format/visible";
+import { useApiMutation, useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { escapeInvisible } from "@/format/visible";
 import { Button } from "@/ui/button";
 import { Field, Input, Select } from "@/ui/field";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { FormDialog } from "@/ui/form-dialog";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
-import { lineOfSilence } from "./line";
+import { silenceCommand } from "./line";
 import { words } from "./words";
 
-const OUTDATED = { outdates: ["listSilences" as const, "listAlerts" as const] };
+const INVALIDATES = { outdates: ["listSilences" as const, "listAlerts" as const] };
 
 const { form } = words;
 
 export function Silences({ make }: { make: () => void }) {
-  const silences = useCall("listSilences", {}, { every: 30 });
-  const mayMake = useMay("createSilence");
-  const mayEnd = useMay("deleteSilence");
-  const end = useChange("deleteSilence", {
-    ...OUTDATED,
+  const silences = useApiQuery("listSilences", {}, { every: 30 });
+  const mayMake = useCanCall("createSilence");
+  const mayEnd = useCanCall("deleteSilence");
+  const end = useApiMutation("deleteSilence", {
+    ...INVALIDATES,
     done: () => words.done.ended,
     failed: words.done.notEnded,
   });
@@ -56,16 +56,16 @@ export function Silences({ make }: { make: () => void }) {
                 className="grid grid-cols-[minmax(0,1fr)_auto] items-start gap-2 py-2 pr-3 pl-4 max-sm:pl-3"
               >
                 <div className="min-w-0 break-words">
-                  <Foreign className="font-medium" of={matched(silence)} /> {words.until}{" "}
-                  <Time at={silence.until} />
+                  <UntrustedText className="font-medium" of={describeMatch(silence)} />{" "}
+                  {words.until} <Time at={silence.until} />
                   <small className="block text-xs text-muted-foreground">
-                    <Foreign of={silence.reason} /> · <Foreign of={silence.createdBy} />
+                    <UntrustedText of={silence.reason} /> · <UntrustedText of={silence.createdBy} />
                   </small>
                 </div>
                 {mayEnd && (
                   <Button
                     disabled={end.isPending}
-                    aria-label={words.endSilence(visible(matched(silence)))}
+                    aria-label={words.endSilence(escapeInvisible(describeMatch(silence)))}
                     onClick={() => end.mutate({ id: silence.id })}
                   >
                     {words.end}
@@ -80,23 +80,26 @@ export function Silences({ make }: { make: () => void }) {
   );
 }
 
-/** What it is of: a rule, a node or region, both, or everything. */
-export function matched({ rule, subject }: Pick<Silence, "rule" | "subject">): string {
+/** Describes what a silence matches: a rule, a subject, both, or all alerts. */
+export function describeMatch({ rule, subject }: Pick<Silence, "rule" | "subject">): string {
   if (rule && subject) return words.of(rule, subject);
   return rule || subject || words.everything;
 }
 
 interface DialogProps {
-  /** What to silence; "new" if that is to be chosen. */
+  /** The alert to silence, or "new" to let the user choose. */
   alert: Alert | "new";
   close: () => void;
 }
 
 export function SilenceDialog({ alert, close }: DialogProps) {
-  const rules = useCall("listRules").data?.items ?? [];
-  const silence = useChange("createSilence", { ...OUTDATED, done: () => words.done.silenced });
+  const rules = useApiQuery("listRules").data?.items ?? [];
+  const silence = useApiMutation("createSilence", {
+    ...INVALIDATES,
+    done: () => words.done.silenced,
+  });
   const submit = (fields: FormData) => {
-    const { rule, subject, ...said } = silenceOf(fields);
+    const { rule, subject, ...said } = silenceFromForm(fields);
     const body = { ...(rule && { rule }), ...(subject && { subject }), ...said };
     silence.mutate({ body }, { onSuccess: close });
   };
@@ -109,7 +112,7 @@ export function SilenceDialog({ alert, close }: DialogProps) {
       close={close}
       submit={submit}
       change={silence}
-      line={(fields) => lineOfSilence(silenceOf(fields))}
+      line={(fields) => silenceCommand(silenceFromForm(fields))}
     >
       <p>{form.silenceDetail}</p>
       <Field label={words.rule}>
@@ -145,7 +148,7 @@ export function SilenceDialog({ alert, close }: DialogProps) {
   );
 }
 
-function silenceOf(fields: FormData) {
+function silenceFromForm(fields: FormData) {
   const text = (name: string) => String(fields.get(name) ?? "").trim();
   return {
     rule: text("rule"),

@@ -1,34 +1,34 @@
-/** What is shown, as a file for a spreadsheet. */
+/** Button that exports the displayed data as CSV. */
 
 import { Download } from "lucide-react";
 import { useState } from "react";
-import type { Takes } from "@/api/calls";
+import type { ParamsOf } from "@/api/calls";
 import { useSession } from "@/api/session";
 import { Button } from "@/ui/button";
-import { save } from "@/ui/save";
+import { downloadFile } from "@/ui/save";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
-/** Calls that answer with a table if they are asked for one. */
-type Tabular = "getTraffic" | "listTop" | "getUsage";
+/** Operations that support `format=csv`. */
+type CsvOperation = "getTraffic" | "listTop" | "getUsage";
 
-interface Props<Name extends Tabular> {
+interface Props<Name extends CsvOperation> {
   call: Name;
-  /** Made when it is pressed, so that it ends then. */
-  takes: () => Takes<Name>;
-  /** Of the file. */
+  /** Builds the request parameters on click, so that the time range ends at that moment. */
+  takes: () => ParamsOf<Name>;
+  /** File name, without the extension. */
   name: string;
 }
 
-export function CsvButton<Name extends Tabular>({ call, takes, name }: Props<Name>) {
+export function CsvButton<Name extends CsvOperation>({ call, takes, name }: Props<Name>) {
   const [isRunning, setRunning] = useState(false);
   const run = async () => {
     setRunning(true);
     try {
       const { client } = useSession.getState();
-      const asked = { ...takes(), format: "csv" } as Takes<Tabular>;
-      const response = await client.ask(call as "getUsage", asked as Takes<"getUsage">);
-      save(await response.blob(), `${name}.csv`);
+      const asked = { ...takes(), format: "csv" } as ParamsOf<CsvOperation>;
+      const response = await client.ask(call as "getUsage", asked as ParamsOf<"getUsage">);
+      downloadFile(await response.blob(), `${name}.csv`);
     } catch (error) {
       toast.failed(words.notDownloaded, error);
     } finally {

@@ -1,25 +1,25 @@
-/** Of what traffic is shown: one thing at a time, since that is how edges count. */
+/** Traffic filters. Only one applies at a time, because edges count each dimension separately. */
 
 import type { Key } from "@wcdn/client";
 
-/** What an address may name, the narrowest first. */
-const SUBJECTS = ["content", "node", "vault", "key", "region"] as const;
+/** Filter dimensions that the URL may set, narrowest first. */
+const DIMENSIONS = ["content", "node", "vault", "key", "region"] as const;
 
-export type Subject = (typeof SUBJECTS)[number];
+export type Dimension = (typeof DIMENSIONS)[number];
 
-export type Filter = { [name in Subject]?: string };
+export type Filter = { [name in Dimension]?: string };
 
-/** The one that counts of all that are named. */
-export function chosen(
-  named: { [name in Subject]?: string | undefined },
-): [Subject, string] | undefined {
-  const subject = SUBJECTS.find((name) => named[name]);
+/** Returns the narrowest filter that is set. */
+export function activeFilter(
+  named: { [name in Dimension]?: string | undefined },
+): [Dimension, string] | undefined {
+  const subject = DIMENSIONS.find((name) => named[name]);
   const value = subject && named[subject];
   return subject && value ? [subject, value] : undefined;
 }
 
-/** What can be ranked; the last three are known from a sample of requests. */
-export const KINDS = [
+/** Dimensions that can be ranked. The last three are estimated from a sample of requests. */
+export const RANKINGS = [
   "content",
   "name",
   "vault",
@@ -30,19 +30,22 @@ export const KINDS = [
   "status",
 ] as const;
 
-export type Kind = (typeof KINDS)[number];
+export type Ranking = (typeof RANKINGS)[number];
 
-/** Those that are known of what is chosen, for a key that may be bound to some vaults. */
-export function kindsOf(subject: Subject | undefined, isBound: boolean): readonly Kind[] {
+/** Returns the rankings available for a filter. `isBound` is set for a key restricted to some vaults. */
+export function availableRankings(
+  subject: Dimension | undefined,
+  isBound: boolean,
+): readonly Ranking[] {
   if (subject === "vault") return ["content", "name"];
-  if (subject === "region") return KINDS.filter((kind) => kind !== "vault" && kind !== "key");
+  if (subject === "region") return RANKINGS.filter((kind) => kind !== "vault" && kind !== "key");
   if (subject !== undefined) return [];
-  return isBound ? ["content", "name", "vault"] : KINDS;
+  return isBound ? ["content", "name", "vault"] : RANKINGS;
 }
 
-export const isSampled = (kind: Kind) =>
+export const isSampled = (kind: Ranking) =>
   kind === "referrer" || kind === "country" || kind === "status";
 
-/** Whether a key sees some owners or vaults alone: nothing of regions and nodes. */
-export const isBound = (key: Key | undefined) =>
+/** Returns whether a key is restricted to some tenants or vaults, and so cannot see regions and nodes. */
+export const isRestrictedKey = (key: Key | undefined) =>
   key !== undefined && (key.memberOnly || key.owners.length > 0 || key.vaults.length > 0);

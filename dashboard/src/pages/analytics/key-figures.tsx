@@ -1,11 +1,11 @@
-/** Key figures beside what they were. A click has the chart show that one. */
+/** Key metrics, compared with the previous period. Clicking one shows it in the chart. */
 
 import { Link } from "@tanstack/react-router";
 import type { Traffic } from "@wcdn/client";
-import { change, points } from "@/format/change";
-import { text } from "@/format/numbers";
+import { formatChange, timeSeries } from "@/format/change";
+import { formatQuantity } from "@/format/numbers";
 import { Stat, Stats } from "@/ui/stat";
-import { MEASURES, type Measure, type MeasureName, NAMES } from "./measures";
+import { METRIC_NAMES, METRICS, type Metric, type MetricName } from "./measures";
 import { words } from "./words";
 
 interface Props {
@@ -13,24 +13,25 @@ interface Props {
   past: Traffic | undefined;
 }
 
-export function KeyFigures({ traffic, past }: Props) {
+export function KeyMetrics({ traffic, past }: Props) {
   return (
     <Stats label={words.figures}>
-      {NAMES.map((name) => (
-        <One key={name} name={name} traffic={traffic} past={past} />
+      {METRIC_NAMES.map((name) => (
+        <MetricStat key={name} name={name} traffic={traffic} past={past} />
       ))}
     </Stats>
   );
 }
 
-function One({ name, traffic, past }: Props & { name: MeasureName }) {
-  const { of, format, kind, isWorse }: Measure = MEASURES[name];
+function MetricStat({ name, traffic, past }: Props & { name: MetricName }) {
+  const { of, format, kind, isWorse }: Metric = METRICS[name];
   const seconds = traffic ? Math.max(1, traffic.points.length * traffic.stepS) : 1;
   const now = traffic ? of(traffic.total, seconds) : null;
   const before = traffic ? of(traffic.before, seconds) : null;
-  const changed = change(now, before, kind, format);
-  const since = before !== null && changed ? words.from(text(format(before))) : undefined;
-  const lines = (it: Traffic | undefined) => points(it, (figures) => of(figures, it?.stepS ?? 1));
+  const changed = formatChange(now, before, kind, format);
+  const since = before !== null && changed ? words.from(formatQuantity(format(before))) : undefined;
+  const lines = (it: Traffic | undefined) =>
+    timeSeries(it, (figures) => of(figures, it?.stepS ?? 1));
   return (
     <Stat
       name={words.measures[name]}

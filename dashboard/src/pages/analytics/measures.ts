@@ -1,18 +1,18 @@
-/** What can be charted, with how it is told and when a change is for the worse. */
+/** Metrics that can be charted, with their formats and degradation thresholds. */
 
 import type { Figures } from "@wcdn/client";
-import { bitrate, count, type Figure, micros, percent, rate } from "@/format/numbers";
+import { bitrate, count, micros, percent, type Quantity, rate } from "@/format/numbers";
 import { errorRate, hitRate, p95 } from "@/format/traffic";
 
-export interface Measure {
+export interface Metric {
   of: (figures: Figures, seconds: number) => number | null;
-  format: (value: number) => Figure;
-  /** How a change is told: in points of a hundred, as a share of what it was, or in its own unit. */
+  format: (value: number) => Quantity;
+  /** Format of a change: percentage points, relative percentage, or the metric's own unit. */
   kind: "points" | "share" | "figure";
   isWorse?: (now: number, before: number) => boolean;
 }
 
-export const MEASURES = {
+export const METRICS = {
   requests: { of: ({ requests }, seconds) => requests / seconds, format: rate, kind: "share" },
   bytes: { of: ({ bytes }, seconds) => (bytes * 8) / seconds, format: bitrate, kind: "share" },
   hits: {
@@ -29,12 +29,12 @@ export const MEASURES = {
     isWorse: (now, before) => now > before * 1.5 && now > 0.001,
   },
   viewers: { of: ({ viewers }) => viewers || null, format: count, kind: "share" },
-} as const satisfies Record<string, Measure>;
+} as const satisfies Record<string, Metric>;
 
-export type MeasureName = keyof typeof MEASURES;
+export type MetricName = keyof typeof METRICS;
 
-export const NAMES = Object.keys(MEASURES) as MeasureName[];
+export const METRIC_NAMES = Object.keys(METRICS) as MetricName[];
 
-/** The one that an address names; requests if it names none. */
-export const measureOf = (name: string | undefined): MeasureName =>
-  NAMES.find((it) => it === name) ?? "requests";
+/** Parses the metric name from the URL. Defaults to requests. */
+export const parseMetricName = (name: string | undefined): MetricName =>
+  METRIC_NAMES.find((it) => it === name) ?? "requests";

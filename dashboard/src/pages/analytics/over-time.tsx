@@ -1,33 +1,34 @@
-/** One measure over the chosen time, and over as long a time before. */
+/** Chart of one metric over the selected time range and the previous period. */
 
 import type { Traffic } from "@wcdn/client";
 import { useMemo } from "react";
-import { points } from "@/format/change";
-import { clock, day, zoned } from "@/format/times";
+import { timeSeries } from "@/format/change";
+import { formatClock, formatDate, withZone } from "@/format/times";
 import { Chart } from "@/ui/chart";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
-import { MEASURES, type Measure, type MeasureName, NAMES } from "./measures";
+import { SegmentedControl } from "@/ui/segments";
+import { METRIC_NAMES, METRICS, type Metric, type MetricName } from "./measures";
 import { words } from "./words";
 
 interface Props {
-  measure: MeasureName;
-  choose: (measure: MeasureName) => void;
+  measure: MetricName;
+  choose: (measure: MetricName) => void;
   traffic: Traffic;
   past: Traffic | undefined;
 }
 
-export function OverTime({ measure, choose, traffic, past }: Props) {
-  const { of, format }: Measure = MEASURES[measure];
+export function MetricChart({ measure, choose, traffic, past }: Props) {
+  const { of, format }: Metric = METRICS[measure];
   const { times, series } = useMemo(() => {
-    const line = (it: Traffic | undefined) => points(it, (figures) => of(figures, it?.stepS ?? 1));
+    const line = (it: Traffic | undefined) =>
+      timeSeries(it, (figures) => of(figures, it?.stepS ?? 1));
     const values = line(traffic);
     const before = line(past);
     return {
       times: traffic.points.slice(0, values.length).map(({ at }) => Date.parse(at ?? "")),
       series: [
         { name: words.now, values },
-        // As long as the other, whatever the last minute lacks.
+        // Match the length of the current series, whose last point may be missing.
         {
           name: words.before,
           values: values.map((_, at) => before[at] ?? null),
@@ -42,11 +43,11 @@ export function OverTime({ measure, choose, traffic, past }: Props) {
       title={words.measures[measure]}
       aside={
         <div className="max-w-full overflow-x-auto @max-[680px]:hidden">
-          <Segments
+          <SegmentedControl
             label={words.metric}
             value={measure}
             change={choose}
-            of={NAMES.map((name) => [name, words.measures[name]] as const)}
+            of={METRIC_NAMES.map((name) => [name, words.measures[name]] as const)}
           />
         </div>
       }
@@ -64,7 +65,9 @@ export function OverTime({ measure, choose, traffic, past }: Props) {
       )}
       {until && (
         <PanelFoot>
-          {words.complete(zoned(`${day(until)} ${clock(until, { seconds: true })}`))}
+          {words.complete(
+            withZone(`${formatDate(until)} ${formatClock(until, { seconds: true })}`),
+          )}
         </PanelFoot>
       )}
     </Panel>

@@ -1,4 +1,4 @@
-/** How much viewers take, how that compares, and who takes it. */
+/** The Analytics page: traffic, comparison with the previous period, top requests and usage. */
 
 import { useNavigate } from "@tanstack/react-router";
 import { X } from "lucide-react";
@@ -8,17 +8,17 @@ import { RANGES, useView } from "@/api/view";
 import { Route } from "@/routes/analytics";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Notice } from "@/ui/notice";
 import { PageHeader } from "@/ui/page-header";
-import { Failed } from "@/ui/state-view";
+import { LoadError } from "@/ui/state-view";
 import { CsvButton } from "./csv";
-import { chosen, isBound, kindsOf } from "./filter";
-import { KeyFigures } from "./key-figures";
-import { measureOf } from "./measures";
-import { OverTime } from "./over-time";
+import { activeFilter, availableRankings, isRestrictedKey } from "./filter";
+import { KeyMetrics } from "./key-figures";
+import { parseMetricName } from "./measures";
+import { MetricChart } from "./over-time";
 import { Regions } from "./regions";
-import { sentence } from "./sentence";
+import { analyticsStatus } from "./sentence";
 import { Top } from "./top";
 import { Usage } from "./usage";
 import { words } from "./words";
@@ -29,8 +29,8 @@ export function Analytics() {
   const { measure, top, by, month, owner, ...named } = Route.useSearch();
   const { region, range } = useView();
   const navigate = useNavigate();
-  const isKeyBound = useSession(({ key }) => isBound(key));
-  const subject = chosen({ ...named, region });
+  const isKeyBound = useSession(({ key }) => isRestrictedKey(key));
+  const subject = activeFilter({ ...named, region });
   const filter = subject ? { [subject[0]]: subject[1] } : {};
   const traffic = useTraffic(filter);
   const past = useTraffic(filter, { past: true });
@@ -42,10 +42,10 @@ export function Analytics() {
       resetScroll: false,
     });
   const { data, error, refetch } = traffic;
-  const said = data && sentence(data, range);
-  const kinds = kindsOf(subject?.[0], isKeyBound);
+  const said = data && analyticsStatus(data, range);
+  const kinds = availableRankings(subject?.[0], isKeyBound);
   const kind = kinds.find((it) => it === top) ?? kinds[0];
-  // The same question for a minute, so that it is one answer.
+  // Round to the minute, so that the query key is stable and the response stays cached.
   const from = new Date(Math.floor(Date.now() / MINUTE) * MINUTE - RANGES[range]).toISOString();
   const times = () => ({ from: new Date(Date.now() - RANGES[range]).toISOString() });
   return (
@@ -76,18 +76,18 @@ export function Analytics() {
           }
         >
           {words.filtered} {words.only[subject[0]]}{" "}
-          <Foreign className="font-semibold" of={subject[1]} />.{" "}
+          <UntrustedText className="font-semibold" of={subject[1]} />.{" "}
           {region && words.unfiltered(region)}
         </Notice>
       )}
       {!data && error ? (
-        <Failed what={words.traffic} error={error} retry={refetch} />
+        <LoadError what={words.traffic} error={error} retry={refetch} />
       ) : (
-        <KeyFigures traffic={data} past={past.data} />
+        <KeyMetrics traffic={data} past={past.data} />
       )}
       {data && (
-        <OverTime
-          measure={measureOf(measure)}
+        <MetricChart
+          measure={parseMetricName(measure)}
           choose={(measure) => choose({ measure })}
           traffic={data}
           past={past.data}

@@ -1,17 +1,17 @@
-/** Every region with the same figures, so that the one that differs is seen. */
+/** Table that compares the same metrics across regions. */
 
 import { Link } from "@tanstack/react-router";
 import type { Traffic } from "@wcdn/client";
 import { useMemo } from "react";
-import { useCall } from "@/api/calls";
-import { useTrafficOfEach } from "@/api/traffic";
-import { change } from "@/format/change";
+import { useApiQuery } from "@/api/calls";
+import { useTrafficQueries } from "@/api/traffic";
+import { formatChange } from "@/format/change";
 import { cn } from "@/ui/classes";
 import { Value } from "@/ui/figure";
 import { Panel } from "@/ui/panel";
 import { Skeleton } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
-import { MEASURES, type Measure, type MeasureName } from "./measures";
+import { METRICS, type Metric, type MetricName } from "./measures";
 import { words } from "./words";
 
 interface Region {
@@ -19,10 +19,10 @@ interface Region {
   traffic: Traffic | undefined;
 }
 
-/** More regions than that are not compared at a glance, and each is a question. */
-const MOST = 24;
+/** Maximum number of regions to compare. More are hard to scan, and each costs a request. */
+const MAX_REGIONS = 24;
 
-const SHOWN: readonly (readonly [measure: MeasureName, rank?: 2 | 3 | 4])[] = [
+const METRIC_COLUMNS: readonly (readonly [measure: MetricName, rank?: 2 | 3 | 4])[] = [
   ["requests"],
   ["bytes", 4],
   ["hits", 2],
@@ -31,9 +31,9 @@ const SHOWN: readonly (readonly [measure: MeasureName, rank?: 2 | 3 | 4])[] = [
 ];
 
 export function Regions({ from }: { from: string }) {
-  const top = useCall("listTop", { kind: "region", from, limit: MOST });
+  const top = useApiQuery("listTop", { kind: "region", from, limit: MAX_REGIONS });
   const names = useMemo(() => (top.data?.items ?? []).map(({ name }) => name).sort(), [top.data]);
-  const traffic = useTrafficOfEach(names.map((region) => ({ region })));
+  const traffic = useTrafficQueries(names.map((region) => ({ region })));
   if (names.length < 2) return null;
   const regions = names.map((name, at): Region => ({ name, traffic: traffic[at]?.data }));
   return (
@@ -57,18 +57,18 @@ const COLUMNS: readonly Column<Region>[] = [
       </Link>
     ),
   },
-  ...SHOWN.map(([name, rank]) => ({
+  ...METRIC_COLUMNS.map(([name, rank]) => ({
     id: name,
     head: words.measures[name],
     isFigure: true,
     ...(rank && { rank }),
     cell: ({ traffic }: Region) =>
-      traffic ? <Compared traffic={traffic} measure={name} /> : <Skeleton className="w-10" />,
+      traffic ? <MetricCell traffic={traffic} measure={name} /> : <Skeleton className="w-10" />,
   })),
 ];
 
-function Compared({ traffic, measure }: { traffic: Traffic; measure: MeasureName }) {
-  const { of, format, kind, isWorse }: Measure = MEASURES[measure];
+function MetricCell({ traffic, measure }: { traffic: Traffic; measure: MetricName }) {
+  const { of, format, kind, isWorse }: Metric = METRICS[measure];
   const seconds = Math.max(1, traffic.points.length * traffic.stepS);
   const [now, before] = [of(traffic.total, seconds), of(traffic.before, seconds)];
   if (now === null) return "–";
@@ -76,7 +76,7 @@ function Compared({ traffic, measure }: { traffic: Traffic; measure: MeasureName
   return (
     <>
       <small className="mr-2 text-xs text-muted-foreground @max-[860px]:hidden">
-        {change(now, before, kind, format)}
+        {formatChange(now, before, kind, format)}
       </small>
       <span className={cn(isBad && "font-semibold text-warn")}>
         <Value of={format(now)} />

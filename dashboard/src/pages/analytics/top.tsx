@@ -1,37 +1,37 @@
-/** What was asked for most: by content, name, vault, key, node, referrer, country or status. */
+/** Top requests by content, name, vault, key, node, referrer, country or status. */
 
 import { Link } from "@tanstack/react-router";
 import type { Top as Item } from "@wcdn/client";
 import { FileSearch } from "lucide-react";
 import { useMemo } from "react";
-import { useCall } from "@/api/calls";
+import { useApiQuery } from "@/api/calls";
 import { count, percent } from "@/format/numbers";
 import { TopVersion } from "@/pages/overview/top-version";
 import { button } from "@/ui/button";
 import { Bytes, Value } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
+import { SegmentedControl } from "@/ui/segments";
 import { StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { CsvButton } from "./csv";
-import { isSampled, type Kind } from "./filter";
+import { isSampled, type Ranking } from "./filter";
 import { words } from "./words";
 
 interface Props {
-  kinds: readonly Kind[];
-  kind: Kind;
+  kinds: readonly Ranking[];
+  kind: Ranking;
   by: "requests" | "bytes";
-  choose: (to: { top?: Kind; by?: "requests" | "bytes" }) => void;
-  /** Where and since when. */
+  choose: (to: { top?: Ranking; by?: "requests" | "bytes" }) => void;
+  /** Start time, and the region or vault filter. */
   of: { from: string; region?: string | undefined; vault?: string | undefined };
-  /** All requests of that time, to tell shares. */
+  /** Total requests in the time range, for computing percentages. */
   requests: number | undefined;
 }
 
 export function Top({ kinds, kind, by, choose, of, requests }: Props) {
   const takes = { kind, by, ...of };
-  const top = useCall("listTop", { ...takes, limit: 20 });
+  const top = useApiQuery("listTop", { ...takes, limit: 20 });
   const columns = useMemo(
     () => columnsOf(kind, requests, top.data?.items),
     [kind, requests, top.data],
@@ -46,7 +46,7 @@ export function Top({ kinds, kind, by, choose, of, requests }: Props) {
     >
       <div className="flex flex-wrap items-center gap-2 border-b px-4 py-2 max-sm:px-3">
         <div className="max-w-full overflow-x-auto">
-          <Segments
+          <SegmentedControl
             label={words.kind}
             value={kind}
             change={(top) => choose({ top })}
@@ -55,7 +55,7 @@ export function Top({ kinds, kind, by, choose, of, requests }: Props) {
         </div>
         {!isSampled(kind) && (
           <div className="ml-auto">
-            <Segments
+            <SegmentedControl
               label={words.by}
               value={by}
               change={(by) => choose({ by })}
@@ -85,7 +85,7 @@ export function Top({ kinds, kind, by, choose, of, requests }: Props) {
 }
 
 function columnsOf(
-  kind: Kind,
+  kind: Ranking,
   requests: number | undefined,
   items: readonly Item[] | undefined,
 ): Column<Item>[] {
@@ -123,26 +123,26 @@ function columnsOf(
   return columns;
 }
 
-/** Leads to the same page about it alone, where edges count that, and of a name to its file. */
+/** Shows an item's name, linked to its own analytics if edges count that dimension. A file name links to the file. */
 function Name({
   kind,
   item,
   items,
 }: {
-  kind: Kind;
+  kind: Ranking;
   item: Item;
   items: readonly Item[] | undefined;
 }) {
   const { name, file } = item;
   if (kind === "country") return countryName(name) ?? (name || words.none);
   if (isSampled(kind) || name === "") {
-    return <Foreign of={name} none={words.none} />;
+    return <UntrustedText of={name} none={words.none} />;
   }
   if (kind === "name") {
     const [vault = "", ...path] = name.split("/");
     return (
       <Link to="/files" search={{ vault, q: path.join("/") }} className="link break-all">
-        <Foreign fit="lines" of={name} />
+        <UntrustedText fit="lines" of={name} />
       </Link>
     );
   }
@@ -154,7 +154,7 @@ function Name({
         className="link min-w-0 break-all"
         title={name}
       >
-        <Foreign fit="lines" of={file || name} />
+        <UntrustedText fit="lines" of={file || name} />
       </Link>
       <TopVersion item={item} items={items} />
       {kind === "content" && (
@@ -171,7 +171,7 @@ function Name({
   );
 }
 
-/** "Germany" of "DE"; undefined of what is no country. */
+/** Formats "DE" as "Germany (DE)". Returns undefined if the code is not a country. */
 export function countryName(code: string): string | undefined {
   if (!/^[A-Z]{2}$/.test(code)) return undefined;
   const name = new Intl.DisplayNames("en", { type: "region", fallback: "none" }).of(code);

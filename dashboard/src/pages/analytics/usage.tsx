@@ -1,18 +1,18 @@
-/** What each owner took in a month, vault by vault: what invoices rest on. */
+/** Monthly usage per tenant and vault, the basis for invoices. */
 
 import { useMemo } from "react";
-import { useCall } from "@/api/calls";
-import { whole } from "@/format/numbers";
-import { clock, day, zoned } from "@/format/times";
+import { useApiQuery } from "@/api/calls";
+import { formatInteger } from "@/format/numbers";
+import { formatClock, formatDate, withZone } from "@/format/times";
 import { Badge } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Select } from "@/ui/field";
 import { Bytes } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { CsvButton } from "./csv";
-import { isFinal, type Line, lines, monthName, months } from "./months";
+import { isFinal, monthName, recentMonths, type UsageRow, usageRows } from "./months";
 import { words } from "./words";
 
 interface Props {
@@ -21,20 +21,19 @@ interface Props {
   choose: (to: { month?: string; owner?: string | undefined }) => void;
 }
 
-/** Older ones can be had by their address: `?month=2024-01`. */
-const OFFERED = 13;
+/** Number of months in the picker. Older months are available by URL: `?month=2024-01`. */
+const SELECTABLE_MONTHS = 13;
 
-/** A WAL has so many FROST. */
-const FROST = 1_000_000_000;
+const FROST_PER_WAL = 1_000_000_000;
 
 export function Usage({ month, owner, choose }: Props) {
-  const offered = months(OFFERED);
+  const offered = recentMonths(SELECTABLE_MONTHS);
   const shown = month ?? offered[0] ?? "";
-  const usage = useCall("getUsage", { month: shown });
+  const usage = useApiQuery("getUsage", { month: shown });
   const usages = usage.data?.usages;
   const owners = useMemo(() => [...new Set(usages?.map((it) => it.owner))], [usages]);
   const items = useMemo(
-    () => lines((usages ?? []).filter((it) => owner === undefined || it.owner === owner)),
+    () => usageRows((usages ?? []).filter((it) => owner === undefined || it.owner === owner)),
     [usages, owner],
   );
   return (
@@ -97,7 +96,9 @@ export function Usage({ month, owner, choose }: Props) {
                 <Badge>{words.final}</Badge>
               ) : (
                 <span>
-                  {data.completeUntil ? words.open(moment(data.completeUntil)) : words.openUnknown}
+                  {data.completeUntil
+                    ? words.open(formatDateTime(data.completeUntil))
+                    : words.openUnknown}
                 </span>
               )}
               <span>{words.storedNote}</span>
@@ -109,25 +110,25 @@ export function Usage({ month, owner, choose }: Props) {
   );
 }
 
-function moment(text: string): string {
+function formatDateTime(text: string): string {
   const at = new Date(text);
-  return zoned(`${day(at)} ${clock(at)}`);
+  return withZone(`${formatDate(at)} ${formatClock(at)}`);
 }
 
-const COLUMNS: readonly Column<Line>[] = [
+const COLUMNS: readonly Column<UsageRow>[] = [
   {
     id: "owner",
     head: words.owner,
     cell: ({ owner, vault, vaults }) =>
       vaults ? (
         <b className="break-all">
-          <Foreign of={owner} none={words.noOwner} />{" "}
+          <UntrustedText of={owner} none={words.noOwner} />{" "}
           <small className="text-xs font-normal whitespace-nowrap text-muted-foreground">
             {words.vaults(vaults)}
           </small>
         </b>
       ) : (
-        <Foreign className="block pl-4" of={vault} />
+        <UntrustedText className="block pl-4" of={vault} />
       ),
   },
   {
@@ -135,16 +136,16 @@ const COLUMNS: readonly Column<Line>[] = [
     head: words.byRequests,
     isFigure: true,
     rank: 2,
-    cell: (line) => <Sum of={line}>{whole(line.requests)}</Sum>,
+    cell: (line) => <BoldIfTotal of={line}>{formatInteger(line.requests)}</BoldIfTotal>,
   },
   {
     id: "bytes",
     head: words.sent,
     isFigure: true,
     cell: (line) => (
-      <Sum of={line}>
+      <BoldIfTotal of={line}>
         <Bytes of={line.bytes} />
-      </Sum>
+      </BoldIfTotal>
     ),
   },
   {
@@ -152,7 +153,7 @@ const COLUMNS: readonly Column<Line>[] = [
     head: words.uploads,
     isFigure: true,
     rank: 4,
-    cell: (line) => <Sum of={line}>{whole(line.uploads)}</Sum>,
+    cell: (line) => <BoldIfTotal of={line}>{formatInteger(line.uploads)}</BoldIfTotal>,
   },
   {
     id: "uploaded",
@@ -160,9 +161,9 @@ const COLUMNS: readonly Column<Line>[] = [
     isFigure: true,
     rank: 4,
     cell: (line) => (
-      <Sum of={line}>
+      <BoldIfTotal of={line}>
         <Bytes of={line.uploadBytes} />
-      </Sum>
+      </BoldIfTotal>
     ),
   },
   {
@@ -171,24 +172,24 @@ const COLUMNS: readonly Column<Line>[] = [
     isFigure: true,
     rank: 3,
     cell: (line) => (
-      <Sum of={line}>
+      <BoldIfTotal of={line}>
         <Bytes of={line.storedBytes} />
-      </Sum>
+      </BoldIfTotal>
     ),
   },
   {
     id: "cost",
     head: words.cost,
     isFigure: true,
-    cell: (line) => <Sum of={line}>{wal(line.costFrost)}</Sum>,
+    cell: (line) => <BoldIfTotal of={line}>{formatWal(line.costFrost)}</BoldIfTotal>,
   },
 ];
 
-function Sum({ of, children }: { of: Line; children: React.ReactNode }) {
+function BoldIfTotal({ of, children }: { of: UsageRow; children: React.ReactNode }) {
   return of.vaults ? <b>{children}</b> : children;
 }
 
-/** All that counts of a price: "0.1801 WAL". */
-export function wal(frost: number): string {
-  return `${(frost / FROST).toLocaleString("en", { maximumFractionDigits: 4 })} WAL`;
+/** Formats a cost in FROST as WAL, with up to four decimals: "0.1801 WAL". */
+export function formatWal(frost: number): string {
+  return `${(frost / FROST_PER_WAL).toLocaleString("en", { maximumFractionDigits: 4 })} WAL`;
 }

@@ -1,4 +1,4 @@
-/** BLAKE3, by which entries of the audit log are chained: browsers do not have it. */
+/** BLAKE3, the hash that chains audit log entries. Browsers do not provide it. */
 
 const IV = Uint32Array.of(
   0x6a09e667,
@@ -26,9 +26,9 @@ const BLOCK = 64;
 const CHUNK = 1_024;
 const [CHUNK_START, CHUNK_END, PARENT, ROOT] = [1, 2, 4, 8];
 
-/** The hash as 64 hexadecimal digits. */
+/** Returns the hash as 64 hexadecimal digits. */
 export function blake3(input: Uint8Array): string {
-  const words = value(input, 0, ROOT);
+  const words = subtreeValue(input, 0, ROOT);
   const bytes = new Uint8Array(32);
   const view = new DataView(bytes.buffer);
   words.forEach((word, at) => {
@@ -37,18 +37,18 @@ export function blake3(input: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-/** Of a part of the tree that begins with this chunk. */
-function value(input: Uint8Array, chunk: number, flags: number): Uint32Array {
-  if (input.length <= CHUNK) return ofChunk(input, chunk, flags);
-  // The left side has as many chunks as a power of two can have, and leaves something to the right.
+/** Computes the chaining value of the subtree that starts at chunk index `chunk`. */
+function subtreeValue(input: Uint8Array, chunk: number, flags: number): Uint32Array {
+  if (input.length <= CHUNK) return chunkValue(input, chunk, flags);
+  // The left subtree takes the largest power-of-two number of chunks that leaves the right one non-empty.
   const left = CHUNK * 2 ** Math.floor(Math.log2((input.length - 1) / CHUNK));
   const block = new Uint32Array(16);
-  block.set(value(input.subarray(0, left), chunk, 0));
-  block.set(value(input.subarray(left), chunk + left / CHUNK, 0), 8);
+  block.set(subtreeValue(input.subarray(0, left), chunk, 0));
+  block.set(subtreeValue(input.subarray(left), chunk + left / CHUNK, 0), 8);
   return compress(IV, block, { counter: 0, length: BLOCK, flags: PARENT | flags });
 }
 
-function ofChunk(input: Uint8Array, counter: number, flags: number): Uint32Array {
+function chunkValue(input: Uint8Array, counter: number, flags: number): Uint32Array {
   const last = Math.max(0, Math.ceil(input.length / BLOCK) - 1);
   let chained: Uint32Array = IV;
   for (let at = 0; at <= last; at += 1) {
@@ -64,13 +64,13 @@ function ofChunk(input: Uint8Array, counter: number, flags: number): Uint32Array
   return chained;
 }
 
-interface Place {
+interface BlockParams {
   counter: number;
   length: number;
   flags: number;
 }
 
-function compress(chained: Uint32Array, block: Uint32Array, place: Place): Uint32Array {
+function compress(chained: Uint32Array, block: Uint32Array, place: BlockParams): Uint32Array {
   const { counter, length, flags } = place;
   const state = new Uint32Array(16);
   state.set(chained);
@@ -87,9 +87,9 @@ function compress(chained: Uint32Array, block: Uint32Array, place: Place): Uint3
   return state.slice(0, 8).map((word, at) => word ^ (state[at + 8] ?? 0));
 }
 
-type Places = (typeof COLUMNS_AND_DIAGONALS)[number];
+type StateIndices = (typeof COLUMNS_AND_DIAGONALS)[number];
 
-function mix(state: Uint32Array, [a, b, c, d]: Places, first: number, second: number): void {
+function mix(state: Uint32Array, [a, b, c, d]: StateIndices, first: number, second: number): void {
   const add = (to: number, from: number, more = 0) => {
     state[to] = (state[to] ?? 0) + (state[from] ?? 0) + more;
   };

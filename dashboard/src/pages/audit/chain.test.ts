@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { blake3 } from "./blake3";
-import { Chain, digest } from "./chain";
+import { ChainVerifier, digest } from "./chain";
 
 /** As the test vectors of BLAKE3 have it. */
 const input = (length: number) => Uint8Array.from({ length }, (_, at) => at % 251);
@@ -45,7 +45,7 @@ function exported(count: number): string[] {
 }
 
 function follow(lines: string[]) {
-  const chain = new Chain();
+  const chain = new ChainVerifier();
   for (const line of lines) chain.follow(line);
   return chain.end();
 }

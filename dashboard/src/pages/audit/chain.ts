@@ -1,18 +1,18 @@
-/** The log as a chain: each entry has the hash of the one before, so what was changed shows. */
+/** Verifies the audit log's hash chain. Each entry holds the previous entry's hash, which makes tampering evident. */
 
 import { blake3 } from "./blake3";
 import { words } from "./words";
 
-/** How far the chain was followed. */
-export interface Whole {
+/** The range of entries that passed verification. */
+export interface VerifiedRange {
   first: number;
   last: number;
-  /** When its end was signed. */
+  /** Time at which the head of the log was signed. */
   signedAt: Date;
 }
 
-/** What was found instead, in words. */
-export class Broken extends Error {}
+/** Verification failure. The message describes where the chain is broken. */
+export class BrokenChainError extends Error {}
 
 interface Link {
   seq: number;
@@ -24,8 +24,8 @@ interface Head extends Link {
   floor?: Link;
 }
 
-/** An entry as an exported file has it. */
-export interface Line extends Link {
+/** An audit entry in the export format. */
+export interface ExportedEntry extends Link {
   atMs: number;
   count: number;
   class: string;
@@ -39,12 +39,12 @@ export interface Line extends Link {
   previous: string;
 }
 
-const NOTHING = "0".repeat(64);
+const ZERO_HASH = "0".repeat(64);
 const { broken } = words;
 
-/** Follows the lines of an exported file to its signed end. */
-export class Chain {
-  #first: Line | undefined;
+/** Verifies an exported log line by line, up to its signed head. */
+export class ChainVerifier {
+  #first: ExportedEntry | undefined;
   #last: Link | undefined;
   #head: Head | undefined;
   #lines = 0;
@@ -53,37 +53,47 @@ export class Chain {
     return this.#last ? this.#last.seq - (this.#first?.seq ?? 0) + 1 : 0;
   }
 
-  /** @throws {Broken} where the chain is */
+  /**
+   * Verifies the next line.
+   *
+   * @throws {BrokenChainError} if the line breaks the chain
+   */
   follow(text: string): void {
     this.#lines += 1;
-    const line = parsed(text);
-    if (!line || this.#head) throw new Broken(broken.line(this.#lines));
+    const line = parseLine(text);
+    if (!line || this.#head) throw new BrokenChainError(broken.line(this.#lines));
     if ("head" in line) {
       this.#head = line.head;
       return;
     }
-    if (digest(line, detailOf(text)) !== line.hash) throw new Broken(broken.changed(line.seq));
+    if (digest(line, rawDetail(text)) !== line.hash)
+      throw new BrokenChainError(broken.changed(line.seq));
     const last = this.#last;
-    if (last && line.seq !== last.seq + 1) throw new Broken(broken.gap(last.seq, line.seq));
-    if (last && line.previous !== last.hash) throw new Broken(broken.replaced(line.seq));
+    if (last && line.seq !== last.seq + 1)
+      throw new BrokenChainError(broken.gap(last.seq, line.seq));
+    if (last && line.previous !== last.hash) throw new BrokenChainError(broken.replaced(line.seq));
     this.#first ??= line;
     this.#last = { seq: line.seq, hash: line.hash };
   }
 
-  /** @throws {Broken} if it begins or ends elsewhere than where it was signed */
-  end(): Whole {
-    if (!this.#head) throw new Broken(broken.noHead);
+  /**
+   * Finishes verification.
+   *
+   * @throws {BrokenChainError} if the log's first or last entry does not match the signed head
+   */
+  end(): VerifiedRange {
+    if (!this.#head) throw new BrokenChainError(broken.noHead);
     const { seq, hash, floor, atMs } = this.#head;
-    const last = this.#last ?? { seq: floor?.seq ?? 0, hash: floor?.hash ?? NOTHING };
-    if (seq !== last.seq || hash !== last.hash) throw new Broken(broken.ends(last.seq));
+    const last = this.#last ?? { seq: floor?.seq ?? 0, hash: floor?.hash ?? ZERO_HASH };
+    if (seq !== last.seq || hash !== last.hash) throw new BrokenChainError(broken.ends(last.seq));
     const first = this.#first;
     if (first && floor && (first.seq !== floor.seq + 1 || first.previous !== floor.hash))
-      throw new Broken(broken.begins(first.seq));
+      throw new BrokenChainError(broken.begins(first.seq));
     return { first: first?.seq ?? seq, last: seq, signedAt: new Date(atMs) };
   }
 }
 
-function parsed(text: string): Line | { head: Head } | undefined {
+function parseLine(text: string): ExportedEntry | { head: Head } | undefined {
   try {
     return JSON.parse(text);
   } catch {
@@ -91,16 +101,16 @@ function parsed(text: string): Line | { head: Head } | undefined {
   }
 }
 
-/** As it was written: numbers and the order of fields would not survive being read. */
-function detailOf(text: string): string {
+/** Returns the raw JSON of `detail`. Parsing would not preserve its numbers and field order. */
+function rawDetail(text: string): string {
   const begin = text.indexOf(',"detail":') + ',"detail":'.length;
   return text.slice(begin, text.lastIndexOf(',"previous":"'));
 }
 
 const CONTEXT = "wcdn audit 1\n";
 
-/** What the hash of an entry should be: `proto/src/audit.rs` has the layout. */
-export function digest(line: Omit<Line, "hash">, detail: string): string {
+/** Computes an entry's expected hash. The layout is defined in `proto/src/audit.rs`. */
+export function digest(line: Omit<ExportedEntry, "hash">, detail: string): string {
   const encoder = new TextEncoder();
   const number = (value: number) => {
     const bytes = new Uint8Array(8);

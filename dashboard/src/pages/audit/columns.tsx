@@ -4,7 +4,7 @@ import type { AuditEntry } from "@wcdn/client";
 import { Badge } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { TargetName } from "./target-name";
 import { words } from "./words";
 
@@ -19,7 +19,7 @@ export const COLUMNS: readonly Column<AuditEntry>[] = [
     cell: ({ seq }) => <span className="text-muted-foreground">{seq.toLocaleString("en")}</span>,
   },
   { id: "at", head: columns.at, width: "112px", cell: ({ at }) => <Time at={at} /> },
-  { id: "who", head: columns.who, width: "20%", cell: (entry) => <Who of={entry} /> },
+  { id: "who", head: columns.who, width: "20%", cell: (entry) => <Actor of={entry} /> },
   {
     id: "action",
     head: columns.action,
@@ -45,12 +45,12 @@ export const COLUMNS: readonly Column<AuditEntry>[] = [
     head: columns.address,
     width: "128px",
     rank: 4,
-    cell: ({ address }) => (address ? <Foreign fit="lines" of={address} /> : null),
+    cell: ({ address }) => (address ? <UntrustedText fit="lines" of={address} /> : null),
   },
 ];
 
-export function Who({ of: { keyName, address, outcome, class: kind } }: { of: AuditEntry }) {
-  if (keyName) return <Foreign fit="lines" of={keyName} />;
+export function Actor({ of: { keyName, address, outcome, class: kind } }: { of: AuditEntry }) {
+  if (keyName) return <UntrustedText fit="lines" of={keyName} />;
   const isClient = kind !== "system" && (Boolean(address) || outcome === "refused");
   return (
     <span className="text-muted-foreground">

@@ -1,4 +1,4 @@
-/** What an entry says of before and after, as what was removed and what was added. */
+/** Values removed from and added to one field, between an audit entry's `before` and `after`. */
 
 export interface Difference {
   field: string;
@@ -8,16 +8,16 @@ export interface Difference {
 
 type Fields = Record<string, unknown>;
 
-export function isFields(value: unknown): value is Fields {
+export function isRecord(value: unknown): value is Fields {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Fields that are the same are left out; of lists, what is in both. */
+/** Compares two objects, omitting unchanged fields and list items that are in both. */
 export function difference(before: unknown, after: unknown): Difference[] {
-  const [former, latter] = [isFields(before) ? before : {}, isFields(after) ? after : {}];
+  const [former, latter] = [isRecord(before) ? before : {}, isRecord(after) ? after : {}];
   const fields = [...new Set([...Object.keys(former), ...Object.keys(latter)])];
   return fields.flatMap((field) => {
-    const [removed, added] = [told(field, former[field]), told(field, latter[field])];
+    const [removed, added] = [toLines(field, former[field]), toLines(field, latter[field])];
     const difference = {
       field,
       removed: removed.filter((it) => !added.includes(it)),
@@ -27,20 +27,20 @@ export function difference(before: unknown, after: unknown): Difference[] {
   });
 }
 
-/** A value in lines. Nothing, none, zero and no are all the same: not set. */
-function told(field: string, value: unknown): string[] {
-  if (Array.isArray(value)) return value.flatMap((it) => told(field, it));
+/** Formats a value as lines. Null, undefined, "", 0 and false all count as unset. */
+function toLines(field: string, value: unknown): string[] {
+  if (Array.isArray(value)) return value.flatMap((it) => toLines(field, it));
   if (value === null || value === undefined || value === "" || value === 0 || value === false)
     return [];
   if (typeof value === "number" && field.endsWith("Ms")) return [timeOf(value)];
-  if (isFields(value)) {
-    const parts = Object.entries(value).map(([name, it]) => `${name}: ${plain(it)}`);
+  if (isRecord(value)) {
+    const parts = Object.entries(value).map(([name, it]) => `${name}: ${stringify(it)}`);
     return [parts.join(", ")];
   }
-  return [plain(value)];
+  return [stringify(value)];
 }
 
-function plain(value: unknown): string {
+function stringify(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 

@@ -1,4 +1,4 @@
-/** Takes along what is shown, as a file. */
+/** Menu that downloads the filtered audit log as a file. */
 
 import { Download } from "lucide-react";
 import { useState } from "react";
@@ -6,9 +6,9 @@ import { useSession } from "@/api/session";
 import { useZone } from "@/format/times";
 import { Button } from "@/ui/button";
 import { Menu, MenuItem } from "@/ui/menu";
-import { save } from "@/ui/save";
+import { downloadFile } from "@/ui/save";
 import { toast } from "@/ui/toast";
-import { asked, type Filter } from "./filter";
+import { type Filter, toAuditParams } from "./filter";
 import { words } from "./words";
 
 type Format = keyof typeof words.formats;
@@ -20,8 +20,8 @@ export function Export({ filter }: { filter: Filter }) {
   const take = async (format: Format) => {
     setBusy(true);
     try {
-      const response = await client.ask("exportAudit", { ...asked(filter, zone), format });
-      save(await response.blob(), `audit.${format}`);
+      const response = await client.ask("exportAudit", { ...toAuditParams(filter, zone), format });
+      downloadFile(await response.blob(), `audit.${format}`);
     } catch (error) {
       toast.failed(words.notExported, error);
     } finally {

@@ -1,7 +1,7 @@
-/** What of the log is shown: the address of the page has it, so that a link shows the same. */
+/** Audit log filters. They are stored in the URL, so that a shared link shows the same entries. */
 
 import type { Operations } from "@wcdn/client";
-import { texts } from "@/format/search";
+import { stringParams } from "@/format/search";
 
 const FIELDS = [
   "requestId",
@@ -16,13 +16,13 @@ const FIELDS = [
 
 export type Field = (typeof FIELDS)[number];
 
-/** Days are as the reader's zone has them, the last one included. */
+/** Filter values. Dates are in the display time zone, and `until` is inclusive. */
 export type Filter = { [field in Field]?: string };
 
-/** With the number of the entry that is open. */
-export const fromAddress = texts(...FIELDS, "entry");
+/** Validates the search parameters: the filters, and the sequence number of the open entry. */
+export const parseAuditSearch = stringParams(...FIELDS, "entry");
 
-type Asked = Omit<Operations["exportAudit"]["takes"], "format">;
+type AuditParams = Omit<Operations["exportAudit"]["takes"], "format">;
 
 const CLASSES = ["authentication", "operation", "system"] as const;
 const OUTCOMES = ["done", "refused", "failed"] as const;
@@ -31,8 +31,8 @@ export function isFiltered(filter: Filter): boolean {
   return FIELDS.some((field) => filter[field]);
 }
 
-/** As the API takes it; what makes no sense there is left out. */
-export function asked(filter: Filter, zone: "utc" | "local"): Asked {
+/** Converts the filters to API parameters, omitting invalid values. */
+export function toAuditParams(filter: Filter, zone: "utc" | "local"): AuditParams {
   const { requestId, key, target, action } = filter;
   const given = {
     requestId,
@@ -41,14 +41,14 @@ export function asked(filter: Filter, zone: "utc" | "local"): Asked {
     action,
     class: CLASSES.find((it) => it === filter.class),
     outcome: OUTCOMES.find((it) => it === filter.outcome),
-    from: begin(filter.from, zone),
-    until: begin(filter.until, zone, 1),
+    from: startOfDay(filter.from, zone),
+    until: startOfDay(filter.until, zone, 1),
   };
-  return Object.fromEntries(Object.entries(given).filter(([, value]) => value)) as Asked;
+  return Object.fromEntries(Object.entries(given).filter(([, value]) => value)) as AuditParams;
 }
 
-/** When a day begins, or one that many days later. */
-function begin(day: string | undefined, zone: "utc" | "local", later = 0): string | undefined {
+/** Returns the start of `day`, or of the day `later` days after it. */
+function startOfDay(day: string | undefined, zone: "utc" | "local", later = 0): string | undefined {
   const [, year, month, date] = /^(\d{4})-(\d\d)-(\d\d)$/.exec(day ?? "")?.map(Number) ?? [];
   if (!year || !month || !date) return undefined;
   const at =

@@ -1,10 +1,10 @@
-/** Conditions that all must hold. Each is in the address as soon as it is set. */
+/** Filter form of the audit log. All filters must match, and each is written to the URL when set. */
 
 import { X } from "lucide-react";
 import { useId } from "react";
 import { Button } from "@/ui/button";
 import { Input, Select } from "@/ui/field";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { type Field, type Filter, isFiltered } from "./filter";
 import { words } from "./words";
 
@@ -15,7 +15,7 @@ interface Props {
 
 const { filter } = words;
 
-const NOTHING: Filter = {
+const EMPTY_FILTER: Filter = {
   requestId: undefined,
   key: undefined,
   target: undefined,
@@ -34,28 +34,28 @@ export function Filters({ value, change }: Props) {
       onSubmit={(event) => event.preventDefault()}
       className="flex flex-wrap items-end gap-x-3 gap-y-2 border-b px-4 py-3 max-sm:px-3"
     >
-      <Typed {...shared} field="key" label={filter.key} hint={filter.keyHint} isFirst />
-      <Typed
+      <TextFilter {...shared} field="key" label={filter.key} hint={filter.keyHint} isFirst />
+      <TextFilter
         {...shared}
         field="action"
         label={filter.action}
         hint={filter.actionHint}
         help={filter.actionHelp}
       />
-      <Typed {...shared} field="target" label={filter.target} hint={filter.targetHint} />
-      <Chosen {...shared} field="class" label={filter.class} of={filter.classes} />
-      <Chosen {...shared} field="outcome" label={filter.outcome} of={filter.outcomes} />
-      <Typed {...shared} field="from" label={filter.from} isDay />
-      <Typed {...shared} field="until" label={filter.until} isDay />
+      <TextFilter {...shared} field="target" label={filter.target} hint={filter.targetHint} />
+      <SelectFilter {...shared} field="class" label={filter.class} of={filter.classes} />
+      <SelectFilter {...shared} field="outcome" label={filter.outcome} of={filter.outcomes} />
+      <TextFilter {...shared} field="from" label={filter.from} isDay />
+      <TextFilter {...shared} field="until" label={filter.until} isDay />
       {value.requestId && (
         <Button onClick={() => change({ requestId: undefined })} className="max-w-full">
           {filter.request}{" "}
-          <Foreign fit="lines" of={value.requestId} className="line-clamp-1 font-mono" />
+          <UntrustedText fit="lines" of={value.requestId} className="line-clamp-1 font-mono" />
           <X />
         </Button>
       )}
       {isFiltered(value) && (
-        <Button kind="bare" onClick={() => change(NOTHING)}>
+        <Button kind="bare" onClick={() => change(EMPTY_FILTER)}>
           {filter.clear}
         </Button>
       )}
@@ -63,22 +63,22 @@ export function Filters({ value, change }: Props) {
   );
 }
 
-interface OneProps extends Props {
+interface FilterFieldProps extends Props {
   field: Field;
   label: string;
 }
 
-interface TypedProps extends OneProps {
+interface TextFilterProps extends FilterFieldProps {
   hint?: string;
   /** A tooltip that is longer than the placeholder. */
   help?: string;
   isDay?: boolean;
-  /** Where `/` leads. */
+  /** Whether the `/` shortcut focuses this field. */
   isFirst?: boolean;
 }
 
-/** Counts once Enter is pressed or it is left: no call for each letter. */
-function Typed({ value, change, field, label, hint, help, isDay, isFirst }: TypedProps) {
+/** Text filter that applies on Enter or blur, to avoid a request per keystroke. */
+function TextFilter({ value, change, field, label, hint, help, isDay, isFirst }: TextFilterProps) {
   const id = useId();
   const current = value[field] ?? "";
   const take = (text: string) => {
@@ -90,7 +90,7 @@ function Typed({ value, change, field, label, hint, help, isDay, isFirst }: Type
         {label}
       </label>
       <Input
-        // An address that changes otherwise, such as by the way back, is shown as well.
+        // Remount when the URL changes in another way, such as with the Back button.
         key={current}
         id={id}
         type={isDay ? "date" : "text"}
@@ -110,7 +110,13 @@ function Typed({ value, change, field, label, hint, help, isDay, isFirst }: Type
   );
 }
 
-function Chosen({ value, change, field, label, of }: OneProps & { of: Record<string, string> }) {
+function SelectFilter({
+  value,
+  change,
+  field,
+  label,
+  of,
+}: FilterFieldProps & { of: Record<string, string> }) {
   const id = useId();
   return (
     <div className="grid min-w-0 gap-0.5 max-sm:flex-[1_1_40%]">

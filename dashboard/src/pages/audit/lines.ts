@@ -1,7 +1,9 @@
-/** A file line by line while it comes: a log may be larger than what a tab should hold. */
+/** Streams a response line by line, because a log may be too large to hold in memory. */
 
-/** The lines of each piece that comes, without those that are empty. */
-export async function* lines(body: ReadableStream<Uint8Array> | null): AsyncGenerator<string[]> {
+/** Yields the non-empty lines of each chunk as it arrives. */
+export async function* readLines(
+  body: ReadableStream<Uint8Array> | null,
+): AsyncGenerator<string[]> {
   const reader = body?.getReader();
   const decoder = new TextDecoder();
   let rest = "";

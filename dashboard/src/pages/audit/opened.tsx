@@ -1,55 +1,55 @@
-/** One entry: who did what to what, and how it was before and after. */
+/** Detail panel of an audit entry: actor, action, target and changed fields. */
 
 import { Link } from "@tanstack/react-router";
 import type { AuditEntry } from "@wcdn/client";
 import type { ReactNode } from "react";
 import { CloseButton } from "@/ui/button";
 import { Id } from "@/ui/copy";
-import { Facts } from "@/ui/facts";
+import { DescriptionList } from "@/ui/facts";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
-import { Action, Who } from "./columns";
+import { Action, Actor } from "./columns";
 import { type Difference, difference } from "./difference";
 import { errorCode, targetOf } from "./target";
 import { TargetName } from "./target-name";
 import { words } from "./words";
 
-const { entry: told } = words;
+const { entry: labels } = words;
 
-export function OpenedEntry({ of: entry, close }: { of: AuditEntry; close: () => void }) {
+export function EntryPanel({ of: entry, close }: { of: AuditEntry; close: () => void }) {
   const { seq, keyId, target, address, requestId, detail } = entry;
   const { before, after, ...more } = detail;
   const code = errorCode(entry);
   const name = targetOf(entry).text;
   const hasChanged = "before" in detail || "after" in detail;
   return (
-    <Panel title={told.title(seq)} aside={<CloseButton close={close} />}>
+    <Panel title={labels.title(seq)} aside={<CloseButton close={close} />}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-4">
         <Action of={entry} />
-        <Facts
+        <DescriptionList
           of={[
-            [told.who, <Who key="who" of={entry} />],
-            [told.keyId, keyId ? <Id key="key" of={keyId} /> : undefined],
-            [told.reason, code],
-            [told.target, name && !code ? <TargetName key={seq} of={entry} /> : undefined],
+            [labels.who, <Actor key="who" of={entry} />],
+            [labels.keyId, keyId ? <Id key="key" of={keyId} /> : undefined],
+            [labels.reason, code],
+            [labels.target, name && !code ? <TargetName key={seq} of={entry} /> : undefined],
             [
-              target?.startsWith("chg_") ? told.changeId : told.targetId,
+              target?.startsWith("chg_") ? labels.changeId : labels.targetId,
               target && !code ? targetId(target) : undefined,
             ],
-            [told.at, <Time key="at" at={entry.at} />],
-            [told.address, text(address)],
-            [told.request, requestId ? request(requestId) : undefined],
-            [told.hash, <Id key="hash" of={entry.hash} />],
-            [told.previous, <Id key="previous" of={entry.previous} />],
+            [labels.at, <Time key="at" at={entry.at} />],
+            [labels.address, text(address)],
+            [labels.request, requestId ? request(requestId) : undefined],
+            [labels.hash, <Id key="hash" of={entry.hash} />],
+            [labels.previous, <Id key="previous" of={entry.previous} />],
           ]}
         />
-        {hasChanged && <Changed of={difference(before, after)} />}
+        {hasChanged && <FieldChanges of={difference(before, after)} />}
         {Object.keys(more).length > 0 && (
           <section className="grid grid-cols-[minmax(0,1fr)] gap-1.5">
-            <h3>{told.more}</h3>
-            <Facts
-              of={Object.entries(more).map(([name, value]) => [label(name), written(value)])}
+            <h3>{labels.more}</h3>
+            <DescriptionList
+              of={Object.entries(more).map(([name, value]) => [label(name), renderValue(value)])}
             />
           </section>
         )}
@@ -59,14 +59,14 @@ export function OpenedEntry({ of: entry, close }: { of: AuditEntry; close: () =>
 }
 
 function text(of: string | null | undefined): ReactNode {
-  return of ? <Foreign of={of} /> : undefined;
+  return of ? <UntrustedText of={of} /> : undefined;
 }
 
 function label(field: string): string {
-  return (Object.hasOwn(told.fields, field) && told.fields[field]) || field;
+  return (Object.hasOwn(labels.fields, field) && labels.fields[field]) || field;
 }
 
-function written(value: unknown): ReactNode {
+function renderValue(value: unknown): ReactNode {
   if (Array.isArray(value) && value.every((it) => typeof it === "string"))
     return text(value.join(", "));
   return text(
@@ -77,9 +77,9 @@ function written(value: unknown): ReactNode {
 function targetId(id: string): ReactNode {
   return (
     <>
-      <Foreign of={id} className="font-mono text-xs" />{" "}
+      <UntrustedText of={id} className="font-mono text-xs" />{" "}
       <Link to="/audit" search={{ target: id }} className="link block w-fit">
-        {told.sameTarget}
+        {labels.sameTarget}
       </Link>
     </>
   );
@@ -90,17 +90,17 @@ function request(id: string): ReactNode {
     <>
       <Id of={id} />{" "}
       <Link to="/audit" search={{ requestId: id }} className="link block w-fit">
-        {told.same}
+        {labels.same}
       </Link>
     </>
   );
 }
 
-function Changed({ of }: { of: readonly Difference[] }) {
+function FieldChanges({ of }: { of: readonly Difference[] }) {
   return (
     <section className="grid grid-cols-[minmax(0,1fr)] gap-1.5">
-      <h3>{told.changed}</h3>
-      {of.length === 0 && <p className="text-muted-foreground">{told.nothing}</p>}
+      <h3>{labels.changed}</h3>
+      {of.length === 0 && <p className="text-muted-foreground">{labels.nothing}</p>}
       {of.map(({ field, removed, added }) => (
         <div
           key={field}
@@ -109,14 +109,14 @@ function Changed({ of }: { of: readonly Difference[] }) {
           <h4 className="bg-muted px-2 py-1 text-xs text-muted-foreground">{field}</h4>
           <ul className="font-mono text-xs">
             {removed.map((line) => (
-              <Line key={line} sign="−" name={told.removed}>
+              <DiffLine key={line} sign="−" name={labels.removed}>
                 {line}
-              </Line>
+              </DiffLine>
             ))}
             {added.map((line) => (
-              <Line key={line} sign="+" name={told.added}>
+              <DiffLine key={line} sign="+" name={labels.added}>
                 {line}
-              </Line>
+              </DiffLine>
             ))}
           </ul>
         </div>
@@ -125,14 +125,14 @@ function Changed({ of }: { of: readonly Difference[] }) {
   );
 }
 
-/** Told by a sign, and by a stroke for what is gone: never by colour alone. */
-function Line({ sign, name, children }: { sign: "+" | "−"; name: string; children: string }) {
+/** One line of a diff. A sign and a strikethrough mark the change, so that it does not rely on color. */
+function DiffLine({ sign, name, children }: { sign: "+" | "−"; name: string; children: string }) {
   const isAdded = sign === "+";
   return (
     <li className={`flex gap-2 px-2 py-1 ${isAdded ? "bg-accent" : "text-muted-foreground"}`}>
       <span aria-hidden>{sign}</span>
       <span className="sr-only">{name}</span>
-      <Foreign of={children} className={isAdded ? "" : "line-through"} />
+      <UntrustedText of={children} className={isAdded ? "" : "line-through"} />
     </li>
   );
 }

@@ -2,7 +2,7 @@ import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { answers } from "@/demo/answers/audit";
-import { Refusal } from "@/demo/control-plane";
+import { MockApiError } from "@/demo/control-plane";
 import { visit } from "@/demo/visit";
 
 describe("the page of the audit log", () => {
@@ -51,7 +51,7 @@ describe("the page of the audit log", () => {
 
   it("shows the ID of a target that cannot be looked up", async () => {
     const getVault = vi.fn(() => {
-      throw new Refusal(404, "VAULT_UNKNOWN", "vault not found");
+      throw new MockApiError(404, "VAULT_UNKNOWN", "vault not found");
     });
     await visit("/audit?action=link.create", { getVault });
     await waitFor(() => expect(getVault).toHaveBeenCalledOnce());

@@ -1,24 +1,24 @@
-/** Who did what, and whether the log that says so is whole. */
+/** The Audit log page: entries, filters, export and verification. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { AuditEntry } from "@wcdn/client";
 import { ScrollText } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useList } from "@/api/calls";
+import { useApiList } from "@/api/calls";
 import { useZone } from "@/format/times";
 import { words as frame } from "@/shell/words";
-import { Beside } from "@/ui/beside";
+import { ListDetailLayout } from "@/ui/beside";
 import { Button } from "@/ui/button";
 import { DataTable } from "@/ui/data-table";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { COLUMNS } from "./columns";
 import { Export } from "./export";
-import { asked, isFiltered } from "./filter";
+import { isFiltered, toAuditParams } from "./filter";
 import { Filters } from "./filters";
-import { OpenedEntry } from "./opened";
-import { auditSaid } from "./sentence";
+import { EntryPanel } from "./opened";
+import { auditStatus } from "./sentence";
 import { recordedNames } from "./target";
 import { RecordedNames } from "./target-name";
 import { Verify } from "./verify";
@@ -32,9 +32,9 @@ export function Audit() {
   const [isVerifying, setVerifying] = useState(false);
   const [verified, setVerified] = useState<number>();
   const { zone } = useZone();
-  const list = useList("listAudit", asked(filter, zone), { every: 10 });
+  const list = useApiList("listAudit", toAuditParams(filter, zone), { every: 10 });
   const known = { isFiltered: isFiltered(filter), hasMore: list.hasNextPage, verified };
-  const said = list.items && auditSaid({ ...known, entries: list.items });
+  const said = list.items && auditStatus({ ...known, entries: list.items });
   const names = useMemo(() => recordedNames(list.items ?? []), [list.items]);
   const opened = list.items?.find((it) => idOf(it) === entry);
   const show = (change: Partial<typeof filter> & { entry?: string | undefined }) =>
@@ -55,9 +55,9 @@ export function Audit() {
           </>
         }
       />
-      <Beside
+      <ListDetailLayout
         openId={opened && idOf(opened)}
-        one={opened && <OpenedEntry of={opened} close={() => show({ entry: undefined })} />}
+        one={opened && <EntryPanel of={opened} close={() => show({ entry: undefined })} />}
       >
         <Panel title={words.list}>
           <Filters value={filter} change={show} />
@@ -66,9 +66,9 @@ export function Audit() {
             what={words.theLog}
             empty={(items) =>
               items.length === 0 && (
-                <Blank icon={ScrollText} title={words.none}>
+                <EmptyState icon={ScrollText} title={words.none}>
                   {words.noneDetail}
-                </Blank>
+                </EmptyState>
               )
             }
           >
@@ -85,7 +85,7 @@ export function Audit() {
             )}
           </StateView>
         </Panel>
-      </Beside>
+      </ListDetailLayout>
       {isVerifying && <Verify close={() => setVerifying(false)} verified={setVerified} />}
     </RecordedNames>
   );

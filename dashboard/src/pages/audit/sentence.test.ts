@@ -1,8 +1,8 @@
 import type { AuditEntry } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
 import { difference } from "./difference";
-import { asked, fromAddress } from "./filter";
-import { auditSaid } from "./sentence";
+import { parseAuditSearch, toAuditParams } from "./filter";
+import { auditStatus } from "./sentence";
 
 const NOW = new Date("2026-12-22T03:12:00Z");
 const entry = (seq: number, more: Partial<AuditEntry> = {}): AuditEntry => ({
@@ -22,27 +22,27 @@ const all = { isFiltered: false, hasMore: false };
 describe("the sentence of the audit log", () => {
   it("names the latest entry, and how far entries hang together", () => {
     const entries = [entry(1_842), entry(1_841), entry(1_840)];
-    expect(auditSaid({ ...all, entries }, NOW)).toEqual({
+    expect(auditStatus({ ...all, entries }, NOW)).toEqual({
       tone: "ok",
       sentence: "Latest entry #1,842, 2 minutes ago",
       detail: "Entries #1,840 to #1,842 are loaded, and their hash chain has no gaps.",
     });
-    expect(auditSaid({ ...all, entries, verified: 1_842 }, NOW).detail).toBe(
+    expect(auditStatus({ ...all, entries, verified: 1_842 }, NOW).detail).toBe(
       "Verified up to entry #1,842.",
     );
   });
 
   it("says first that an entry is gone or another one", () => {
-    expect(auditSaid({ ...all, entries: [entry(9), entry(7)] }).sentence).toContain(
+    expect(auditStatus({ ...all, entries: [entry(9), entry(7)] }).sentence).toContain(
       "#9 comes directly after entry #7",
     );
     const replaced = [entry(9), entry(8, { hash: "other" })];
-    expect(auditSaid({ ...all, entries: replaced }).tone).toBe("bad");
+    expect(auditStatus({ ...all, entries: replaced }).tone).toBe("bad");
   });
 
   it("counts what a filter leaves, which has gaps", () => {
     const entries = [entry(9), entry(4, { outcome: "refused" })];
-    expect(auditSaid({ entries, isFiltered: true, hasMore: false })).toEqual({
+    expect(auditStatus({ entries, isFiltered: true, hasMore: false })).toEqual({
       tone: "ok",
       sentence: "2 matching entries",
       detail: "1 entry records a rejected or failed action.",
@@ -52,18 +52,18 @@ describe("the sentence of the audit log", () => {
 
 describe("the filter", () => {
   it("is asked for as the API takes it, with the last day as a whole", () => {
-    const search = fromAddress({
+    const search = parseAuditSearch({
       key: "ci",
       class: "all",
       from: "2026-12-30",
       until: "2026-12-31",
     });
-    expect(asked(search, "utc")).toEqual({
+    expect(toAuditParams(search, "utc")).toEqual({
       key: "ci",
       from: "2026-12-30T00:00:00.000Z",
       until: "2027-01-01T00:00:00.000Z",
     });
-    expect(asked({ from: "yesterday" }, "utc")).toEqual({});
+    expect(toAuditParams({ from: "yesterday" }, "utc")).toEqual({});
   });
 });
 

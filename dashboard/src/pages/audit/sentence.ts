@@ -1,25 +1,25 @@
-/** The sentence of the audit log: what was last, whether what is shown hangs together, or what was found. */
+/** Status line of the Audit log page: the latest entry and chain integrity, or the number of matches. */
 
 import type { AuditEntry } from "@wcdn/client";
-import { relative } from "@/format/times";
-import type { Said } from "@/ui/page-header";
+import { formatRelative } from "@/format/times";
+import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
-export interface Known {
-  /** The latest first. */
+export interface AuditStatusInput {
+  /** Loaded entries, newest first. */
   entries: readonly AuditEntry[];
   isFiltered: boolean;
   hasMore: boolean;
-  /** Up to which entry the whole log was verified, if it was. */
+  /** Sequence number up to which the whole log was verified, if it was. */
   verified?: number | undefined;
 }
 
 const { say, broken } = words;
 
-export function auditSaid(
-  { entries, isFiltered, hasMore, verified }: Known,
+export function auditStatus(
+  { entries, isFiltered, hasMore, verified }: AuditStatusInput,
   now = new Date(),
-): Said {
+): PageStatus {
   const proof = verified === undefined ? "" : say.verified(verified);
   if (isFiltered) {
     if (entries.length === 0) return { tone: "ok", sentence: say.none };
@@ -30,9 +30,9 @@ export function auditSaid(
   const [latest] = entries;
   const first = entries.at(-1);
   if (!latest || !first) return { tone: "ok", sentence: say.empty };
-  const gap = brokenAt(entries);
+  const gap = findChainBreak(entries);
   if (gap) return { tone: "bad", sentence: gap };
-  const ago = latest.at ? relative(new Date(latest.at), now) : "";
+  const ago = latest.at ? formatRelative(new Date(latest.at), now) : "";
   return {
     tone: "ok",
     sentence: say.latest(latest.seq, ago),
@@ -40,8 +40,11 @@ export function auditSaid(
   };
 }
 
-/** Each names the hash of the one before, whose number is one less. */
-function brokenAt(entries: readonly AuditEntry[]): string | undefined {
+/**
+ * Describes the first break in the chain. Sequence numbers must be consecutive, and each entry must hold the previous
+ * hash.
+ */
+function findChainBreak(entries: readonly AuditEntry[]): string | undefined {
   for (const [at, entry] of entries.entries()) {
     const before = entries[at + 1];
     if (!before) return undefined;

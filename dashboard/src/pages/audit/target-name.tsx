@@ -4,7 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { AuditEntry } from "@wcdn/client";
 import { createContext, useContext, useEffect, useState } from "react";
 import { request } from "@/api/calls";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { targetOf } from "./target";
 import { words } from "./words";
 
@@ -22,9 +22,9 @@ export function TargetName({ of: entry, isShort }: { of: AuditEntry; isShort?: b
   const full = others && !isGroup ? `${name} ${words.target.more(others)}` : name;
   if (!full) return null;
   return isShort ? (
-    <Foreign fit="lines" of={full} className="line-clamp-1" />
+    <UntrustedText fit="lines" of={full} className="line-clamp-1" />
   ) : (
-    <Foreign of={full} />
+    <UntrustedText of={full} />
   );
 }
 

@@ -1,7 +1,7 @@
 /** Works out a readable name for the target of an audit entry, which the log stores as an ID. */
 
 import type { AuditEntry } from "@wcdn/client";
-import { isFields } from "./difference";
+import { isRecord } from "./difference";
 import { words } from "./words";
 
 export interface Target {
@@ -30,7 +30,7 @@ export function errorCode({ outcome, target }: AuditEntry): string | undefined {
 export function recordedName({ action, detail }: AuditEntry): string | undefined {
   // In these entries, `name` is the member's name and the target is the vault.
   if (/^(member|invitation)\./.test(action)) return undefined;
-  const fields = { ...(isFields(detail.after) && detail.after), ...detail };
+  const fields = { ...(isRecord(detail.after) && detail.after), ...detail };
   if (/^(alert|silence)\./.test(action) && "rule" in fields) {
     const parts = [textOf(fields.rule), textOf(fields.subject)].filter(Boolean);
     return parts.join(": ") || labels.allAlerts;

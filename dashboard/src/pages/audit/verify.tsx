@@ -1,15 +1,15 @@
-/** Reads the whole log and follows its chain, here in the browser. */
+/** Dialog that downloads the whole audit log and verifies its hash chain in the browser. */
 
 import { useEffect, useRef, useState } from "react";
 import { useSession } from "@/api/session";
-import { clock, day, zoned } from "@/format/times";
+import { formatClock, formatDate, withZone } from "@/format/times";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Notice } from "@/ui/notice";
-import { Refused } from "@/ui/refused";
-import { Broken, Chain, type Whole } from "./chain";
-import { lines } from "./lines";
+import { ErrorNotice } from "@/ui/refused";
+import { BrokenChainError, ChainVerifier, type VerifiedRange } from "./chain";
+import { readLines } from "./lines";
 import { words } from "./words";
 
 interface Props {
@@ -17,16 +17,16 @@ interface Props {
   verified: (seq: number) => void;
 }
 
-interface Found {
+interface VerifyProgress {
   read: number;
-  whole?: Whole;
+  whole?: VerifiedRange;
   problem?: Error;
 }
 
 const { verify } = words;
 
 export function Verify({ close, verified }: Props) {
-  const [found, setFound] = useState<Found>();
+  const [found, setFound] = useState<VerifyProgress>();
   const running = useRef<AbortController>(undefined);
   const client = useSession((session) => session.client);
   useEffect(() => () => running.current?.abort(), []);
@@ -34,11 +34,11 @@ export function Verify({ close, verified }: Props) {
     const controller = new AbortController();
     const { signal } = controller;
     running.current = controller;
-    const chain = new Chain();
+    const chain = new ChainVerifier();
     setFound({ read: 0 });
     try {
       const { body } = await client.ask("exportAudit", { format: "jsonl" }, { signal });
-      for await (const part of lines(body)) {
+      for await (const part of readLines(body)) {
         for (const line of part) chain.follow(line);
         setFound({ read: chain.entries });
       }
@@ -73,11 +73,16 @@ export function Verify({ close, verified }: Props) {
 }
 
 function Problem({ of }: { of: Error }) {
-  return <Refused error={of} title={of instanceof Broken ? verify.broken : verify.failed} />;
+  return (
+    <ErrorNotice
+      error={of}
+      title={of instanceof BrokenChainError ? verify.broken : verify.failed}
+    />
+  );
 }
 
-function Result({ of: { first, last, signedAt } }: { of: Whole }) {
-  const at = zoned(`${day(signedAt)} ${clock(signedAt, { seconds: true })}`);
+function Result({ of: { first, last, signedAt } }: { of: VerifiedRange }) {
+  const at = withZone(`${formatDate(signedAt)} ${formatClock(signedAt, { seconds: true })}`);
   return (
     <>
       <Notice>

@@ -1,4 +1,4 @@
-/** A block as a row. */
+/** Columns of the table of blocks. */
 
 import { Link } from "@tanstack/react-router";
 import type { Block } from "@wcdn/client";
@@ -6,10 +6,10 @@ import { Button } from "@/ui/button";
 import { Id } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { words } from "./words";
 
-/** With a button in each row, if the key may end blocks. */
+/** Returns the columns, with an Unblock button in each row if `unblock` is given. */
 export function columnsWith(unblock?: (block: Block) => void): readonly Column<Block>[] {
   const columns: Column<Block>[] = [
     { id: "id", head: words.id, width: "1%", cell: ({ id }) => <Id of={id} /> },
@@ -17,7 +17,7 @@ export function columnsWith(unblock?: (block: Block) => void): readonly Column<B
       id: "reason",
       head: words.reason,
       sort: ({ reason }) => reason ?? "",
-      cell: ({ reason }) => <Foreign fit="lines" of={reason} none="–" />,
+      cell: ({ reason }) => <UntrustedText fit="lines" of={reason} none="–" />,
     },
     {
       id: "by",
@@ -27,7 +27,7 @@ export function columnsWith(unblock?: (block: Block) => void): readonly Column<B
       sort: ({ by }) => by,
       cell: ({ by }) => (
         <Link to="/audit" search={{ key: by }} className="link">
-          <Foreign fit="lines" of={by} none="–" />
+          <UntrustedText fit="lines" of={by} none="–" />
         </Link>
       ),
     },

@@ -1,31 +1,31 @@
-/** Withholds what a list names: first it is told what that would be. */
+/** Dialog that blocks a list of IDs, after previewing the effect with a dry run. */
 
 import type { Imported } from "@wcdn/client";
 import { useState } from "react";
-import { useChange } from "@/api/calls";
-import { whole } from "@/format/numbers";
+import { useApiMutation } from "@/api/calls";
+import { formatInteger } from "@/format/numbers";
 import { wcdn } from "@/format/shell";
-import { useTold } from "@/pages/purges/told";
+import { useReceiptToast } from "@/pages/purges/told";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, TextArea } from "@/ui/field";
-import { Foreign } from "@/ui/foreign";
-import { Refused } from "@/ui/refused";
-import { Tick } from "@/ui/tick";
+import { UntrustedText } from "@/ui/foreign";
+import { ErrorNotice } from "@/ui/refused";
+import { LabeledCheckbox } from "@/ui/tick";
 import { words } from "./words";
 
-/** What the control plane takes at once. */
-const MOST_BYTES = 8 * 2 ** 20;
+/** Largest list that the control plane accepts in one request. */
+const MAX_IMPORT_BYTES = 8 * 2 ** 20;
 
 export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => void }) {
   const [list, setList] = useState("");
   const [reason, setReason] = useState("");
   const [isTooLarge, setTooLarge] = useState(false);
   const [found, setFound] = useState<Imported>();
-  const told = useTold();
-  const load = useChange("importBlocks", { outdates: ["listBlocks", "explain"] });
+  const told = useReceiptToast();
+  const load = useApiMutation("importBlocks", { outdates: ["listBlocks", "explain"] });
   const leave = () => {
     setList("");
     setReason("");
@@ -38,7 +38,7 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
   const line = (lenient: boolean) =>
     wcdn("blocks import", ["FILE"], { reason: reason.trim() || undefined, lenient });
   const count = () =>
-    // Damaged lines are counted as well, instead of the first one ending it.
+    // Lenient mode counts the invalid lines instead of failing on the first.
     load.mutate({ ...takes, dryRun: true, lenient: true }, { onSuccess: setFound });
   const run = (lenient: boolean) =>
     load.mutate(
@@ -53,8 +53,8 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
       },
     );
   const read = async (file: File | undefined) => {
-    setTooLarge((file?.size ?? 0) > MOST_BYTES);
-    if (file && file.size <= MOST_BYTES) setList(await file.text());
+    setTooLarge((file?.size ?? 0) > MAX_IMPORT_BYTES);
+    if (file && file.size <= MAX_IMPORT_BYTES) setList(await file.text());
   };
   const actions = (
     <>
@@ -68,7 +68,7 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
   );
   if (found && isOpen)
     return (
-      <Sure
+      <ConfirmImport
         found={found}
         close={() => setFound(undefined)}
         run={run}
@@ -106,12 +106,12 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
         )}
       </Field>
       <CopyLine>{line(false)}</CopyLine>
-      {load.error && <Refused error={load.error} title={words.failed} />}
+      {load.error && <ErrorNotice error={load.error} title={words.failed} />}
     </Dialog>
   );
 }
 
-interface SureProps {
+interface ConfirmImportProps {
   found: Imported;
   close: () => void;
   run: (lenient: boolean) => void;
@@ -119,7 +119,7 @@ interface SureProps {
   line: (lenient: boolean) => string;
 }
 
-function Sure({ found, close, run, isRunning, line }: SureProps) {
+function ConfirmImport({ found, close, run, isRunning, line }: ConfirmImportProps) {
   const { blocked, already, allowed, damaged, damagedLines, notServed } = found;
   const [isLenient, setLenient] = useState(false);
   const elsewhere = notServed.hashed + notServed.ipfs + notServed.ipns;
@@ -135,9 +135,9 @@ function Sure({ found, close, run, isRunning, line }: SureProps) {
       harms={!isDone}
       {...(!isDone && { line: line(isLenient) })}
       reach={[
-        [words.reach.new, whole(blocked)],
-        [words.reach.already, whole(already)],
-        [words.reach.damaged, whole(damaged)],
+        [words.reach.new, formatInteger(blocked)],
+        [words.reach.already, formatInteger(already)],
+        [words.reach.damaged, formatInteger(damaged)],
       ]}
     >
       <div className="grid gap-2">
@@ -151,15 +151,15 @@ function Sure({ found, close, run, isRunning, line }: SureProps) {
                 <li key={number} className="border-b px-2 py-1 text-xs last:border-b-0">
                   <b>{words.line(number)}</b> {problem}
                   <span className="block font-mono text-muted-foreground">
-                    <Foreign of={text} />
+                    <UntrustedText of={text} />
                   </span>
                 </li>
               ))}
             </ul>
             {!isDone && (
-              <Tick checked={isLenient} change={setLenient}>
+              <LabeledCheckbox checked={isLenient} change={setLenient}>
                 {words.lenient(damaged)}
-              </Tick>
+              </LabeledCheckbox>
             )}
           </>
         )}

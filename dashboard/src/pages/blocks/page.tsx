@@ -1,25 +1,25 @@
-/** What no edge may serve, why, and who said so. */
+/** The Blocks page: blocked IDs, with the reason and author of each block. */
 
 import { getRouteApi } from "@tanstack/react-router";
 import type { Block } from "@wcdn/client";
 import { Ban, Plus } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useChange, useList } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { useTold } from "@/pages/purges/told";
+import { useApiList, useApiMutation } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { useReceiptToast } from "@/pages/purges/told";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Id } from "@/ui/copy";
 import { DataTable } from "@/ui/data-table";
 import { SearchField } from "@/ui/field";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { columnsWith } from "./columns";
 import { ImportBlocks } from "./import";
-import { withheld } from "./sentence";
+import { blocksStatus } from "./sentence";
 import { words } from "./words";
 
 const route = getRouteApi("/blocks");
@@ -29,31 +29,35 @@ export function Blocks() {
   const [sought, setSought] = useState(id ?? "");
   const [isBlocking, setBlocking] = useState(false);
   const [leaving, setLeaving] = useState<Block>();
-  const mayUnblock = useMay("unblock");
-  const mayBlock = useMay("importBlocks");
-  const blocks = useList("listBlocks", { limit: 1_000 });
+  const mayUnblock = useCanCall("unblock");
+  const mayBlock = useCanCall("importBlocks");
+  const blocks = useApiList("listBlocks", { limit: 1_000 });
   const found = useMemo(() => find(blocks.items, sought), [blocks.items, sought]);
   const columns = useMemo(() => columnsWith(mayUnblock ? setLeaving : undefined), [mayUnblock]);
-  const told = useTold();
-  const unblock = useChange("unblock", {
+  const told = useReceiptToast();
+  const unblock = useApiMutation("unblock", {
     outdates: ["listBlocks", "explain"],
     failed: words.notUnblocked,
   });
   const none =
     sought === "" ? (
-      <Blank icon={Ban} title={words.none} line={'wcdn block ID --reason "court order" --wait'}>
+      <EmptyState
+        icon={Ban}
+        title={words.none}
+        line={'wcdn block ID --reason "court order" --wait'}
+      >
         {words.noneDetail}
-      </Blank>
+      </EmptyState>
     ) : (
-      <Blank icon={Ban} title={words.nothingSo}>
+      <EmptyState icon={Ban} title={words.nothingSo}>
         {blocks.hasNextPage && words.nothingYet}
-      </Blank>
+      </EmptyState>
     );
   return (
     <>
       <PageHeader
         name={frame.pages.blocks}
-        {...withheld(blocks.items, blocks.hasNextPage)}
+        {...blocksStatus(blocks.items, blocks.hasNextPage)}
         actions={
           mayBlock && (
             <Button kind="main" onClick={() => setBlocking(true)}>
@@ -114,7 +118,7 @@ export function Blocks() {
             <Id of={leaving.id} />
             {leaving.reason && (
               <span className="block">
-                <Foreign of={leaving.reason} />
+                <UntrustedText of={leaving.reason} />
               </span>
             )}
           </p>
@@ -125,7 +129,7 @@ export function Blocks() {
   );
 }
 
-/** Those with a text in them, of those that were read. */
+/** Filters the loaded blocks by ID or reason. */
 function find(blocks: Block[] | undefined, sought: string): Block[] | undefined {
   const text = sought.trim().toLowerCase();
   if (text === "") return blocks;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { withheld } from "./sentence";
+import { blocksStatus } from "./sentence";
 
 const block = (by: string, blockedAt: string) => ({ id: by, by, blockedAt });
 
@@ -9,7 +9,7 @@ describe("the sentence of blocks", () => {
       block("trust-desk", "2026-12-22T02:51:00Z"),
       block("ops", "2026-12-21T02:51:00Z"),
     ];
-    expect(withheld(blocks, false, new Date("2026-12-22T03:12:00Z"))).toEqual({
+    expect(blocksStatus(blocks, false, new Date("2026-12-22T03:12:00Z"))).toEqual({
       sentence: "2 IDs blocked",
       detail:
         "Edges return HTTP 451 for blocked IDs. The latest block was added by trust-desk 21 minutes ago.",
@@ -17,9 +17,9 @@ describe("the sentence of blocks", () => {
   });
 
   it("does not call the latest what may not be", () => {
-    expect(withheld([block("ops", "2026-12-21T02:51:00Z")], true)).toEqual({
+    expect(blocksStatus([block("ops", "2026-12-21T02:51:00Z")], true)).toEqual({
       sentence: "More than 1 ID blocked",
     });
-    expect(withheld([]).sentence).toBe("0 IDs blocked");
+    expect(blocksStatus([]).sentence).toBe("0 IDs blocked");
   });
 });

@@ -1,31 +1,34 @@
-/** The sentence of blocks: how much is withheld, and who did so last. */
+/** Status line of the Blocks page: the number of blocks, and who added the latest. */
 
 import type { Block } from "@wcdn/client";
-import { relative } from "@/format/times";
+import { formatRelative } from "@/format/times";
 import { words } from "./words";
 
-export interface Said {
+export interface BlocksStatus {
   sentence: string;
   detail?: string;
 }
 
 const { say } = words;
 
-/** Of those that were read; there may be more, and then the latest is not known. */
-export function withheld(
+/** Summarizes the loaded blocks. The latest block is unknown while there are more pages. */
+export function blocksStatus(
   blocks: readonly Block[] | undefined,
   hasMore = false,
   now = new Date(),
-): Said {
+): BlocksStatus {
   if (!blocks) return { sentence: say.unknown };
   if (blocks.length === 0) return { sentence: say.none };
   const sentence = say.some(blocks.length, hasMore);
   const timed = blocks.filter(({ blockedAt }) => blockedAt);
   if (hasMore || timed.length === 0) return { sentence };
-  const latest = timed.reduce((a, b) => (at(b) > at(a) ? b : a));
-  return { sentence, detail: say.latest(latest.by, relative(new Date(at(latest)), now)) };
+  const latest = timed.reduce((a, b) => (blockedAtMs(b) > blockedAtMs(a) ? b : a));
+  return {
+    sentence,
+    detail: say.latest(latest.by, formatRelative(new Date(blockedAtMs(latest)), now)),
+  };
 }
 
-function at({ blockedAt }: Block): number {
+function blockedAtMs({ blockedAt }: Block): number {
   return Date.parse(blockedAt ?? "");
 }

@@ -1,8 +1,8 @@
-/** What can be done with a blob, each with what it would touch. */
+/** Panel of actions on a blob, each with a description of its effect. */
 
 import type { Explanation } from "@wcdn/client";
 import type { ReactNode } from "react";
-import { useMay } from "@/api/session";
+import { useCanCall } from "@/api/session";
 import { CopyButton } from "@/ui/copy";
 import { Panel } from "@/ui/panel";
 import { BlockAction } from "./actions/block";
@@ -16,13 +16,13 @@ export interface ActionProps {
   isPatch: boolean;
 }
 
-/** What the key may not do is left out, and the panel with the last of it. */
+/** Shows the actions that the key may perform. Renders nothing if there are none. */
 export function Actions(props: ActionProps) {
   const { blocked, pinned } = props.explanation;
-  const mayPreload = useMay("preload");
-  const mayPin = useMay(pinned ? "unpin" : "pin");
-  const mayPurge = useMay("purgeOne");
-  const mayBlock = useMay(blocked ? "unblock" : "block");
+  const mayPreload = useCanCall("preload");
+  const mayPin = useCanCall(pinned ? "unpin" : "pin");
+  const mayPurge = useCanCall("purgeOne");
+  const mayBlock = useCanCall(blocked ? "unblock" : "block");
   if (!mayPreload && !mayPin && !mayPurge && !mayBlock) return null;
   return (
     <Panel title={words.can}>
@@ -36,16 +36,16 @@ export function Actions(props: ActionProps) {
   );
 }
 
-interface LineProps {
+interface ActionRowProps {
   title: string;
-  /** What it would touch. */
+  /** Description of the action's effect. */
   children: ReactNode;
   button: ReactNode;
-  /** The same in a shell. */
+  /** The equivalent CLI command. */
   line: string;
 }
 
-export function ActionLine({ title, children, button, line }: LineProps) {
+export function ActionRow({ title, children, button, line }: ActionRowProps) {
   return (
     <li className="grid grid-cols-[minmax(0,1fr)_auto_auto] items-start gap-x-2 py-2.5 pr-3 pl-4 max-sm:pl-3">
       <div>

@@ -1,14 +1,14 @@
-/** What an edge answered to a test: its headers, and how to ask it from a shell. */
+/** Panel with an edge's response to a probe: its headers, and the equivalent curl command. */
 
 import { useState } from "react";
-import { quoted } from "@/format/shell";
+import { shellQuote } from "@/format/shell";
 import { CopyLine } from "@/ui/copy";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
-import type { Tested } from "./edges";
+import { SegmentedControl } from "@/ui/segments";
+import type { ProbeResult } from "./edges";
 import { words } from "./words";
 
-export function Answer({ of: all }: { of: readonly Tested[] }) {
+export function ProbeResponse({ of: all }: { of: readonly ProbeResult[] }) {
   const [chosen, setChosen] = useState<string>();
   const shown = all.find(({ region }) => region === chosen) ?? all[0];
   if (!shown) return null;
@@ -18,7 +18,7 @@ export function Answer({ of: all }: { of: readonly Tested[] }) {
       title={`${words.answer} ${node}`}
       aside={
         all.length > 1 && (
-          <Segments
+          <SegmentedControl
             label={words.region}
             value={region}
             change={setChosen}
@@ -36,7 +36,7 @@ export function Answer({ of: all }: { of: readonly Tested[] }) {
             {headers.map(([name, value]) => `\n${name}: ${value}`)}
           </pre>
         )}
-        <CopyLine>{`curl -sS -o /dev/null -D - ${quoted(url)}`}</CopyLine>
+        <CopyLine>{`curl -sS -o /dev/null -D - ${shellQuote(url)}`}</CopyLine>
       </PanelBody>
       {status !== undefined && <PanelFoot>{words.exposed}</PanelFoot>}
     </Panel>

@@ -1,9 +1,9 @@
-/** A blob, or a file of a quilt. */
+/** Explorer view of a blob or quilt patch. */
 
 import type { File } from "@wcdn/client";
 import { ExternalLink } from "lucide-react";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { useView } from "@/api/view";
 import { isServing } from "@/format/nodes";
 import { words as frame } from "@/shell/words";
@@ -14,33 +14,33 @@ import { StateView } from "@/ui/state-view";
 import { Actions } from "./actions";
 import { urlOf } from "./edges";
 import { BlobFacts } from "./facts";
-import { Holdings } from "./holdings";
-import { Paths } from "./paths";
-import { explored } from "./sentence";
-import { useStored } from "./stored";
+import { CacheStatus } from "./holdings";
+import { RequestPaths } from "./paths";
+import { explorerStatus } from "./sentence";
+import { useBlobFiles } from "./stored";
 import { words } from "./words";
 
 interface Props {
   id: string;
   isPatch: boolean;
-  /** If it was found by that. */
+  /** The file through which the blob was looked up, if any. */
   file?: File;
 }
 
 export function ExploredBlob({ id, isPatch, file }: Props) {
   const { region } = useView();
-  const query = useCall("explain", { id }, { every: 10 });
-  const nodes = useCall("listNodes", {}, { every: 30, enabled: useMay("listNodes") });
+  const query = useApiQuery("explain", { id }, { every: 10 });
+  const nodes = useApiQuery("listNodes", {}, { every: 30, enabled: useCanCall("listNodes") });
   const serving = nodes.data?.items.filter(isServing) ?? [];
   const nearest = serving.find((node) => !region || node.region === region) ?? serving[0];
   const path = `/cdn/${id}`;
   const url = nearest && urlOf(nearest, path);
   const explanation = query.data;
-  const stored = useStored(file ? undefined : id);
+  const stored = useBlobFiles(file ? undefined : id);
   const version = file ?? stored.version;
   const { say } = words;
   const said = explanation
-    ? explored({ explanation, isPatch, file, version })
+    ? explorerStatus({ explanation, isPatch, file, version })
     : { sentence: query.error ? say.unreadable : say.reading };
   return (
     <>
@@ -70,8 +70,8 @@ export function ExploredBlob({ id, isPatch, file }: Props) {
             </>
           }
         >
-          {serving.length > 0 && <Paths nodes={serving} path={path} />}
-          <Holdings explanation={explanation} />
+          {serving.length > 0 && <RequestPaths nodes={serving} path={path} />}
+          <CacheStatus explanation={explanation} />
         </Columns>
       ) : (
         <Panel>

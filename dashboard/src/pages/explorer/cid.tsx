@@ -1,20 +1,20 @@
-/** What IPFS calls something: edges serve it, and tests tell how. */
+/** Explorer view of an IPFS CID, with probes that show how edges serve it. */
 
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { isServing } from "@/format/nodes";
 import { words as frame } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
-import { Paths } from "./paths";
+import { RequestPaths } from "./paths";
 import { words } from "./words";
 
 export function ExploredCid({ cid }: { cid: string }) {
-  const nodes = useCall("listNodes", {}, { every: 30, enabled: useMay("listNodes") });
+  const nodes = useApiQuery("listNodes", {}, { every: 30, enabled: useCanCall("listNodes") });
   const serving = nodes.data?.items.filter(isServing) ?? [];
   return (
     <>
       <PageHeader name={frame.pages.explorer} sentence={words.say.cid} detail={words.cidNote} />
-      {serving.length > 0 && <Paths nodes={serving} path={`/ipfs/${cid}`} />}
+      {serving.length > 0 && <RequestPaths nodes={serving} path={`/ipfs/${cid}`} />}
     </>
   );
 }

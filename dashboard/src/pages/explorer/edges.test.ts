@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { NODES } from "@/demo/night";
-import { askEdgesInstead, duration, test as testEdge, urlOf } from "./edges";
+import { parseEdgeTime, setEdgeFetch, probeEdge as testEdge, urlOf } from "./edges";
 import { targetOf } from "./target";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
@@ -8,31 +8,31 @@ const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 describe("a test of an edge", () => {
   let before: typeof fetch;
   beforeEach(() => {
-    before = askEdgesInstead(fetch);
+    before = setEdgeFetch(fetch);
   });
   afterEach(() => {
-    askEdgesInstead(before);
+    setEdgeFetch(before);
   });
 
   it("tells which tier answered, and how long the edge took", async () => {
     const [node] = NODES;
     if (!node) throw new Error("the demo has nodes");
     const headers = { "x-source": "redis", "server-timing": "edge;dur=1.704;desc=redis" };
-    askEdgesInstead(async () => new Response("w", { status: 206, headers }));
+    setEdgeFetch(async () => new Response("w", { status: 206, headers }));
     const tested = await testEdge(node, "https://edge.test/cdn/x");
     expect(tested).toMatchObject({ status: 206, tier: "redis", edgeMs: 1.704, problem: undefined });
 
     const error = { code: "BLOCKED" };
-    askEdgesInstead(async () => Response.json({ error }, { status: 451 }));
+    setEdgeFetch(async () => Response.json({ error }, { status: 451 }));
     const refused = await testEdge(node, "https://edge.test/cdn/x");
     expect(refused).toMatchObject({ status: 451, tier: undefined, problem: "BLOCKED" });
   });
 
   it("reads the time of the edge alone", () => {
-    expect(duration("edge;dur=0.412;desc=memory")).toBe(0.412);
-    expect(duration("cdn;dur=9, edge;desc=x;dur=2")).toBe(2);
-    expect(duration("cdn;dur=9")).toBeUndefined();
-    expect(duration(null)).toBeUndefined();
+    expect(parseEdgeTime("edge;dur=0.412;desc=memory")).toBe(0.412);
+    expect(parseEdgeTime("cdn;dur=9, edge;desc=x;dur=2")).toBe(2);
+    expect(parseEdgeTime("cdn;dur=9")).toBeUndefined();
+    expect(parseEdgeTime(null)).toBeUndefined();
   });
 
   it("goes only where a node can be on the web", () => {

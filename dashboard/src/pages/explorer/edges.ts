@@ -1,4 +1,4 @@
-/** Asks an edge as a viewer does, from this browser. */
+/** Probes an edge from this browser, with a request like a viewer's. */
 
 import type { Node } from "@wcdn/client";
 import { words } from "./words";
@@ -6,23 +6,23 @@ import { words } from "./words";
 export const TIERS = ["memory", "redis", "peer", "origin"] as const;
 export type Tier = (typeof TIERS)[number];
 
-export interface Tested {
+export interface ProbeResult {
   node: string;
   region: string;
   url: string;
-  /** Of HTTP; undefined if there was no answer. */
+  /** HTTP status, or undefined if there was no response. */
   status?: number;
-  /** Those that browsers let pages read. */
+  /** Response headers that the browser exposes. */
   headers: readonly (readonly [name: string, value: string])[];
-  /** Where the bytes came from; undefined if none were needed, or the edge does not say. */
+  /** Tier that served the body. Undefined if there was no body, or the edge did not report it. */
   tier?: Tier | undefined;
-  /** How long the edge took until it answered. */
+  /** Time that the edge took to respond. */
   edgeMs?: number | undefined;
-  /** Why there is no answer, or none with bytes. */
+  /** Reason why the probe failed or returned no content. */
   problem?: string | undefined;
 }
 
-/** What edges say in `x-source`. */
+/** Cache tier for each value of the `x-source` header. */
 const SOURCES: Record<string, Tier> = {
   memory: "memory",
   redis: "redis",
@@ -31,34 +31,34 @@ const SOURCES: Record<string, Tier> = {
   ipfs: "origin",
 };
 
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
-/** Demos and tests of these pages have no edges: until they say who stands in for them, nobody is asked. */
+/** Demos and tests have no edges, so probes fail without a request until a mock is installed. */
 const hasEdges = import.meta.env.MODE !== "test" && import.meta.env.MODE !== "demo";
 
-let ask: typeof fetch = (...request) =>
+let edgeFetch: typeof fetch = (...request) =>
   hasEdges ? fetch(...request) : Promise.reject(new TypeError("there are no edges here"));
 
-/** Has all tests go there instead, and returns where they went before. */
-export function askEdgesInstead(instead: typeof fetch): typeof fetch {
-  const before = ask;
-  ask = instead;
+/** Sets the `fetch` implementation for probes, and returns the previous one. */
+export function setEdgeFetch(instead: typeof fetch): typeof fetch {
+  const before = edgeFetch;
+  edgeFetch = instead;
   return before;
 }
 
-/** Where a node serves something; undefined if what it says of itself is no address of the web. */
+/** Returns the URL of `path` on a node, or undefined if the node's edge URL is not an HTTP(S) URL. */
 export function urlOf({ edgeUrl }: Pick<Node, "edgeUrl">, path: string): string | undefined {
   if (!URL.canParse(edgeUrl)) return undefined;
   const { protocol, origin } = new URL(edgeUrl);
   return protocol === "https:" || protocol === "http:" ? origin + path : undefined;
 }
 
-/** One byte is enough to see the way that all of them would take. */
-export async function test({ node, region }: Node, url: string): Promise<Tested> {
+/** Requests the first byte from an edge, which is enough to see which tier serves the content. */
+export async function probeEdge({ node, region }: Node, url: string): Promise<ProbeResult> {
   const tested = { node, region, url, headers: [] };
-  const signal = AbortSignal.timeout(PATIENCE_MS);
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
   try {
-    const response = await ask(url, {
+    const response = await edgeFetch(url, {
       headers: { range: "bytes=0-0" },
       cache: "no-store",
       credentials: "omit",
@@ -71,25 +71,25 @@ export async function test({ node, region }: Node, url: string): Promise<Tested>
       status,
       headers: [...headers],
       tier: SOURCES[headers.get("x-source") ?? ""],
-      edgeMs: duration(headers.get("server-timing")),
-      problem: response.ok ? await drop(response) : await why(response),
+      edgeMs: parseEdgeTime(headers.get("server-timing")),
+      problem: response.ok ? await discardBody(response) : await readErrorCode(response),
     };
   } catch {
     return { ...tested, problem: signal.aborted ? words.late : words.noAnswer };
   }
 }
 
-/** Of `edge;dur=0.412;desc=memory`. */
-export function duration(timing: string | null): number | undefined {
+/** Parses the edge time from a `Server-Timing` header such as `edge;dur=0.412;desc=memory`. */
+export function parseEdgeTime(timing: string | null): number | undefined {
   const found = /(?:^|,)\s*edge\s*;[^,]*?dur=([\d.]+)/.exec(timing ?? "");
   return found?.[1] === undefined ? undefined : Number(found[1]);
 }
 
-async function drop(response: Response): Promise<undefined> {
+async function discardBody(response: Response): Promise<undefined> {
   await response.body?.cancel();
 }
 
-async function why(response: Response): Promise<string> {
+async function readErrorCode(response: Response): Promise<string> {
   const body = await response.json().catch(() => undefined);
   const code = body?.error?.code;
   return typeof code === "string" ? code : `HTTP ${response.status}`;

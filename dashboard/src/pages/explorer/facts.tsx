@@ -1,37 +1,37 @@
-/** What is known of a blob, with all that can be taken along. */
+/** Details panel of a blob, with copyable IDs and URLs. */
 
 import { Link } from "@tanstack/react-router";
 import type { Explanation, File, Version } from "@wcdn/client";
 import { type ReactNode, useState } from "react";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { quoted } from "@/format/shell";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { shellQuote } from "@/format/shell";
 import { LinkDialog, targetOf } from "@/pages/files/link-dialog";
 import { words as fileWords } from "@/pages/files/words";
 import { useIsPublic } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
 import { CopyButton, CopyLine, Id } from "@/ui/copy";
-import { Facts } from "@/ui/facts";
+import { DescriptionList } from "@/ui/facts";
 import { Bytes, Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
-import { heldBy } from "./held";
-import { isOf, type Stored } from "./stored";
+import { summarizeCache } from "./held";
+import { type BlobFiles, isStoredIn } from "./stored";
 import { words } from "./words";
 
 interface Props {
   explanation: Explanation;
   isPatch: boolean;
-  files: Stored;
-  /** Of an edge that serves it. */
+  files: BlobFiles;
+  /** URL of the blob on a serving edge. */
   url: string | undefined;
 }
 
 export function BlobFacts({ explanation, isPatch, files, url }: Props) {
   const { id, blocked, pinned } = explanation;
-  const { level, fetchedAt, ...held } = heldBy(explanation);
+  const { level, fetchedAt, ...held } = summarizeCache(explanation);
   const { version } = files;
-  // A quilt is none of the files in it.
+  // A quilt does not have the size or type of a file inside it.
   const own = version?.blobId === id ? version : undefined;
   const isPublic = useIsPublic();
   const restricted = files.files?.filter((file) => !isPublic(file)) ?? [];
@@ -40,7 +40,7 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
   return (
     <Panel title={words.aside}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
-        <Facts
+        <DescriptionList
           of={[
             [isPatch ? words.patch : words.id, <Id key="id" of={id} />],
             [words.file, files.files && <Files key="files" of={files} id={id} />],
@@ -54,7 +54,7 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
                   <Bytes of={length} />
                   {type && (
                     <>
-                      , <Foreign of={type} />
+                      , <UntrustedText of={type} />
                     </>
                   )}
                 </span>
@@ -72,11 +72,11 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
             [words.fetched, fetchedAt && <Time at={fetchedAt} ago />],
             [words.pinned, pinned ? <PinnedBy key="pinned" id={id} /> : words.no],
             [words.blocked, blocked ? <BlockedBy key="blocked" id={id} /> : words.no],
-            [words.ends, version?.endsAt ? <Ends key="ends" of={version} /> : undefined],
+            [words.ends, version?.endsAt ? <Expiry key="ends" of={version} /> : undefined],
             [words.url, url && <Urls key="urls" url={url} id={id} restricted={restricted} />],
           ]}
         />
-        {url && <CopyLine>{`curl -sSo blob ${quoted(url)}`}</CopyLine>}
+        {url && <CopyLine>{`curl -sSo blob ${shellQuote(url)}`}</CopyLine>}
       </PanelBody>
     </Panel>
   );
@@ -86,14 +86,14 @@ function Note({ children }: { children: ReactNode }) {
   return <small className="block text-xs text-muted-foreground">{children}</small>;
 }
 
-function Files({ of: { files = [], hasMore }, id }: { of: Stored; id: string }) {
+function Files({ of: { files = [], hasMore }, id }: { of: BlobFiles; id: string }) {
   if (files.length === 0) return <Note>{words.noFile}</Note>;
   return (
     <ul className="grid gap-1">
       {files.map((file) => (
         <li key={file.id}>
           <Link to="/files" search={{ id: file.id }} className="link break-all">
-            <Foreign of={`${file.vault}/${file.name}`} />
+            <UntrustedText of={`${file.vault}/${file.name}`} />
           </Link>
           <Note>{versionOf(file, id)}</Note>
         </li>
@@ -109,22 +109,22 @@ function Files({ of: { files = [], hasMore }, id }: { of: Stored; id: string }) 
 
 function versionOf(file: File, id: string): string {
   const { version, versions, trashedAt } = file;
-  const which = isOf(file, id) ? words.version(version, versions) : words.formerVersion;
+  const which = isStoredIn(file, id) ? words.version(version, versions) : words.formerVersion;
   return trashedAt ? `${which}, ${words.inTrash}` : which;
 }
 
 function PinnedBy({ id }: { id: string }) {
-  const { data } = useCall("getPin", { id }, { enabled: useMay("getPin") });
+  const { data } = useApiQuery("getPin", { id }, { enabled: useCanCall("getPin") });
   if (!data) return words.yes;
   return (
     <>
       <Link to="/pins" search={{ id }} className="link">
-        <Foreign of={words.pinnedBy(data.by)} />
+        <UntrustedText of={words.pinnedBy(data.by)} />
       </Link>
       , <Time at={data.pinnedAt} />
       {data.note && (
         <Note>
-          <Foreign of={data.note} />
+          <UntrustedText of={data.note} />
         </Note>
       )}
     </>
@@ -132,7 +132,7 @@ function PinnedBy({ id }: { id: string }) {
 }
 
 function BlockedBy({ id }: { id: string }) {
-  if (!useMay("listBlocks")) return words.yes;
+  if (!useCanCall("listBlocks")) return words.yes;
   return (
     <Link to="/blocks" search={{ id }} className="link">
       {words.yes}
@@ -140,7 +140,7 @@ function BlockedBy({ id }: { id: string }) {
   );
 }
 
-function Ends({ of: { endsAt, endEpoch } }: { of: Version }) {
+function Expiry({ of: { endsAt, endEpoch } }: { of: Version }) {
   const epoch = typeof endEpoch === "number" ? `, ${words.epoch(endEpoch)}` : "";
   return (
     <>
@@ -156,7 +156,7 @@ function Ends({ of: { endsAt, endEpoch } }: { of: Version }) {
 /** Shows the blob ID URL. If a vault that is not public holds the blob, a signed URL is offered first. */
 function Urls({ url, id, restricted }: { url: string; id: string; restricted: readonly File[] }) {
   const [isSigning, setSigning] = useState(false);
-  const maySign = useMay("createLink");
+  const maySign = useCanCall("createLink");
   const file = restricted.find((file) => file.blobId === id && !file.trashedAt);
   return (
     <>

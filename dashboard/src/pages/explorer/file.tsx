@@ -1,7 +1,7 @@
-/** A file, by its id or its name: what it is now is shown as the blob that it is. */
+/** Explorer view of a file, found by ID or name. Shows the blob of its current version. */
 
-import { useCall } from "@/api/calls";
-import { named } from "@/format/visible";
+import { useApiQuery } from "@/api/calls";
+import { inlineName } from "@/format/visible";
 import { words as frame } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
@@ -11,7 +11,7 @@ import { targetOf } from "./target";
 import { words } from "./words";
 
 export function ExploredFile({ id }: { id: string }) {
-  const query = useCall("getFile", { id }, { every: 30 });
+  const query = useApiQuery("getFile", { id }, { every: 30 });
   const file = query.data;
   const { say } = words;
   if (file?.blobId) {
@@ -20,7 +20,7 @@ export function ExploredFile({ id }: { id: string }) {
   }
   if (file) {
     const hasFailed = file.status === "failed";
-    const name = named(file.name);
+    const name = inlineName(file.name);
     return (
       <PageHeader
         name={frame.pages.explorer}

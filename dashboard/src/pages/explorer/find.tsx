@@ -1,4 +1,4 @@
-/** Where anything can be pasted. */
+/** Search form of the Explorer, which accepts IDs, URLs and file names. */
 
 import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
@@ -8,14 +8,14 @@ import { Button } from "@/ui/button";
 import { SearchField } from "@/ui/field";
 import { words } from "./words";
 
-export function Find({ text }: { text: string }) {
+export function LookupForm({ text }: { text: string }) {
   const navigate = useNavigate();
   const [typed, setTyped] = useState(text);
   const found = recognise(typed);
   const find = (event: FormEvent) => {
     event.preventDefault();
     const id = typed.trim();
-    // Receipts and requests have pages of their own; a name is looked up here.
+    // Change IDs and request IDs open their own pages. Everything else is looked up here.
     if (found?.to === "/purges" || found?.to === "/audit") {
       void navigate({ to: found.to, search: found.search });
     } else void navigate({ to: "/explorer", search: (all) => ({ ...all, id: id || undefined }) });

@@ -1,29 +1,29 @@
-/** What nodes hold of a blob, taken together. */
+/** Summarizes a blob's cache status across nodes. */
 
 import type { Explanation, NodeHolding } from "@wcdn/client";
 
-export interface Held {
-  /** Nodes that have it in memory. */
+export interface CacheSummary {
+  /** Number of nodes that hold the blob in memory. */
   inMemory: number;
-  /** Regions that have it, in memory or Redis. */
+  /** Regions that hold the blob, in memory or Redis. */
   regions: string[];
-  /** Regions that lack it. */
+  /** Regions that do not hold the blob. */
   without: string[];
   isFilling: boolean;
   unanswered: number;
   length: number | undefined;
   contentType: string | undefined;
-  /** The best that a node has. */
+  /** Highest verification level on any node. */
   level: string | undefined;
-  /** When its bytes left their origin, at the latest. */
+  /** Time of the most recent fetch from an origin. */
   fetchedAt: string | undefined;
 }
 
 const LEVELS = ["full", "attested", "origin"];
 
-export function heldBy({ nodes }: Pick<Explanation, "nodes">): Held {
+export function summarizeCache({ nodes }: Pick<Explanation, "nodes">): CacheSummary {
   const all = [...new Set(nodes.map(({ region }) => region))].sort();
-  const having = nodes.filter(isHolding);
+  const having = nodes.filter(hasCachedCopy);
   const regions = all.filter((region) => having.some((node) => node.region === region));
   const holdings = having.flatMap(({ holding }) => holding ?? []);
   const times = holdings.flatMap(({ insertedAt }) => insertedAt ?? []).sort();
@@ -40,6 +40,6 @@ export function heldBy({ nodes }: Pick<Explanation, "nodes">): Held {
   };
 }
 
-export function isHolding({ holding }: NodeHolding): boolean {
+export function hasCachedCopy({ holding }: NodeHolding): boolean {
   return holding?.tier === "memory" || holding?.tier === "redis";
 }

@@ -1,4 +1,4 @@
-/** Which node holds it, region by region. */
+/** Panel with a blob's cache status on each node, grouped by region. */
 
 import { Link } from "@tanstack/react-router";
 import type { Explanation, NodeHolding } from "@wcdn/client";
@@ -7,17 +7,17 @@ import { useView } from "@/api/view";
 import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
-import { heldBy, isHolding } from "./held";
+import { hasCachedCopy, summarizeCache } from "./held";
 import { words } from "./words";
 
-/** Of a region; others that lack it are counted. */
-const SHOWN = 8;
+/** Maximum number of nodes listed per region. The rest are only counted. */
+const MAX_NODES_SHOWN = 8;
 
-export function Holdings({ explanation }: { explanation: Explanation }) {
+export function CacheStatus({ explanation }: { explanation: Explanation }) {
   const { region } = useView();
   const nodes = explanation.nodes.filter((node) => !region || node.region === region);
   const regions = [...new Set(nodes.map((node) => node.region))].sort();
-  const { inMemory } = heldBy({ nodes });
+  const { inMemory } = summarizeCache({ nodes });
   return (
     <Panel title={words.where} note={words.whereNote(inMemory, nodes.length)}>
       <div className="grid grid-cols-[repeat(auto-fit,minmax(150px,1fr))] gap-px overflow-hidden rounded-b-md bg-border">
@@ -30,7 +30,7 @@ export function Holdings({ explanation }: { explanation: Explanation }) {
 }
 
 function Region({ name, nodes }: { name: string; nodes: NodeHolding[] }) {
-  const shown = [...nodes].sort((a, b) => rank(a) - rank(b)).slice(0, SHOWN);
+  const shown = [...nodes].sort((a, b) => rank(a) - rank(b)).slice(0, MAX_NODES_SHOWN);
   const hasRedis = nodes.some(({ holding }) => holding?.tier === "redis");
   return (
     <section aria-label={name} className="bg-card px-4 py-2.5 max-sm:px-3">
@@ -40,7 +40,7 @@ function Region({ name, nodes }: { name: string; nodes: NodeHolding[] }) {
       </h3>
       <ul className="mt-1.5 grid gap-1">
         {shown.map((node) => (
-          <Holder key={node.node} of={node} />
+          <NodeItem key={node.node} of={node} />
         ))}
       </ul>
       {nodes.length > shown.length && (
@@ -52,26 +52,26 @@ function Region({ name, nodes }: { name: string; nodes: NodeHolding[] }) {
   );
 }
 
-/** Who has it comes first, then who did not answer. */
+/** Returns a sort key: nodes with the blob in memory first, then nodes with a problem. */
 function rank(node: NodeHolding): number {
   if (node.holding?.tier === "memory") return 0;
-  if (node.unanswered || trouble(node)) return 1;
+  if (node.unanswered || pinProblem(node)) return 1;
   return node.holding?.tier ? 2 : 3;
 }
 
-function trouble({ pin }: NodeHolding): string | undefined {
+function pinProblem({ pin }: NodeHolding): string | undefined {
   return pin ? words.keeping[pin.keeping] : undefined;
 }
 
-function Holder({ of: node }: { of: NodeHolding }) {
+function NodeItem({ of: node }: { of: NodeHolding }) {
   const isFilling = node.holding?.tier === "filling";
   return (
     <li
       className={cn(
         "min-w-0 border-l-[3px] pl-2",
-        isHolding(node) && node.holding?.tier === "memory" && "border-chart-1",
+        hasCachedCopy(node) && node.holding?.tier === "memory" && "border-chart-1",
         isFilling && "border-dotted border-chart-1",
-        (node.unanswered || trouble(node)) && "border-dashed border-warn-line",
+        (node.unanswered || pinProblem(node)) && "border-dashed border-warn-line",
       )}
     >
       <Link to="/nodes" search={{ node: node.node }} className="block truncate hover:underline">
@@ -95,7 +95,7 @@ function State({ of: node }: { of: NodeHolding }) {
       </span>
     );
   }
-  const problem = trouble(node);
+  const problem = pinProblem(node);
   if (problem) {
     return (
       <span title={pin?.reason ?? undefined}>

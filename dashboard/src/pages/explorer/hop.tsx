@@ -1,4 +1,4 @@
-/** A tier on the path: a line runs from the viewer through those that were passed, and ends in the one that answers. */
+/** One tier in the request path diagram. A line runs from the viewer through the tiers that missed to the one that hit. */
 
 import { cn } from "@/ui/classes";
 import { words } from "./words";

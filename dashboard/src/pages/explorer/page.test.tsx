@@ -1,7 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { DAY, stored } from "@/demo/holdings";
+import { DAY, mockFile } from "@/demo/holdings";
 import { HOSTILE } from "@/demo/hostile";
 import { statusLine, visit } from "@/demo/visit";
 
@@ -21,7 +21,7 @@ describe("the explorer", () => {
   it("says which files here are a blob, or were, and when it ends", async () => {
     const endsAt = new Date(Date.now() + 83.5 * DAY).toISOString();
     const blobId = `other${BLOB.slice(5)}`;
-    const file = stored(1, "talk.webm", 9, { vault: "talks", blobId, endsAt });
+    const file = mockFile(1, "talk.webm", 9, { vault: "talks", blobId, endsAt });
     await visit(`/explorer?id=${BLOB}`, {
       listFiles: ({ blobId, trashed }) => {
         expect(blobId).toBe(BLOB);

@@ -1,4 +1,4 @@
-/** What something is that was pasted, who has it, and what can be done with it. */
+/** The Explorer page: identifies an ID, URL or name, and shows its cache status and actions. */
 
 import { getRouteApi, Link } from "@tanstack/react-router";
 import type { ReactNode } from "react";
@@ -8,7 +8,7 @@ import { PageHeader } from "@/ui/page-header";
 import { ExploredBlob } from "./blob";
 import { ExploredCid } from "./cid";
 import { ExploredFile } from "./file";
-import { Find } from "./find";
+import { LookupForm } from "./find";
 import { Matches } from "./matches";
 import { type Target, targetOf } from "./target";
 import { words } from "./words";
@@ -20,16 +20,16 @@ export function Explorer() {
   return (
     // The result renders the page header, which is displayed above the search form.
     <div className="contents [&>header]:-order-1">
-      <Find key={`find ${text}`} text={text} />
-      {/* Anew for each: nothing of another blob stays while this one is read. */}
-      <Found key={text} target={targetOf(text)} />
+      <LookupForm key={`find ${text}`} text={text} />
+      {/* Remount per search, so that the previous blob is not shown while this one loads. */}
+      <LookupResult key={text} target={targetOf(text)} />
     </div>
   );
 }
 
 const { say } = words;
 
-function Found({ target }: { target: Target }): ReactNode {
+function LookupResult({ target }: { target: Target }): ReactNode {
   const name = frame.pages.explorer;
   switch (target.kind) {
     case "nothing":

@@ -1,40 +1,40 @@
-/** The path through the tiers, as a test of one edge of each region finds it. */
+/** Panel that probes one edge per region, and shows the request's path through the cache tiers. */
 
 import type { Node } from "@wcdn/client";
 import { RotateCw, Route } from "lucide-react";
 import { useState } from "react";
 import { useView } from "@/api/view";
 import { micros } from "@/format/numbers";
-import { clock, zoned } from "@/format/times";
+import { formatClock, withZone } from "@/format/times";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { Value } from "@/ui/figure";
 import { Panel } from "@/ui/panel";
-import { Blank, Skeleton } from "@/ui/state-view";
-import { Answer } from "./answer";
-import { type Tested, TIERS, test, urlOf } from "./edges";
+import { EmptyState, Skeleton } from "@/ui/state-view";
+import { ProbeResponse } from "./answer";
+import { type ProbeResult, probeEdge, TIERS, urlOf } from "./edges";
 import { Hop } from "./hop";
 import { words } from "./words";
 
 interface Props {
-  /** That take viewers. */
+  /** Nodes that receive traffic. */
   nodes: readonly Node[];
-  /** Below each of them. */
+  /** URL path to request from each edge. */
   path: string;
 }
 
-export function Paths({ nodes, path }: Props) {
+export function RequestPaths({ nodes, path }: Props) {
   const { region } = useView();
-  const [answers, setAnswers] = useState<Record<string, Tested>>({});
+  const [answers, setAnswers] = useState<Record<string, ProbeResult>>({});
   const [at, setAt] = useState<Date>();
-  const asked = firstOfEach(nodes.filter((node) => !region || node.region === region));
+  const asked = firstNodePerRegion(nodes.filter((node) => !region || node.region === region));
   const run = () => {
     setAt(new Date());
     setAnswers({});
     for (const node of asked) {
       const url = urlOf(node, path);
       if (!url) continue;
-      void test(node, url).then((it) => setAnswers((all) => ({ ...all, [node.region]: it })));
+      void probeEdge(node, url).then((it) => setAnswers((all) => ({ ...all, [node.region]: it })));
     }
   };
   const done = asked.flatMap((node) => answers[node.region] ?? []);
@@ -42,7 +42,9 @@ export function Paths({ nodes, path }: Props) {
     <>
       <Panel
         title={words.path}
-        note={at ? `${words.pathNote}, ${zoned(clock(at, { seconds: true }))}` : words.pathNote}
+        note={
+          at ? `${words.pathNote}, ${withZone(formatClock(at, { seconds: true }))}` : words.pathNote
+        }
         aside={
           at && (
             <Button onClick={run} disabled={done.length < asked.length}>
@@ -54,28 +56,28 @@ export function Paths({ nodes, path }: Props) {
         {at ? (
           <Table asked={asked} answers={answers} />
         ) : (
-          <Blank
+          <EmptyState
             icon={Route}
             title={words.untested}
             actions={<Button onClick={run}>{words.test(asked.length)}</Button>}
           >
             {words.untestedDetail}
-          </Blank>
+          </EmptyState>
         )}
       </Panel>
-      {done.length > 0 && <Answer of={done} />}
+      {done.length > 0 && <ProbeResponse of={done} />}
     </>
   );
 }
 
-function firstOfEach(nodes: readonly Node[]): Node[] {
+function firstNodePerRegion(nodes: readonly Node[]): Node[] {
   const regions = [...new Set(nodes.map((node) => node.region))];
   return regions.flatMap((region) => nodes.find((node) => node.region === region) ?? []);
 }
 
 interface TableProps {
   asked: readonly Node[];
-  answers: Record<string, Tested>;
+  answers: Record<string, ProbeResult>;
 }
 
 const CELL = "h-row px-3 py-1 @max-[480px]:px-1.5";
@@ -105,7 +107,7 @@ function Table({ asked, answers }: TableProps) {
             <Row answer={answers[region]} />
             <td className={`${CELL} @max-[560px]:hidden`}>{node}</td>
             <td className={`${CELL} pr-4! text-right max-sm:pr-3!`}>
-              <Took answer={answers[region]} />
+              <EdgeTime answer={answers[region]} />
             </td>
           </tr>
         ))}
@@ -114,7 +116,7 @@ function Table({ asked, answers }: TableProps) {
   );
 }
 
-function Row({ answer }: { answer: Tested | undefined }) {
+function Row({ answer }: { answer: ProbeResult | undefined }) {
   if (answer?.tier) {
     const reached = TIERS.indexOf(answer.tier);
     return TIERS.map((tier, at) => (
@@ -129,7 +131,7 @@ function Row({ answer }: { answer: Tested | undefined }) {
   );
 }
 
-function Took({ answer }: { answer: Tested | undefined }) {
+function EdgeTime({ answer }: { answer: ProbeResult | undefined }) {
   if (!answer) return <span className="text-muted-foreground">{words.asking}</span>;
   return answer.edgeMs === undefined ? "–" : <Value of={micros(answer.edgeMs * 1_000)} />;
 }

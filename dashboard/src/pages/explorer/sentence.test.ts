@@ -1,6 +1,6 @@
 import type { Explanation, File, NodeHolding } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { explored } from "./sentence";
+import { explorerStatus } from "./sentence";
 
 const NOW = new Date("2026-12-21T03:00:00Z");
 
@@ -11,7 +11,7 @@ function holding(region: string, tier: string | null, verified = "full"): NodeHo
 
 function say(nodes: NodeHolding[], more: Partial<Explanation> = {}, file?: Partial<File>) {
   const explanation = { id: "x", blocked: false, pinned: false, nodes, ...more };
-  return explored({ explanation, isPatch: false, file: file as File }, NOW);
+  return explorerStatus({ explanation, isPatch: false, file: file as File }, NOW);
 }
 
 describe("the sentence of the explorer", () => {

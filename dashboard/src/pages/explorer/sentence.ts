@@ -1,33 +1,33 @@
-/** The sentence of the explorer: whether viewers get it, from where, and what the bytes are worth. */
+/** Status line of the Explorer page: whether the blob is served, where it is cached and how it was verified. */
 
 import type { Explanation, File, Version } from "@wcdn/client";
-import { day, relative } from "@/format/times";
-import { named } from "@/format/visible";
-import type { Said } from "@/ui/page-header";
-import { heldBy } from "./held";
+import { formatDate, formatRelative } from "@/format/times";
+import { inlineName } from "@/format/visible";
+import type { PageStatus } from "@/ui/page-header";
+import { summarizeCache } from "./held";
 import { words } from "./words";
 
 const { say } = words;
 
-interface Known {
+interface ExplorerStatusInput {
   explanation: Explanation;
   isPatch: boolean;
-  /** If it was found by that. */
+  /** The file through which the blob was looked up, if any. */
   file?: File | undefined;
-  /** That is the blob, if any here is. */
+  /** The file version whose content is the blob, if any. */
   version?: Version | undefined;
 }
 
-export function explored(
-  { explanation, isPatch, file, version = file }: Known,
+export function explorerStatus(
+  { explanation, isPatch, file, version = file }: ExplorerStatusInput,
   now = new Date(),
-): Said {
-  const name = file ? named(file.name) : isPatch ? say.thisPatch : say.thisBlob;
-  const { regions, without, isFilling, level, unanswered } = heldBy(explanation);
+): PageStatus {
+  const name = file ? inlineName(file.name) : isPatch ? say.thisPatch : say.thisBlob;
+  const { regions, without, isFilling, level, unanswered } = summarizeCache(explanation);
   if (explanation.blocked) {
     return { tone: "warn", sentence: say.blocked(name), detail: say.blockedDetail };
   }
-  const end = endOf(version, now);
+  const end = describeExpiry(version, now);
   const rest = [
     explanation.pinned ? say.pinned : "",
     end.text,
@@ -53,10 +53,12 @@ export function explored(
   };
 }
 
-function endOf(version: Version | undefined, now: Date) {
+function describeExpiry(version: Version | undefined, now: Date) {
   if (!version?.endsAt) return { text: "", isOver: false };
   const end = new Date(version.endsAt);
   const isOver = end <= now;
-  const text = isOver ? say.ended(day(end, now)) : say.ends(day(end, now), relative(end, now));
+  const text = isOver
+    ? say.ended(formatDate(end, now))
+    : say.ends(formatDate(end, now), formatRelative(end, now));
   return { text, isOver };
 }

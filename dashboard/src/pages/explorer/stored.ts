@@ -1,44 +1,48 @@
-/** Files here that are a blob, or were, and when it ends on Walrus. */
+/** Finds the files that use or used a blob, and the blob's expiry on Walrus. */
 
 import type { File, Version } from "@wcdn/client";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 
-export interface Stored {
-  /** Undefined until that is known, or where the key may not see files. */
+export interface BlobFiles {
+  /** Files that use the blob. Undefined while loading, or if the key may not list files. */
   files: readonly File[] | undefined;
   hasMore: boolean;
-  /** A version that is the blob, or in it: of such a one it is known when it ends. */
+  /** A file version stored as the blob or inside it, which gives the blob's expiry. */
   version: Version | undefined;
 }
 
-const SHOWN = 20;
+const MAX_FILES = 20;
 
-/** Nothing is asked for without an id. */
-export function useStored(id: string | undefined): Stored {
-  const enabled = useMay("listFiles") && id !== undefined;
-  const asked = { blobId: id ?? "", limit: SHOWN };
-  const present = useCall("listFiles", asked, { every: 30, enabled });
-  const trashed = useCall("listFiles", { ...asked, trashed: true }, { every: 30, enabled });
+/** Fetches the files that use a blob. Sends no request if `id` is undefined. */
+export function useBlobFiles(id: string | undefined): BlobFiles {
+  const enabled = useCanCall("listFiles") && id !== undefined;
+  const asked = { blobId: id ?? "", limit: MAX_FILES };
+  const present = useApiQuery("listFiles", asked, { every: 30, enabled });
+  const trashed = useApiQuery("listFiles", { ...asked, trashed: true }, { every: 30, enabled });
   const isKnown = id !== undefined && present.data !== undefined && trashed.data !== undefined;
   const files = isKnown ? [...present.data.items, ...trashed.data.items] : undefined;
-  const current = files?.find((file) => isOf(file, id));
-  // All of them are something else by now.
+  const current = files?.find((file) => isStoredIn(file, id));
+  // No file has the blob as its current version, so search an older file's history.
   const former = current ? undefined : files?.[0]?.id;
-  const mayLookBack = useMay("listVersions") && former !== undefined;
-  const versions = useCall("listVersions", { id: former ?? "" }, { enabled: mayLookBack });
+  const mayLookBack = useCanCall("listVersions") && former !== undefined;
+  const versions = useApiQuery("listVersions", { id: former ?? "" }, { enabled: mayLookBack });
   return {
     files,
     hasMore: Boolean(present.data?.next || trashed.data?.next),
-    version: current ?? (former ? versions.data?.items.find((it) => isOf(it, id)) : undefined),
+    version:
+      current ?? (former ? versions.data?.items.find((it) => isStoredIn(it, id)) : undefined),
   };
 }
 
-/** Letters by which a blob and the files of a quilt begin alike: the next one has bits of either. */
-const ALIKE = 42;
+/** Length of the prefix that a quilt's ID shares with its patch IDs. The next character mixes in bits of the patch. */
+const QUILT_PREFIX_LENGTH = 42;
 
-/** Whether a version is this blob, or in it if that is a quilt. */
-export function isOf({ blobId }: Pick<Version, "blobId">, id: string | undefined): boolean {
+/** Returns whether a version is stored as this blob, or as a patch of it if the blob is a quilt. */
+export function isStoredIn({ blobId }: Pick<Version, "blobId">, id: string | undefined): boolean {
   if (!blobId || id === undefined) return false;
-  return blobId === id || (blobId.length > id.length && blobId.startsWith(id.slice(0, ALIKE)));
+  return (
+    blobId === id ||
+    (blobId.length > id.length && blobId.startsWith(id.slice(0, QUILT_PREFIX_LENGTH)))
+  );
 }

@@ -1,15 +1,15 @@
-/** What the text in the explorer's address is about. */
+/** Classifies the search text in the Explorer's URL. */
 
 import { recognise } from "@/shell/recognise";
 
 export type Target =
   | { kind: "nothing" }
-  /** A blob, or a file of a quilt. */
+  /** A blob or a quilt patch. */
   | { kind: "blob" | "patch"; id: string }
   | { kind: "cid"; id: string }
-  /** By its id, or by its vault and name. */
+  /** A file, by ID or by vault and name. */
   | { kind: "file"; id: string }
-  /** Another page knows it. */
+  /** An ID that another page handles. */
   | { kind: "change" | "request"; id: string }
   | { kind: "words"; text: string };
 

@@ -1,31 +1,31 @@
-/** The files of a vault, or those of all that match, with what narrows them down. */
+/** File browser: the files of one vault or of a search, with filters. */
 
 import { Link } from "@tanstack/react-router";
 import type { Vault } from "@wcdn/client";
 import { ChevronRight, Files as FilesIcon, Search, Trash2, X } from "lucide-react";
 import { type ReactNode, useEffect, useMemo, useState } from "react";
-import type { useList } from "@/api/calls";
-import { visible } from "@/format/visible";
+import type { useApiList } from "@/api/calls";
+import { escapeInvisible } from "@/format/visible";
 import { Button, button } from "@/ui/button";
 import { SearchField, Select } from "@/ui/field";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
-import { Blank, StateView } from "@/ui/state-view";
-import { Tick } from "@/ui/tick";
+import { SegmentedControl } from "@/ui/segments";
+import { EmptyState, StateView } from "@/ui/state-view";
+import { LabeledCheckbox } from "@/ui/tick";
 import { canShowFolders, rowsOf, showsFolders } from "./folders";
-import { type Shown, useShow } from "./search";
+import { type FilesSearch, useUpdateSearch } from "./search";
 import { Files } from "./table";
 import { words } from "./words";
 
 interface Props {
-  shown: Shown;
+  shown: FilesSearch;
   vaults: readonly Vault[];
-  files: ReturnType<typeof useList<"listFiles">>;
+  files: ReturnType<typeof useApiList<"listFiles">>;
 }
 
 export function Browser({ shown, vaults, files }: Props) {
-  const show = useShow();
+  const show = useUpdateSearch();
   // The previous folder's rows must not appear under the new path while it loads.
   const pages = files.isPlaceholderData && showsFolders(shown) ? undefined : files.data?.pages;
   const rows = useMemo(() => pages && rowsOf(pages), [pages]);
@@ -45,25 +45,25 @@ export function Browser({ shown, vaults, files }: Props) {
           <option value="">{words.allVaults}</option>
           {vaults.map(({ id, name }) => (
             <option key={id} value={name}>
-              {visible(name)}
+              {escapeInvisible(name)}
             </option>
           ))}
         </Select>
-        <Path shown={shown} vault={vault?.name ?? shown.vault} />
+        <Breadcrumbs shown={shown} vault={vault?.name ?? shown.vault} />
         <SearchNames
           q={shown.q}
           search={(q) => show({ q })}
           className="ml-auto w-48 max-sm:w-full"
         />
         {canShowFolders(shown) && (
-          <Tick
+          <LabeledCheckbox
             checked={Boolean(shown.flat)}
             change={(isOn) => show({ flat: isOn ? "yes" : undefined })}
           >
             {words.flat}
-          </Tick>
+          </LabeledCheckbox>
         )}
-        <Segments
+        <SegmentedControl
           label={words.shown}
           value={shown.trashed ? "trash" : "files"}
           change={(now) => show({ trashed: now === "trash" ? "yes" : undefined, id: undefined })}
@@ -77,7 +77,7 @@ export function Browser({ shown, vaults, files }: Props) {
         <StateView
           query={query}
           what={words.theFiles}
-          empty={(items) => items.length === 0 && <Nothing shown={shown} />}
+          empty={(items) => items.length === 0 && <NoFiles shown={shown} />}
         >
           {(items) => (
             <Files key={`${shown.vault}/${shown.prefix}`} rows={items} shown={shown} more={files} />
@@ -88,35 +88,41 @@ export function Browser({ shown, vaults, files }: Props) {
   );
 }
 
-/** Where in the vault, each part of which leads there; and the tag. */
-function Path({ shown: { prefix = "", tag }, vault }: { shown: Shown; vault: string | undefined }) {
-  const show = useShow();
+/** Breadcrumbs for the current folder, and the active tag filter. */
+function Breadcrumbs({
+  shown: { prefix = "", tag },
+  vault,
+}: {
+  shown: FilesSearch;
+  vault: string | undefined;
+}) {
+  const show = useUpdateSearch();
   const parts = prefix.split("/").filter(Boolean);
   return (
     <nav aria-label={words.breadcrumbs} className="flex min-w-0 flex-wrap items-center gap-1">
       <Link to="/files" search={{}} className="link">
         {words.allVaults}
       </Link>
-      {vault && <Step name={vault} prefix={undefined} />}
+      {vault && <Breadcrumb name={vault} prefix={undefined} />}
       {parts.map((part, at) => {
         const path = `${parts.slice(0, at + 1).join("/")}/`;
-        return <Step key={path} name={part} prefix={path} />;
+        return <Breadcrumb key={path} name={part} prefix={path} />;
       })}
       {tag && (
         <Button title={words.clearTag} onClick={() => show({ tag: undefined })}>
-          {words.tagged(visible(tag))} <X />
+          {words.tagged(escapeInvisible(tag))} <X />
         </Button>
       )}
     </nav>
   );
 }
 
-function Step({ name, prefix }: { name: string; prefix: string | undefined }) {
+function Breadcrumb({ name, prefix }: { name: string; prefix: string | undefined }) {
   return (
     <span className="inline-flex min-w-0 items-center gap-1">
       <ChevronRight aria-hidden className="size-3.5 text-muted-foreground" />
       <Link to="/files" search={(known) => ({ ...known, prefix })} className="link max-w-40">
-        <Foreign fit="line" of={name} />
+        <UntrustedText fit="line" of={name} />
       </Link>
     </span>
   );
@@ -128,7 +134,7 @@ interface SearchProps {
   className?: string;
 }
 
-/** Asks once typing has paused. */
+/** Search field for file names, debounced while the user types. */
 export function SearchNames({ q = "", search, className }: SearchProps) {
   const [text, setText] = useState(q);
   useEffect(() => setText(q), [q]);
@@ -148,23 +154,23 @@ export function SearchNames({ q = "", search, className }: SearchProps) {
   );
 }
 
-/** Says which of what was chosen hides files, or how they come here. */
-function Nothing({ shown: { vault, prefix, q, tag, trashed } }: { shown: Shown }): ReactNode {
-  const show = useShow();
+/** Empty state, which offers to clear the filters or to upload files. */
+function NoFiles({ shown: { vault, prefix, q, tag, trashed } }: { shown: FilesSearch }): ReactNode {
+  const show = useUpdateSearch();
   if (q || tag || prefix) {
     const all = { q: undefined, tag: undefined, prefix: undefined };
     const clear = <Button onClick={() => show(all)}>{words.clear}</Button>;
     return (
-      <Blank icon={Search} title={words.nothingFound} actions={clear}>
+      <EmptyState icon={Search} title={words.nothingFound} actions={clear}>
         {words.nothingFoundDetail}
-      </Blank>
+      </EmptyState>
     );
   }
   if (trashed) {
     return (
-      <Blank icon={Trash2} title={words.trashEmpty}>
+      <EmptyState icon={Trash2} title={words.trashEmpty}>
         {words.trashEmptyDetail}
-      </Blank>
+      </EmptyState>
     );
   }
   const upload = (
@@ -173,8 +179,8 @@ function Nothing({ shown: { vault, prefix, q, tag, trashed } }: { shown: Shown }
     </Link>
   );
   return (
-    <Blank icon={FilesIcon} title={words.noFiles} actions={upload}>
+    <EmptyState icon={FilesIcon} title={words.noFiles} actions={upload}>
       {words.noFilesDetail}
-    </Blank>
+    </EmptyState>
   );
 }

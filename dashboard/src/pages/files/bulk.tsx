@@ -1,16 +1,16 @@
-/** What can be done with files that are selected. */
+/** Bulk actions for the selected files. */
 
 import { useNavigate } from "@tanstack/react-router";
 import type { File } from "@wcdn/client";
 import { ArchiveRestore, FolderOutput, Trash2, X } from "lucide-react";
 import { useState } from "react";
-import { useMay } from "@/api/session";
-import { bytes, text, whole } from "@/format/numbers";
-import { quoted } from "@/format/shell";
+import { useCanCall } from "@/api/session";
+import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
+import { shellQuote } from "@/format/shell";
 import { CopyLinks } from "@/pages/uploads/copy-links";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { changeMany } from "./change";
+import { runBulkOperation } from "./change";
 import { MoveDialog } from "./move-dialog";
 import { words } from "./words";
 
@@ -20,17 +20,17 @@ interface Props {
   isTrash: boolean;
 }
 
-export function Bulk({ files, clear, isTrash }: Props) {
+export function BulkActions({ files, clear, isTrash }: Props) {
   const [asked, setAsked] = useState<"delete" | "move">();
   const navigate = useNavigate();
-  const mayWrite = useMay("deleteFiles");
+  const mayWrite = useCanCall("deleteFiles");
   const sum = (of: (file: File) => number) => files.reduce((all, it) => all + of(it), 0);
   const run = (name: "trashFiles" | "restoreFiles" | "deleteFiles") => {
     setAsked(undefined);
     clear();
-    void changeMany(name, files, (id) => void navigate({ to: "/purges", search: { id } }));
+    void runBulkOperation(name, files, (id) => void navigate({ to: "/purges", search: { id } }));
   };
-  const size = text(bytes(sum((it) => it.size)));
+  const size = formatQuantity(bytes(sum((it) => it.size)));
   return (
     <>
       <span className="mr-2 text-muted-foreground">
@@ -80,11 +80,13 @@ export function Bulk({ files, clear, isTrash }: Props) {
         run={() => run("deleteFiles")}
         harms
         reach={[
-          [words.files, whole(files.length)],
-          [words.versions, whole(sum((it) => it.versions))],
+          [words.files, formatInteger(files.length)],
+          [words.versions, formatInteger(sum((it) => it.versions))],
           [words.newest, size],
         ]}
-        {...(files.length <= 3 && { line: `wcdn files rm ${files.map(nameOf).join(" ")} --wait` })}
+        {...(files.length <= 3 && {
+          line: `wcdn files rm ${files.map(cliArgument).join(" ")} --wait`,
+        })}
       >
         {words.deleteDetail}
       </ConfirmDialog>
@@ -101,7 +103,7 @@ export function Bulk({ files, clear, isTrash }: Props) {
   );
 }
 
-/** What is in the trash has an id only. */
-function nameOf({ id, vault, name, trashedAt }: File): string {
-  return trashedAt ? id : quoted(`${vault}/${name}`);
+/** Returns the CLI argument for a file. Files in the trash can be addressed only by ID. */
+function cliArgument({ id, vault, name, trashedAt }: File): string {
+  return trashedAt ? id : shellQuote(`${vault}/${name}`);
 }

@@ -1,14 +1,14 @@
-/** Changes of many files at once: what became of each, and how it is taken back. */
+/** File updates and bulk operations, with result toasts and undo. */
 
 import type { File, FilePatch, FileResult } from "@wcdn/client";
 import { request } from "@/api/calls";
-import { outdate } from "@/api/queries";
+import { invalidate } from "@/api/queries";
 import { type Operation, useSession } from "@/api/session";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
-/** Calls whose answers are no longer true once a file was changed. */
-export const ABOUT_FILES: Operation[] = [
+/** Operations whose cached responses a file change invalidates. */
+export const FILE_QUERIES: Operation[] = [
   "listFiles",
   "getFile",
   "listVersions",
@@ -16,14 +16,14 @@ export const ABOUT_FILES: Operation[] = [
   "getVault",
 ];
 
-/** More are taken by no call. */
-const AT_ONCE = 1_000;
+/** Maximum number of files that the API accepts per call. */
+const BATCH_SIZE = 1_000;
 
-type Many = "trashFiles" | "restoreFiles" | "deleteFiles";
+type BulkOperation = "trashFiles" | "restoreFiles" | "deleteFiles";
 
-/** Says what was done, with what can be done about it, and what was not done and why. */
-export async function changeMany(
-  name: Many,
+/** Runs a bulk operation in batches. Reports successes with an undo or receipt action, and failures with their cause. */
+export async function runBulkOperation(
+  name: BulkOperation,
   files: readonly Pick<File, "id">[],
   showReceipt: (change: string) => void,
 ): Promise<void> {
@@ -31,15 +31,15 @@ export async function changeMany(
   const results: FileResult[] = [];
   let receipt: string | undefined;
   try {
-    for (let at = 0; at < ids.length; at += AT_ONCE) {
-      const gives = await request(name, { body: { files: ids.slice(at, at + AT_ONCE) } });
+    for (let at = 0; at < ids.length; at += BATCH_SIZE) {
+      const gives = await request(name, { body: { files: ids.slice(at, at + BATCH_SIZE) } });
       results.push(...gives.results);
       if ("purge" in gives) receipt = gives.purge?.id ?? receipt;
     }
   } catch (error) {
     toast.failed(words.notAll(ids.length - results.length), error);
   }
-  void outdate(ABOUT_FILES);
+  void invalidate(FILE_QUERIES);
   const refused = results.filter(({ error }) => error);
   const done = results.filter(({ error }) => !error).map(({ file }) => ({ id: file }));
   if (refused.length > 0) {
@@ -47,7 +47,7 @@ export async function changeMany(
   }
   if (done.length === 0) return;
   if (name === "trashFiles") {
-    const undo = () => void changeMany("restoreFiles", done, showReceipt);
+    const undo = () => void runBulkOperation("restoreFiles", done, showReceipt);
     toast.done(words.trashed(done.length), { label: words.undo, run: undo });
   } else if (name === "restoreFiles") toast.done(words.restored(done.length));
   else {
@@ -57,18 +57,18 @@ export async function changeMany(
   }
 }
 
-/** Changes a file, unless it is another by now than the one that was shown. */
-export async function changeFile(shown: File, body: FilePatch): Promise<void> {
+/** Updates a file. Throws if it was modified since it was displayed. */
+export async function updateFile(shown: File, body: FilePatch): Promise<void> {
   const { client } = useSession.getState();
   const response = await client.ask("getFile", { id: shown.id });
   const now = (await response.json()) as File;
   if (now.changedAt !== shown.changedAt) throw new Error(words.meanwhile);
   const ifMatch = response.headers.get("etag") ?? "*";
   await request("updateFile", { id: shown.id, ifMatch, body });
-  await outdate(ABOUT_FILES);
+  await invalidate(FILE_QUERIES);
 }
 
-/** Moves files one after the other; those that cannot be moved stay. */
+/** Moves files one at a time. Files that fail to move stay in place. */
 export async function moveFiles(
   files: readonly File[],
   to: (file: File) => FilePatch,
@@ -79,7 +79,7 @@ export async function moveFiles(
       problems.push(error),
     );
   }
-  void outdate(ABOUT_FILES);
+  void invalidate(FILE_QUERIES);
   if (problems.length > 0) toast.failed(words.notAll(problems.length), problems[0]);
   if (problems.length < files.length) toast.done(words.moved(files.length - problems.length));
 }

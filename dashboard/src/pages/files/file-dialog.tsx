@@ -1,19 +1,19 @@
-/** Changes what a file is called, where it is, and what it is found by. */
+/** Dialog that edits a file's name, vault and tags. */
 
 import { useMutation } from "@tanstack/react-query";
 import type { File } from "@wcdn/client";
 import { useState } from "react";
 import { wcdn } from "@/format/shell";
-import { visible } from "@/format/visible";
+import { escapeInvisible } from "@/format/visible";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { toast } from "@/ui/toast";
-import { changeFile } from "./change";
-import { lineToMove, useNameOf, VaultSelect } from "./move-dialog";
+import { updateFile } from "./change";
+import { moveCommand, useVaultName, VaultSelect } from "./move-dialog";
 import { words } from "./words";
 
 export function FileDialog({ file, close }: { file: File; close: () => void }) {
-  // What it was when it was opened: a change by others must not pass unseen.
+  // Snapshot the file when the dialog opens, to detect concurrent changes.
   const [shown] = useState(file);
   const [name, setName] = useState(file.name);
   const [vault, setVault] = useState(file.vaultId);
@@ -22,16 +22,16 @@ export function FileDialog({ file, close }: { file: File; close: () => void }) {
     .split(",")
     .map((tag) => tag.trim())
     .filter(Boolean);
-  const to = `${useNameOf(vault)}/${name}`;
+  const to = `${useVaultName(vault)}/${name}`;
   const save = useMutation({
     mutationFn: () =>
-      changeFile(shown, {
+      updateFile(shown, {
         ...(name !== shown.name && { name }),
         ...(vault !== shown.vaultId && { vault }),
         tags: wanted,
       }),
     onSuccess: () => {
-      toast.done(words.saved(visible(name)));
+      toast.done(words.saved(escapeInvisible(name)));
       close();
     },
   });
@@ -39,7 +39,7 @@ export function FileDialog({ file, close }: { file: File; close: () => void }) {
   const added = wanted.filter((tag) => !shown.tags.includes(tag));
   const removed = shown.tags.filter((tag) => !wanted.includes(tag));
   const lines = [
-    ...(isMoved ? [lineToMove(shown, to)] : []),
+    ...(isMoved ? [moveCommand(shown, to)] : []),
     ...(added.length + removed.length > 0
       ? [wcdn("files tag", [to, ...added], { remove: removed })]
       : []),

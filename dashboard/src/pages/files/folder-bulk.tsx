@@ -3,7 +3,7 @@
 import { useQuery } from "@tanstack/react-query";
 import type { File } from "@wcdn/client";
 import { request } from "@/api/calls";
-import { Bulk } from "./bulk";
+import { BulkActions } from "./bulk";
 import { isFile, type Row } from "./folders";
 import { words } from "./words";
 
@@ -27,7 +27,7 @@ export function FolderBulk({ vault, rows, clear }: Props) {
   if (error) return <span className="ml-1">{words.selectionFailed(error.message)}</span>;
   if (data === undefined) return <span className="ml-1">{words.selectionLoading}</span>;
   if (data === null) return <span className="ml-1">{words.selectionTooLarge(MAX_FILES)}</span>;
-  return <Bulk files={[...data, ...rows.filter(isFile)]} clear={clear} isTrash={false} />;
+  return <BulkActions files={[...data, ...rows.filter(isFile)]} clear={clear} isTrash={false} />;
 }
 
 /** Returns the files in the folders and their subfolders, or null if there are too many. */

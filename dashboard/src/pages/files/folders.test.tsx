@@ -1,7 +1,7 @@
 import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { stored } from "@/demo/holdings";
+import { mockFile } from "@/demo/holdings";
 import { visit } from "@/demo/visit";
 
 const link = (name: string) => screen.findByRole("link", { name });
@@ -41,7 +41,7 @@ describe("the file list", () => {
       listFiles: ({ cursor, delimiter }) => {
         if (delimiter !== "/") return { items: [] };
         return cursor
-          ? { items: [stored(1, "z.txt", 1)], folders: ["js/"] }
+          ? { items: [mockFile(1, "z.txt", 1)], folders: ["js/"] }
           : { items: [], folders: ["img/"], next: "2" };
       },
     });
@@ -49,7 +49,7 @@ describe("the file list", () => {
   });
 
   it("applies a bulk action to every file of a selected folder", async () => {
-    const files = ["img/a.png", "img/icons/b.png"].map((name, at) => stored(at, name, 1));
+    const files = ["img/a.png", "img/icons/b.png"].map((name, at) => mockFile(at, name, 1));
     const trashFiles = vi.fn(() => ({ results: [] }));
     await visit("/files?vault=releases", {
       listFiles: ({ prefix, cursor }) => {
@@ -65,7 +65,7 @@ describe("the file list", () => {
   });
 
   it("offers no action on a folder that is too large to load", async () => {
-    const items = Array.from({ length: 1_000 }, (_, at) => stored(at, `img/${at}`, 1));
+    const items = Array.from({ length: 1_000 }, (_, at) => mockFile(at, `img/${at}`, 1));
     await visit("/files?vault=releases", {
       listFiles: ({ prefix }) => (prefix ? { items, next: "2" } : { items: [], folders: ["img/"] }),
     });

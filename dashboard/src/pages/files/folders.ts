@@ -1,7 +1,7 @@
 /** The rows of the file list: subfolders and files. */
 
 import type { File, Page } from "@wcdn/client";
-import type { Shown } from "./search";
+import type { FilesSearch } from "./search";
 
 export interface Folder {
   /** The folder's full path, ending in "/". */
@@ -13,11 +13,11 @@ export type Row = File | Folder;
 export const isFile = (row: Row): row is File => "id" in row;
 
 /** Search results, tag filters and the trash are always flat lists. */
-export function canShowFolders({ vault, q, tag, trashed }: Shown): boolean {
+export function canShowFolders({ vault, q, tag, trashed }: FilesSearch): boolean {
   return Boolean(vault) && !q && !tag && !trashed;
 }
 
-export const showsFolders = (shown: Shown): boolean => canShowFolders(shown) && !shown.flat;
+export const showsFolders = (shown: FilesSearch): boolean => canShowFolders(shown) && !shown.flat;
 
 export function rowsOf(pages: readonly Page<File>[]): Row[] {
   return pages.flatMap(({ folders = [], items }) => [

@@ -1,26 +1,26 @@
-/** Makes a link that ends: to a file, to a folder, or to a whole vault. */
+/** Dialog that creates signed URLs for files, a folder or a whole vault. */
 
 import { useMutation } from "@tanstack/react-query";
 import type { File } from "@wcdn/client";
 import { useState } from "react";
-import { type Gives, type Problem, request } from "@/api/calls";
+import { type RequestError, type ResponseOf, request } from "@/api/calls";
 import { useView } from "@/api/view";
 import { wcdn } from "@/format/shell";
-import { moment, zoned } from "@/format/times";
-import { visible } from "@/format/visible";
-import { copyLinks, linkIn } from "@/pages/uploads/links";
+import { formatTimestamp, withZone } from "@/format/times";
+import { escapeInvisible } from "@/format/visible";
+import { copyLinks, urlForRegion } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
 import { CopyButton, CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, Select } from "@/ui/field";
-import { Foreign } from "@/ui/foreign";
-import { Refused } from "@/ui/refused";
+import { UntrustedText } from "@/ui/foreign";
+import { ErrorNotice } from "@/ui/refused";
 import { words } from "./words";
 
 interface Target {
   /** The vault's name. */
   vault: string;
-  /** A file; a folder with "/" at its end; nothing for all that is in the vault. */
+  /** A file name, a folder ending in "/", or "" for the whole vault. */
   path: string;
 }
 
@@ -31,7 +31,7 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
   const [expiresIn, setExpiresIn] = useState("1h");
   const [network, setNetwork] = useState("");
   const { region } = useView();
-  const make = useMutation<Gives<"createLink">[], Problem>({
+  const make = useMutation<ResponseOf<"createLink">[], RequestError>({
     mutationFn: async () => {
       const links = [];
       for (const target of targets) {
@@ -42,7 +42,7 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
     },
   });
   const link = make.data?.[0];
-  const urls = make.data?.map(({ urls, path }) => linkIn(urls, region) ?? path) ?? [];
+  const urls = make.data?.map(({ urls, path }) => urlForRegion(urls, region) ?? path) ?? [];
   const [first] = targets;
   const single = first && targets.length === 1 ? `${first.vault}/${first.path}` : undefined;
   const actions = (
@@ -61,14 +61,18 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
     <Dialog isOpen close={close} title={words.linkTitle} actions={actions} isBinding={link != null}>
       <div>
         <span className="text-muted-foreground">{words.linkTo}</span>
-        <p className="break-words">{single ? visible(single) : words.fileCount(targets.length)}</p>
+        <p className="break-words">
+          {single ? escapeInvisible(single) : words.fileCount(targets.length)}
+        </p>
       </div>
-      {make.error && <Refused error={make.error} />}
+      {make.error && <ErrorNotice error={make.error} />}
       {link ? (
         <>
-          <p>{words.linkUntil(link.until ? zoned(moment(new Date(link.until))) : "")}</p>
+          <p>
+            {words.linkUntil(link.until ? withZone(formatTimestamp(new Date(link.until))) : "")}
+          </p>
           {single ? (
-            <Addresses urls={link.urls} />
+            <RegionUrls urls={link.urls} />
           ) : (
             <Button onClick={() => copyLinks(urls)}>{words.copyLinks}</Button>
           )}
@@ -113,8 +117,8 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
   );
 }
 
-/** The same in each region, to copy. */
-export function Addresses({ urls }: { urls: Record<string, string> }) {
+/** Lists a URL for each region, with copy buttons. */
+export function RegionUrls({ urls }: { urls: Record<string, string> }) {
   return (
     <ul className="grid grid-cols-[minmax(0,1fr)] gap-1">
       {Object.entries(urls).map(([region, url]) => (
@@ -123,7 +127,7 @@ export function Addresses({ urls }: { urls: Record<string, string> }) {
           className="grid min-h-control grid-cols-[88px_minmax(0,1fr)_auto] items-center gap-2 rounded-sm bg-muted pl-2 text-xs"
         >
           <span className="truncate text-muted-foreground">{region}</span>
-          <Foreign fit="line" of={url} className="font-mono" />
+          <UntrustedText fit="line" of={url} className="font-mono" />
           <CopyButton text={url} label={words.copyUrl(region)} className="mr-0.5" />
         </li>
       ))}

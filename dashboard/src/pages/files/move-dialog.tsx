@@ -1,16 +1,16 @@
-/** Where files go that are moved. */
+/** Dialog that moves files to another vault or folder. */
 
 import type { File } from "@wcdn/client";
 import { useState } from "react";
-import { useList } from "@/api/calls";
+import { useApiList } from "@/api/calls";
 import { wcdn } from "@/format/shell";
-import { visible } from "@/format/visible";
+import { escapeInvisible } from "@/format/visible";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, Select } from "@/ui/field";
 import { moveFiles } from "./change";
-import { parted } from "./parted";
+import { splitPath } from "./parted";
 import { words } from "./words";
 
 interface Props {
@@ -23,8 +23,8 @@ export function MoveDialog({ files, close }: Props) {
   const [folder, setFolder] = useState("");
   const [isMoving, setMoving] = useState(false);
   const path = folder.split("/").filter(Boolean).join("/");
-  const to = useNameOf(vault);
-  const named = (name: string) => (path ? `${path}/${parted(name)[1]}` : undefined);
+  const to = useVaultName(vault);
+  const named = (name: string) => (path ? `${path}/${splitPath(name)[1]}` : undefined);
   const move = async () => {
     setMoving(true);
     await moveFiles(files, (file) => {
@@ -59,24 +59,24 @@ export function MoveDialog({ files, close }: Props) {
           <Input {...control} value={folder} onChange={({ target }) => setFolder(target.value)} />
         )}
       </Field>
-      {/* The command line moves one after the other. */}
+      {/* The CLI moves one file per command. */}
       {files.length <= 3 && (
         <CopyLine>
-          {files.map((file) => lineToMove(file, `${to}/${named(file.name) ?? ""}`)).join(" && ")}
+          {files.map((file) => moveCommand(file, `${to}/${named(file.name) ?? ""}`)).join(" && ")}
         </CopyLine>
       )}
     </Dialog>
   );
 }
 
-/** What moves or renames a file in a shell: a name that is left out stays. */
-export function lineToMove({ vault, name }: File, to: string): string {
+/** Builds the CLI command that moves or renames a file. If `to` has no file name, the file keeps its name. */
+export function moveCommand({ vault, name }: File, to: string): string {
   return wcdn("files mv", [`${vault}/${name}`, to], { wait: true });
 }
 
-/** As the command line names a vault; by its id as long as its name is not known. */
-export function useNameOf(vault: string): string {
-  const { items = [] } = useList("listVaults", { limit: 1_000 });
+/** Returns a vault's name for CLI commands, or its ID until the name is loaded. */
+export function useVaultName(vault: string): string {
+  const { items = [] } = useApiList("listVaults", { limit: 1_000 });
   return items.find(({ id }) => id === vault)?.name ?? vault;
 }
 
@@ -86,9 +86,9 @@ interface SelectProps {
   change: (id: string) => void;
 }
 
-/** Files move neither into an encrypted vault nor out of one. */
+/** Picker for the destination vault. Files cannot move into or out of an encrypted vault. */
 export function VaultSelect({ value, change, ...control }: SelectProps) {
-  const { items = [] } = useList("listVaults", { limit: 1_000 });
+  const { items = [] } = useApiList("listVaults", { limit: 1_000 });
   const from = items.find(({ id }) => id === value);
   const open = items.filter((it) => it.id === value || !(it.encrypted || from?.encrypted));
   return (
@@ -100,7 +100,7 @@ export function VaultSelect({ value, change, ...control }: SelectProps) {
     >
       {open.map(({ id, name }) => (
         <option key={id} value={id}>
-          {visible(name)}
+          {escapeInvisible(name)}
         </option>
       ))}
     </Select>

@@ -1,11 +1,14 @@
 import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { stored } from "@/demo/holdings";
+import { mockFile } from "@/demo/holdings";
 import { visit } from "@/demo/visit";
 
 const hostile = `<img src=x onerror="alert(1)">\u202e${"x".repeat(200)}`;
-const files = [stored(1, `in/${hostile}`, 10, { versions: 3, version: 3 }), stored(2, "b.txt", 20)];
+const files = [
+  mockFile(1, `in/${hostile}`, 10, { versions: 3, version: 3 }),
+  mockFile(2, "b.txt", 20),
+];
 const listFiles = () => ({ items: files, next: null });
 
 describe("the page of files", () => {
@@ -58,7 +61,7 @@ describe("the page of files", () => {
       listFiles,
       getFile: () => files[0] as never,
       listVersions: () => ({
-        items: [3, 2, 1].map((version) => ({ ...stored(1, "a", 1), version })),
+        items: [3, 2, 1].map((version) => ({ ...mockFile(1, "a", 1), version })),
       }),
       useVersion,
     });
@@ -104,7 +107,7 @@ describe("the page of files", () => {
     expect(screen.getAllByText(/\/cdn\/l\//).length).toBe(4);
   });
 
-  const talks = [1, 2].map((at) => stored(at, `${at}.webm`, 1, { vault: "talks" }));
+  const talks = [1, 2].map((at) => mockFile(at, `${at}.webm`, 1, { vault: "talks" }));
 
   it.each([`/files?vault=talks&id=${talks[0]?.id}`, `/explorer?id=${talks[0]?.id}`])(
     "offers a signed URL before the labelled blob ID URL of a restricted file at %s",
@@ -139,7 +142,7 @@ describe("the page of files", () => {
   });
 
   it("retries a failed file", async () => {
-    await visit(`/files?vault=releases&id=${stored(8, "", 0).id}`);
+    await visit(`/files?vault=releases&id=${mockFile(8, "", 0).id}`);
     await userEvent.click(await screen.findByRole("button", { name: "Retry" }));
     await screen.findByText(/Retrying the upload of .+ to Walrus/);
     await waitFor(() => expect(screen.queryByRole("button", { name: "Retry" })).toBeNull());

@@ -1,21 +1,21 @@
-/** Files: which vaults there are, what is in them, and what will be lost if nobody looks. */
+/** The Files page: vaults, their files, and warnings about failed or expiring files. */
 
 import { Link, useLocation } from "@tanstack/react-router";
 import { Folder, FolderPlus, Upload } from "lucide-react";
 import { useState } from "react";
-import { useCall, useList } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiList, useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { words as frame } from "@/shell/words";
 import { Button, button } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { Browser, SearchNames } from "./browser";
 import { FilePanel } from "./file-panel";
 import { showsFolders } from "./folders";
-import { type Shown, useShow } from "./search";
-import { holdings } from "./sentence";
+import { type FilesSearch, useUpdateSearch } from "./search";
+import { filesStatus } from "./sentence";
 import { VaultDialog } from "./vault-dialog";
 import { VaultPanel } from "./vault-panel";
 import { VaultList, Vaults } from "./vaults";
@@ -24,11 +24,11 @@ import { words } from "./words";
 /** Number of files in subfolders that are checked for failures and expiry. */
 const CHECKED_FILES = 500;
 
-export function FilesPage(shown: Shown) {
+export function FilesPage(shown: FilesSearch) {
   const { vault: wanted, prefix, q, tag, trashed, id } = shown;
   const isListing = Boolean(wanted || prefix || q || tag || trashed || id);
-  const vaults = useList("listVaults", { limit: 1_000 }, { every: 60 });
-  const files = useList(
+  const vaults = useApiList("listVaults", { limit: 1_000 }, { every: 60 });
+  const files = useApiList(
     "listFiles",
     {
       vault: wanted,
@@ -41,7 +41,7 @@ export function FilesPage(shown: Shown) {
     { enabled: isListing, every: 15 },
   );
   const hasFolders = showsFolders(shown) && files.data?.pages.some((it) => it.folders?.length);
-  const nested = useCall(
+  const nested = useApiQuery(
     "listFiles",
     { vault: wanted, prefix, limit: CHECKED_FILES },
     { enabled: Boolean(hasFolders), every: 60 },
@@ -49,7 +49,7 @@ export function FilesPage(shown: Shown) {
   const checked = hasFolders && !nested.isPlaceholderData ? (nested.data?.items ?? []) : [];
   const known = new Map([...checked, ...(files.items ?? [])].map((file) => [file.id, file]));
   const vault = vaults.items?.find((it) => it.id === wanted || it.name === wanted);
-  const said = holdings({
+  const said = filesStatus({
     vaults: vaults.items,
     vault,
     files: isListing ? [...known.values()] : undefined,
@@ -76,7 +76,7 @@ export function FilesPage(shown: Shown) {
           )}
         >
           <VaultList vaults={vaults.items ?? []} chosen={vault} />
-          {/* Where there is room for one of them, the file that is open has it. */}
+          {/* On narrow screens, the open file replaces the list. */}
           <div className={cn("min-w-0", id && "max-xl:hidden")}>
             <Browser shown={shown} vaults={vaults.items ?? []} files={files} />
           </div>
@@ -96,16 +96,16 @@ export function FilesPage(shown: Shown) {
 }
 
 function Actions({ vault }: { vault: string | undefined }) {
-  // Uploads lead here while there is no vault: `/files#new-vault`.
+  // The Uploads page links to `/files#new-vault` when no vault exists.
   const [isMaking, setMaking] = useState(useLocation().hash === "new-vault");
   return (
     <>
-      {useMay("createVault") && (
+      {useCanCall("createVault") && (
         <Button onClick={() => setMaking(true)}>
           <FolderPlus /> {words.newVault}
         </Button>
       )}
-      {useMay("uploadFiles") && (
+      {useCanCall("uploadFiles") && (
         <Link to="/uploads" search={vault ? { vault } : {}} className={button({ kind: "main" })}>
           <Upload /> {words.upload}
         </Link>
@@ -115,8 +115,8 @@ function Actions({ vault }: { vault: string | undefined }) {
   );
 }
 
-function AllVaults({ vaults }: { vaults: ReturnType<typeof useList<"listVaults">> }) {
-  const show = useShow();
+function AllVaults({ vaults }: { vaults: ReturnType<typeof useApiList<"listVaults">> }) {
+  const show = useUpdateSearch();
   const query = { data: vaults.items, error: vaults.error, refetch: vaults.refetch };
   const search = (
     <SearchNames q={undefined} search={(q) => show({ q })} className="w-56 max-sm:w-40" />
@@ -128,9 +128,9 @@ function AllVaults({ vaults }: { vaults: ReturnType<typeof useList<"listVaults">
         what={words.theVaults}
         empty={(items) =>
           items.length === 0 && (
-            <Blank icon={Folder} title={words.noVaults} line="wcdn vaults create NAME">
+            <EmptyState icon={Folder} title={words.noVaults} line="wcdn vaults create NAME">
               {words.noVaultsDetail}
-            </Blank>
+            </EmptyState>
           )
         }
       >

@@ -1,7 +1,7 @@
-/** Names of files have folders in them. */
+/** Splits file names, which may contain folders. */
 
-/** What stands before the last "/", and what follows it. */
-export function parted(name: string): [folder: string, last: string] {
+/** Splits a name after its last "/" into the folder and the base name. */
+export function splitPath(name: string): [folder: string, last: string] {
   const at = name.lastIndexOf("/") + 1;
   return [name.slice(0, at), name.slice(at)];
 }

@@ -1,13 +1,13 @@
 /** How long a vault's files are stored on Walrus, in days and in epochs. */
 
-import { useCall } from "@/api/calls";
+import { useApiQuery } from "@/api/calls";
 import { words } from "./words";
 
 const DAY_SECONDS = 86_400;
 
 /** Shows the server's default if `epochs` is not set, and no days if the epoch length is unknown. */
 export function Retention({ epochs }: { epochs: number | null | undefined }) {
-  const { defaultEpochs, epochSeconds } = useCall("getCaller").data ?? {};
+  const { defaultEpochs, epochSeconds } = useApiQuery("getCaller").data ?? {};
   const count = epochs || defaultEpochs;
   if (!count) return words.unknownRetention;
   const period = epochSeconds

@@ -1,24 +1,24 @@
-/** What the page shows, as its address says it. */
+/** Search parameters of the Files page. */
 
 import { useNavigate } from "@tanstack/react-router";
 
-export interface Shown {
-  /** Its id or its name. */
+export interface FilesSearch {
+  /** Vault ID or name. */
   vault?: string | undefined;
-  /** What names begin with. */
+  /** Prefix that file names must start with. */
   prefix?: string | undefined;
-  /** What names have in them. */
+  /** Text that file names must contain. */
   q?: string | undefined;
   tag?: string | undefined;
   trashed?: string | undefined;
   /** Lists the files of all subfolders, without folder rows. */
   flat?: string | undefined;
-  /** The file that is open. */
+  /** ID of the open file. */
   id?: string | undefined;
 }
 
-/** Shows something else; what is not named stays. */
-export function useShow(): (change: Shown) => void {
+/** Returns a function that updates the given search parameters and keeps the others. */
+export function useUpdateSearch(): (change: FilesSearch) => void {
   const navigate = useNavigate();
   return (change) => void navigate({ to: "/files", search: (known) => ({ ...known, ...change }) });
 }

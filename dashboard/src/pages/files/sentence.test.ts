@@ -1,7 +1,7 @@
 import type { Vault } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { stored, VAULTS } from "@/demo/holdings";
-import { holdings } from "./sentence";
+import { mockFile, VAULTS } from "@/demo/holdings";
+import { filesStatus } from "./sentence";
 
 const docs = VAULTS.find(({ name }) => name === "docs") as Vault;
 const now = Date.now();
@@ -9,28 +9,28 @@ const soon = { endsAt: new Date(now + 3 * 86_400_000).toISOString() };
 
 describe("the sentence of files", () => {
   it("says how much there is", () => {
-    expect(holdings({ vaults: [docs, docs] })).toEqual({
+    expect(filesStatus({ vaults: [docs, docs] })).toEqual({
       tone: "ok",
       sentence: "2 vaults, 1,814 files, 4.47 GiB",
     });
-    expect(holdings({ vault: docs }).sentence).toBe("Vault docs: 907 files, 2.24 GiB");
-    expect(holdings({ vaults: [] }).sentence).toBe("No vaults");
+    expect(filesStatus({ vault: docs }).sentence).toBe("Vault docs: 907 files, 2.24 GiB");
+    expect(filesStatus({ vaults: [] }).sentence).toBe("No vaults");
   });
 
   it("names a vault that is nearly full", () => {
     const full = { ...docs, name: "a\u202eb", maxBytes: 2.5e9 };
-    expect(holdings({ vaults: [docs, full] })).toMatchObject({
+    expect(filesStatus({ vaults: [docs, full] })).toMatchObject({
       tone: "warn",
       sentence: "Vault a[U+202E]b is at 96.0 % of its quota",
     });
   });
 
   it("says what is not stored, and what ends where nobody renews it", () => {
-    const files = [stored(1, "a", 1, soon), stored(2, "b", 1, { status: "failed" })];
-    expect(holdings({ vault: docs, files }, now).sentence).toBe(
+    const files = [mockFile(1, "a", 1, soon), mockFile(2, "b", 1, { status: "failed" })];
+    expect(filesStatus({ vault: docs, files }, now).sentence).toBe(
       "1 file could not be stored on Walrus",
     );
-    expect(holdings({ vault: { ...docs, renew: false }, files }, now).detail).toBe(
+    expect(filesStatus({ vault: { ...docs, renew: false }, files }, now).detail).toBe(
       "1 file expires within 14 days and auto-renew is off.",
     );
   });

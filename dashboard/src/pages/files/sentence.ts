@@ -1,50 +1,57 @@
-/** The sentence of files: how much there is, and what will be lost if nobody looks. */
+/** Status line of the Files page: totals, or warnings about quotas and failed or expiring files. */
 
 import type { File, Vault } from "@wcdn/client";
-import { bytes, percent, text } from "@/format/numbers";
-import { visible } from "@/format/visible";
-import type { Said } from "@/ui/page-header";
+import { bytes, formatQuantity, percent } from "@/format/numbers";
+import { escapeInvisible } from "@/format/visible";
+import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
-export interface Known {
+export interface FilesStatusInput {
   vaults?: readonly Vault[] | undefined;
-  /** The one that is shown. */
+  /** The selected vault. */
   vault?: Vault | undefined;
-  /** Those of its files that are known by now. */
+  /** The vault's files that are loaded so far. */
   files?: readonly File[] | undefined;
   isTrash?: boolean;
 }
 
 const DAY_MS = 86_400_000;
 
-/** Long enough to store files again. */
-const SOON_DAYS = 14;
+/** Days before expiry at which to warn, leaving enough time to store the files again. */
+const EXPIRY_WARNING_DAYS = 14;
 
-const FULL = 0.9;
+const QUOTA_WARNING_RATIO = 0.9;
 
 const { say } = words;
 
 const sentences = (lines: readonly string[]) => lines.map((line) => `${line}.`).join(" ");
 
-export function holdings({ vaults, vault, files = [], isTrash }: Known, now = Date.now()): Said {
+export function filesStatus(
+  { vaults, vault, files = [], isTrash }: FilesStatusInput,
+  now = Date.now(),
+): PageStatus {
   if (isTrash) return { tone: "ok", sentence: say.trash };
   const shown = vault ? [vault] : (vaults ?? []);
-  const full = shown.find((it) => it.maxBytes && it.bytes >= it.maxBytes * FULL);
+  const full = shown.find((it) => it.maxBytes && it.bytes >= it.maxBytes * QUOTA_WARNING_RATIO);
   const troubles: string[] = [];
   const failed = files.filter(({ status }) => status === "failed").length;
   if (failed > 0) troubles.push(say.failed(failed));
-  const ending = vault && !vault.renew ? files.filter((file) => endsSoon(file, now)).length : 0;
-  if (ending > 0) troubles.push(say.ending(ending, SOON_DAYS));
+  const ending = vault && !vault.renew ? files.filter((file) => expiresSoon(file, now)).length : 0;
+  if (ending > 0) troubles.push(say.ending(ending, EXPIRY_WARNING_DAYS));
   if (full?.maxBytes) {
-    const share = text(percent(Math.min(1, full.bytes / full.maxBytes)));
+    const share = formatQuantity(percent(Math.min(1, full.bytes / full.maxBytes)));
     const detail = sentences(troubles) || say.fullDetail;
-    return { tone: "warn", sentence: say.full(visible(full.name), share), detail };
+    return { tone: "warn", sentence: say.full(escapeInvisible(full.name), share), detail };
   }
   const [first, ...others] = troubles;
   if (first) return { tone: "warn", sentence: first, detail: sentences(others) };
   if (vault) {
     const count = words.fileCount(vault.files);
-    const sentence = say.one(visible(vault.name), count, text(bytes(vault.bytes)));
+    const sentence = say.one(
+      escapeInvisible(vault.name),
+      count,
+      formatQuantity(bytes(vault.bytes)),
+    );
     return { tone: "ok", sentence, ...(vault.encrypted && { detail: say.sealed }) };
   }
   if (!vaults) return { tone: "ok", sentence: "" };
@@ -53,11 +60,15 @@ export function holdings({ vaults, vault, files = [], isTrash }: Known, now = Da
   const count = words.fileCount(sum((it) => it.files));
   return {
     tone: "ok",
-    sentence: say.all(count, vaults.length, text(bytes(sum((it) => it.bytes)))),
+    sentence: say.all(count, vaults.length, formatQuantity(bytes(sum((it) => it.bytes)))),
   };
 }
 
-/** Whether Walrus is about to forget it. */
-export function endsSoon({ status, endsAt }: File, now = Date.now()): boolean {
-  return status === "certified" && endsAt != null && Date.parse(endsAt) - now < SOON_DAYS * DAY_MS;
+/** Returns whether a file's storage on Walrus is about to expire. */
+export function expiresSoon({ status, endsAt }: File, now = Date.now()): boolean {
+  return (
+    status === "certified" &&
+    endsAt != null &&
+    Date.parse(endsAt) - now < EXPIRY_WARNING_DAYS * DAY_MS
+  );
 }

@@ -1,34 +1,34 @@
-/** With which keys a vault is shared, and invitations by which others join. */
+/** Panel with a vault's members and invitations. */
 
 import type { Invitation, Member, Vault } from "@wcdn/client";
 import { X } from "lucide-react";
 import { type FormEvent, type ReactNode, useState } from "react";
-import { useCall, useChange } from "@/api/calls";
-import { quoted } from "@/format/shell";
-import { day } from "@/format/times";
-import { visible } from "@/format/visible";
+import { useApiMutation, useApiQuery } from "@/api/calls";
+import { shellQuote } from "@/format/shell";
+import { formatDate } from "@/format/times";
+import { escapeInvisible } from "@/format/visible";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Input, Select } from "@/ui/field";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { words } from "./words";
 
-export function Share({ vault: { id, name, encrypted } }: { vault: Vault }) {
-  const members = useCall("listMembers", { id });
-  const invitations = useCall("listInvitations", { id });
-  const remove = useChange("removeMember", {
+export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault }) {
+  const members = useApiQuery("listMembers", { id });
+  const invitations = useApiQuery("listInvitations", { id });
+  const remove = useApiMutation("removeMember", {
     outdates: ["listMembers"],
     done: () => words.unshared,
     failed: words.notShared,
   });
-  const withdraw = useChange("deleteInvitation", {
+  const withdraw = useApiMutation("deleteInvitation", {
     outdates: ["listInvitations"],
     done: () => words.withdrawn,
     failed: words.notShared,
   });
-  // Those who are no owners of the vault are not told with whom it is shared.
+  // Only the vault's owners may list its members.
   if (!members.data) return null;
   return (
     <Panel title={words.members}>
@@ -37,34 +37,34 @@ export function Share({ vault: { id, name, encrypted } }: { vault: Vault }) {
       )}
       <ul className="divide-y">
         {members.data.items.map((member) => (
-          <Line
+          <MemberRow
             key={member.keyId}
-            label={words.removeMember(visible(member.key))}
+            label={words.removeMember(escapeInvisible(member.key))}
             remove={() => remove.mutate({ id, key: member.keyId })}
             detail={detailOf(member)}
           >
-            <Foreign fit="line" of={member.key} />
-          </Line>
+            <UntrustedText fit="line" of={member.key} />
+          </MemberRow>
         ))}
         {invitations.data?.items.map((it) => (
-          <Line
+          <MemberRow
             key={it.id}
             label={words.withdraw}
             remove={() => withdraw.mutate({ id, invitation: it.id })}
             detail={detailOf({ role: it.role, until: it.expiresAt })}
           >
             {words.invitation(it.uses)}
-          </Line>
+          </MemberRow>
         ))}
       </ul>
       <PanelBody className="border-t">
         {encrypted ? (
           <div className="grid grid-cols-[minmax(0,1fr)] gap-1 text-xs text-muted-foreground">
             {words.sealed}
-            <CopyLine>{`wcdn members ${quoted(name)} add KEY --recipient age1…`}</CopyLine>
+            <CopyLine>{`wcdn members ${shellQuote(name)} add KEY --recipient age1…`}</CopyLine>
           </div>
         ) : (
-          <Add id={id} />
+          <AddMemberForm id={id} />
         )}
       </PanelBody>
     </Panel>
@@ -73,17 +73,17 @@ export function Share({ vault: { id, name, encrypted } }: { vault: Vault }) {
 
 function detailOf({ role, until }: Pick<Member | Invitation, "role" | "until">): string {
   const told = words.roles[role] ?? role;
-  return until ? `${told}, ${words.until(day(new Date(until)))}` : told;
+  return until ? `${told}, ${words.until(formatDate(new Date(until)))}` : told;
 }
 
-interface LineProps {
+interface MemberRowProps {
   label: string;
   remove: () => void;
   detail: string;
   children: ReactNode;
 }
 
-function Line({ label, remove, detail, children }: LineProps) {
+function MemberRow({ label, remove, detail, children }: MemberRowProps) {
   return (
     <li className="grid grid-cols-[minmax(0,1fr)_auto] items-center gap-2 py-1.5 pr-2 pl-4 max-sm:pl-3">
       <span className="min-w-0">
@@ -97,15 +97,15 @@ function Line({ label, remove, detail, children }: LineProps) {
   );
 }
 
-function Add({ id }: { id: string }) {
+function AddMemberForm({ id }: { id: string }) {
   const [key, setKey] = useState("");
   const [role, setRole] = useState("viewer");
-  const share = useChange("setMember", {
+  const share = useApiMutation("setMember", {
     outdates: ["listMembers"],
-    done: (member) => words.shared(visible(member.key)),
+    done: (member) => words.shared(escapeInvisible(member.key)),
     failed: words.notShared,
   });
-  const invite = useChange("createInvitation", {
+  const invite = useApiMutation("createInvitation", {
     outdates: ["listInvitations"],
     failed: words.notShared,
   });
@@ -152,7 +152,7 @@ function Add({ id }: { id: string }) {
         actions={<Button onClick={invite.reset}>{words.close}</Button>}
       >
         <p>{words.inviteDetail}</p>
-        <CopyLine>{`wcdn join ${quoted(invite.data?.code ?? "")}`}</CopyLine>
+        <CopyLine>{`wcdn join ${shellQuote(invite.data?.code ?? "")}`}</CopyLine>
       </Dialog>
     </form>
   );

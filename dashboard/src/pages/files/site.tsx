@@ -2,18 +2,18 @@
 
 import type { File, Vault } from "@wcdn/client";
 import { ExternalLink } from "lucide-react";
-import { useCall } from "@/api/calls";
+import { useApiQuery } from "@/api/calls";
 import { useView } from "@/api/view";
-import { linkIn } from "@/pages/uploads/links";
+import { urlForRegion } from "@/pages/uploads/links";
 import { button } from "@/ui/button";
 import { CopyButton } from "@/ui/copy";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { words } from "./words";
 
 /** Derives a vault's root URL from the named URL of one of its files. */
 export function siteUrl(files: readonly File[], region?: string): string | undefined {
   return files
-    .map(({ urlsByName }) => linkIn(urlsByName, region)?.match(/^.*?\/cdn\/n\/[^/]+\//)?.[0])
+    .map(({ urlsByName }) => urlForRegion(urlsByName, region)?.match(/^.*?\/cdn\/n\/[^/]+\//)?.[0])
     .find(Boolean);
 }
 
@@ -28,7 +28,7 @@ export function VisitSite({ url }: { url: string }) {
 export function SiteAddress({ vault }: { vault: Vault }) {
   const { region } = useView();
   const isPublic = vault.access === "public";
-  const files = useCall("listFiles", { vault: vault.id, limit: 10 }, { enabled: isPublic });
+  const files = useApiQuery("listFiles", { vault: vault.id, limit: 10 }, { enabled: isPublic });
   if (!isPublic) return <span className="text-muted-foreground">{words.siteRestricted}</span>;
   if (!files.data) return "–";
   const url = siteUrl(files.data.items, region);
@@ -36,7 +36,7 @@ export function SiteAddress({ vault }: { vault: Vault }) {
   return (
     <div className="grid justify-items-start gap-1.5">
       <span className="flex items-start gap-1">
-        <Foreign of={url} className="font-mono text-xs leading-5" />
+        <UntrustedText of={url} className="font-mono text-xs leading-5" />
         <CopyButton text={url} label={words.copySiteUrl} />
       </span>
       <VisitSite url={url} />

@@ -1,20 +1,20 @@
-/** Files, and what can be done with many of them. */
+/** Table of files and folders, with bulk actions. */
 
 import { Link } from "@tanstack/react-router";
 import type { File } from "@wcdn/client";
 import { CircleDashed, Folder as FolderIcon } from "lucide-react";
 import { useMemo } from "react";
-import { bytes, text } from "@/format/numbers";
-import { day } from "@/format/times";
-import { isHeldUp, regionsOf } from "@/pages/uploads/upload";
+import { bytes, formatQuantity } from "@/format/numbers";
+import { formatDate } from "@/format/times";
+import { isStalled, regionsOf } from "@/pages/uploads/upload";
 import { Badge, Tag } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Foreign } from "@/ui/foreign";
-import { Bulk } from "./bulk";
+import { UntrustedText } from "@/ui/foreign";
+import { BulkActions } from "./bulk";
 import { FolderBulk } from "./folder-bulk";
 import { type Folder, isFile, type Row, showsFolders } from "./folders";
-import { parted } from "./parted";
-import { type Shown, useShow } from "./search";
+import { splitPath } from "./parted";
+import { type FilesSearch, useUpdateSearch } from "./search";
 import { words } from "./words";
 
 const idOf = (row: Row) => (isFile(row) ? row.id : row.name);
@@ -24,12 +24,12 @@ const changedAt = (row: Row) => (isFile(row) && row.changedAt) || "";
 
 interface Props {
   rows: readonly Row[];
-  shown: Shown;
+  shown: FilesSearch;
   more: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
 }
 
 export function Files({ rows, shown, more }: Props) {
-  const show = useShow();
+  const show = useUpdateSearch();
   const isOfAll = !shown.vault;
   const isTrash = shown.trashed !== undefined;
   const isGrouped = showsFolders(shown);
@@ -53,13 +53,13 @@ export function Files({ rows, shown, more }: Props) {
         head: words.size,
         isFigure: true,
         sort: (row) => (isFile(row) ? row.size : 0),
-        cell: (row) => (isFile(row) ? text(bytes(row.size)) : "–"),
+        cell: (row) => (isFile(row) ? formatQuantity(bytes(row.size)) : "–"),
       },
       {
         id: "regions",
         head: words.regions,
         rank: 2,
-        cell: (row) => isFile(row) && <Served of={row} />,
+        cell: (row) => isFile(row) && <ServingStatus of={row} />,
       },
       {
         id: "changed",
@@ -67,7 +67,7 @@ export function Files({ rows, shown, more }: Props) {
         isFigure: true,
         rank: 3,
         sort: changedAt,
-        cell: (row) => (changedAt(row) ? day(new Date(changedAt(row))) : "–"),
+        cell: (row) => (changedAt(row) ? formatDate(new Date(changedAt(row))) : "–"),
       },
     ],
     [isOfAll, isGrouped],
@@ -83,7 +83,7 @@ export function Files({ rows, shown, more }: Props) {
       openId={shown.id}
       bulk={(chosen, clear) =>
         chosen.every(isFile) ? (
-          <Bulk files={chosen} clear={clear} isTrash={isTrash} />
+          <BulkActions files={chosen} clear={clear} isTrash={isTrash} />
         ) : (
           shown.vault && <FolderBulk vault={shown.vault} rows={chosen} clear={clear} />
         )
@@ -98,7 +98,7 @@ function FolderName({ folder: { name } }: { folder: Folder }) {
     <div className="flex w-0 min-w-full items-center gap-2">
       <FolderIcon aria-hidden className="flex-none text-muted-foreground" />
       <Link to="/files" search={(known) => ({ ...known, prefix: name })} className="min-w-6">
-        <Foreign fit="line" of={`${parted(name.slice(0, -1))[1]}/`} />
+        <UntrustedText fit="line" of={`${splitPath(name.slice(0, -1))[1]}/`} />
       </Link>
     </div>
   );
@@ -112,7 +112,7 @@ interface NameProps {
 
 /** In a flat list, the path before the name links to the file's folder. */
 function FileName({ file, isOfAll, showsPath }: NameProps) {
-  const [folder, last] = parted(file.name);
+  const [folder, last] = splitPath(file.name);
   return (
     <div className="flex w-0 min-w-full items-baseline">
       {showsPath && (folder || isOfAll) && (
@@ -121,11 +121,11 @@ function FileName({ file, isOfAll, showsPath }: NameProps) {
           search={(known) => ({ ...known, vault: file.vault, prefix: folder || undefined })}
           className="max-w-[50%] flex-none text-muted-foreground hover:underline"
         >
-          <Foreign fit="line" of={isOfAll ? `${file.vault}/${folder}` : folder} />
+          <UntrustedText fit="line" of={isOfAll ? `${file.vault}/${folder}` : folder} />
         </Link>
       )}
       <Link to="/files" search={(known) => ({ ...known, id: file.id })} className="min-w-6">
-        <Foreign fit="line" of={last} />
+        <UntrustedText fit="line" of={last} />
       </Link>
     </div>
   );
@@ -137,7 +137,7 @@ function Tags({ of: { tags } }: { of: File }) {
       {tags.slice(0, 2).map((tag) => (
         <Link key={tag} to="/files" search={(known) => ({ ...known, tag })} className="max-w-24">
           <Tag>
-            <Foreign fit="line" of={tag} />
+            <UntrustedText fit="line" of={tag} />
           </Tag>
         </Link>
       ))}
@@ -146,12 +146,12 @@ function Tags({ of: { tags } }: { of: File }) {
   );
 }
 
-/** In how many regions it is; a word, if it is in none. */
-export function Served({ of }: { of: File }) {
+/** Badge with the number of regions that serve a file, or its status if it is not served. */
+export function ServingStatus({ of }: { of: File }) {
   const { all, there } = regionsOf(of);
   if (of.status === "failed") return <Badge tone="bad">{words.notStored}</Badge>;
   if (of.status === "expired") return <Badge tone="warn">{words.expired}</Badge>;
-  if (isHeldUp(of)) return <Badge tone="warn">{words.heldUp}</Badge>;
+  if (isStalled(of)) return <Badge tone="warn">{words.heldUp}</Badge>;
   if (of.status !== "certified") return <Badge icon={CircleDashed}>{words.storing}</Badge>;
   if (all.length === 0) return <Badge tone="warn">{words.nowhere}</Badge>;
   const isEverywhere = there.length === all.length;

@@ -1,30 +1,30 @@
-/** Makes a vault, or changes what is true of one. */
+/** Dialog that creates a vault or edits its settings. */
 
 import type { Vault } from "@wcdn/client";
 import { useState } from "react";
-import { useChange } from "@/api/calls";
-import { visible } from "@/format/visible";
+import { useApiMutation } from "@/api/calls";
+import { escapeInvisible } from "@/format/visible";
 import { CopyLine } from "@/ui/copy";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { Tick } from "@/ui/tick";
+import { LabeledCheckbox } from "@/ui/tick";
 import { toast } from "@/ui/toast";
-import { ABOUT_FILES } from "./change";
+import { FILE_QUERIES } from "./change";
 import { Retention } from "./retention";
-import { useShow } from "./search";
+import { useUpdateSearch } from "./search";
 import {
-  differing,
-  lineToChangeVault,
-  lineToEncrypt,
-  lineToMakeVault,
-  type VaultSaid,
+  changedFields,
+  createEncryptedVaultCommand,
+  createVaultCommand,
+  updateVaultCommand,
+  type VaultFormValues,
 } from "./vault-line";
 import { words } from "./words";
 
 const GIB = 2 ** 30;
 
 export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void }) {
-  const show = useShow();
+  const show = useUpdateSearch();
   const [name, setName] = useState(vault?.name ?? "");
   const [access, setAccess] = useState(vault?.access ?? "public");
   const [site, setSite] = useState(vault?.site ?? false);
@@ -33,19 +33,19 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
   const quota = vault?.maxBytes ? String(Number((vault.maxBytes / GIB).toPrecision(4))) : "";
   const [most, setMost] = useState(quota);
   const enteredBytes = most.trim() ? Math.round(Number(most) * GIB) : null;
-  const make = useChange("createVault", { outdates: ABOUT_FILES });
-  const change = useChange("updateVault", { outdates: ABOUT_FILES });
+  const make = useApiMutation("createVault", { outdates: FILE_QUERIES });
+  const change = useApiMutation("updateVault", { outdates: FILE_QUERIES });
 
-  const said: VaultSaid = {
+  const said: VaultFormValues = {
     name,
     access,
     site,
     // The field shows a rounded quota, which must not replace the exact one.
     maxBytes: most === quota ? (vault?.maxBytes ?? null) : enteredBytes,
-    // A backend decides these by itself.
+    // A Tusky backend manages these settings itself.
     ...(!vault?.backend && { renew, epochs: epochs.trim() ? Number(epochs) : null }),
   };
-  const line = vault ? lineToChangeVault(vault, said) : lineToMakeVault(said);
+  const line = vault ? updateVaultCommand(vault, said) : createVaultCommand(said);
 
   const submit = () => {
     const done = (told: string) => {
@@ -54,19 +54,22 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
       show({ vault: name });
     };
     if (!vault) {
-      make.mutate({ body: said }, { onSuccess: () => done(words.vaultMade(visible(name))) });
+      make.mutate(
+        { body: said },
+        { onSuccess: () => done(words.vaultMade(escapeInvisible(name))) },
+      );
       return;
     }
-    // What somebody else changed meanwhile stays as it is: only what differs here is said.
+    // Send only the changed fields, so that concurrent changes to other fields are kept.
     change.mutate(
-      { id: vault.id, ifMatch: "*", body: differing(said, vault) },
-      { onSuccess: () => done(words.vaultChanged(visible(name))) },
+      { id: vault.id, ifMatch: "*", body: changedFields(said, vault) },
+      { onSuccess: () => done(words.vaultChanged(escapeInvisible(name))) },
     );
   };
 
   return (
     <FormDialog
-      title={vault ? words.changeVaultTitle(visible(vault.name)) : words.makeVault}
+      title={vault ? words.changeVaultTitle(escapeInvisible(vault.name)) : words.makeVault}
       action={vault ? words.save : words.makeVaultAction}
       close={close}
       submit={submit}
@@ -99,14 +102,14 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
           </Select>
         )}
       </Field>
-      <Tick checked={site} change={setSite}>
+      <LabeledCheckbox checked={site} change={setSite}>
         {words.siteLabel}
-      </Tick>
+      </LabeledCheckbox>
       {!vault?.backend && (
         <>
-          <Tick checked={renew} change={setRenew}>
+          <LabeledCheckbox checked={renew} change={setRenew}>
             {words.renewLabel}
-          </Tick>
+          </LabeledCheckbox>
           <Field
             label={words.epochsLabel}
             hint={<Retention epochs={Math.max(0, Math.trunc(Number(epochs)))} />}
@@ -139,7 +142,7 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
       {!vault && (
         <div className="grid grid-cols-[minmax(0,1fr)] gap-1 text-xs text-muted-foreground">
           {words.encryptedLine}
-          <CopyLine>{lineToEncrypt(name)}</CopyLine>
+          <CopyLine>{createEncryptedVaultCommand(name)}</CopyLine>
         </div>
       )}
     </FormDialog>

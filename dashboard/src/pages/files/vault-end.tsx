@@ -1,28 +1,28 @@
-/** What ends: all links to a vault, or the vault itself with what is in it. */
+/** Destructive vault actions: revoke all signed URLs, or delete the vault and its files. */
 
 import type { Vault } from "@wcdn/client";
 import { Ellipsis, Link, Trash2 } from "lucide-react";
 import { useState } from "react";
-import { useChange } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { bytes, text, whole } from "@/format/numbers";
+import { useApiMutation } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
 import { wcdn } from "@/format/shell";
-import { named } from "@/format/visible";
-import { useTold } from "@/pages/purges/told";
+import { inlineName } from "@/format/visible";
+import { useReceiptToast } from "@/pages/purges/told";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Menu, MenuItem } from "@/ui/menu";
 import { toast } from "@/ui/toast";
-import { ABOUT_FILES } from "./change";
-import { useShow } from "./search";
+import { FILE_QUERIES } from "./change";
+import { useUpdateSearch } from "./search";
 import { words } from "./words";
 
 const { end } = words;
 
-export function EndOfVault({ vault }: { vault: Vault }) {
+export function VaultDangerMenu({ vault }: { vault: Vault }) {
   const [asked, setAsked] = useState<"links" | "vault">();
-  const mayWithdraw = useMay("rotateLinkKey");
-  const mayDelete = useMay("deleteVault");
+  const mayWithdraw = useCanCall("rotateLinkKey");
+  const mayDelete = useCanCall("deleteVault");
   if (!mayWithdraw && !mayDelete) return null;
   const close = () => setAsked(undefined);
   const trigger = (
@@ -44,7 +44,7 @@ export function EndOfVault({ vault }: { vault: Vault }) {
           </MenuItem>
         )}
       </Menu>
-      {asked === "links" && <WithdrawLinks vault={vault} close={close} />}
+      {asked === "links" && <RevokeSignedUrls vault={vault} close={close} />}
       {asked === "vault" && <DeleteVault vault={vault} close={close} />}
     </>
   );
@@ -55,9 +55,9 @@ interface Props {
   close: () => void;
 }
 
-function WithdrawLinks({ vault: { id, name }, close }: Props) {
-  const told = useTold();
-  const rotate = useChange("rotateLinkKey", { failed: end.linksFailed });
+function RevokeSignedUrls({ vault: { id, name }, close }: Props) {
+  const told = useReceiptToast();
+  const rotate = useApiMutation("rotateLinkKey", { failed: end.linksFailed });
   const run = () =>
     rotate.mutate(
       { id },
@@ -73,7 +73,7 @@ function WithdrawLinks({ vault: { id, name }, close }: Props) {
     <ConfirmDialog
       isOpen
       close={close}
-      title={end.linksTitle(named(name))}
+      title={end.linksTitle(inlineName(name))}
       action={end.linksAction}
       run={run}
       isRunning={rotate.isPending}
@@ -86,17 +86,17 @@ function WithdrawLinks({ vault: { id, name }, close }: Props) {
 }
 
 function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) {
-  const told = useTold();
-  const show = useShow();
-  const remove = useChange("deleteVault", { outdates: ABOUT_FILES, failed: end.vaultFailed });
+  const told = useReceiptToast();
+  const show = useUpdateSearch();
+  const remove = useApiMutation("deleteVault", { outdates: FILE_QUERIES, failed: end.vaultFailed });
   const run = () =>
     remove.mutate(
       { id, files: true },
       {
         onSuccess: ({ changes, running }) => {
-          // The last one tells of all.
+          // The last change's receipt covers the earlier ones.
           const last = changes.at(-1);
-          const done = (running ? end.vaultRunning : end.vaultDone)(named(name));
+          const done = (running ? end.vaultRunning : end.vaultDone)(inlineName(name));
           if (last) told(done, last);
           else toast.done(done);
           close();
@@ -108,15 +108,15 @@ function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) 
     <ConfirmDialog
       isOpen
       close={close}
-      title={end.vaultTitle(named(name))}
+      title={end.vaultTitle(inlineName(name))}
       action={end.vaultAction}
       run={run}
       isRunning={remove.isPending}
       harms
       {...(files > 0 && { typed: end.vaultTyped })}
       reach={[
-        [words.files, whole(files)],
-        [words.size, text(bytes(size))],
+        [words.files, formatInteger(files)],
+        [words.size, formatQuantity(bytes(size))],
       ]}
       line={wcdn("vaults delete", [name], { files: true, wait: true })}
     >

@@ -1,10 +1,10 @@
-/** What makes or changes a vault in a shell. */
+/** Builds the CLI commands that create or update a vault. */
 
 import type { Vault } from "@wcdn/client";
 import { wcdn } from "@/format/shell";
 
-/** What the form says of a vault; what a Tusky backend decides is left out. */
-export interface VaultSaid {
+/** Values of the vault form. Settings that a Tusky backend manages are omitted. */
+export interface VaultFormValues {
   name: string;
   access: string;
   site: boolean;
@@ -13,8 +13,8 @@ export interface VaultSaid {
   epochs?: number | null;
 }
 
-/** What is true of a vault of which nothing was said. */
-const USUAL: Omit<VaultSaid, "name"> = {
+/** Default settings of a new vault. */
+const DEFAULTS: Omit<VaultFormValues, "name"> = {
   access: "public",
   site: false,
   maxBytes: null,
@@ -22,30 +22,33 @@ const USUAL: Omit<VaultSaid, "name"> = {
   epochs: null,
 };
 
-export function lineToMakeVault({ name, ...said }: VaultSaid): string {
-  return wcdn("vaults create", [name || "NAME"], optionsOf(differing(said, USUAL)));
+export function createVaultCommand({ name, ...said }: VaultFormValues): string {
+  return wcdn("vaults create", [name || "NAME"], optionsOf(changedFields(said, DEFAULTS)));
 }
 
-export function lineToEncrypt(name: string): string {
+export function createEncryptedVaultCommand(name: string): string {
   return wcdn("vaults create", [name || "NAME"], { encrypted: true });
 }
 
-/** Only what differs: the rest stays as it is. Nothing, if all does. */
-export function lineToChangeVault(vault: Vault, said: VaultSaid): string {
-  const change = differing(said, vault);
+/** Builds the update command with only the changed settings. Returns "" if nothing changed. */
+export function updateVaultCommand(vault: Vault, said: VaultFormValues): string {
+  const change = changedFields(said, vault);
   if (Object.keys(change).length === 0) return "";
   return wcdn("vaults update", [vault.name], optionsOf(change));
 }
 
-/** What is said, where it is not so already. */
-export function differing(said: Partial<VaultSaid>, known: object): Partial<VaultSaid> {
+/** Returns the form values that differ from `known`. */
+export function changedFields(
+  said: Partial<VaultFormValues>,
+  known: object,
+): Partial<VaultFormValues> {
   const before = new Map(Object.entries(known));
   return Object.fromEntries(
     Object.entries(said).filter(([field, value]) => value !== (before.get(field) ?? null)),
   );
 }
 
-function optionsOf({ name, access, site, maxBytes, renew, epochs }: Partial<VaultSaid>) {
+function optionsOf({ name, access, site, maxBytes, renew, epochs }: Partial<VaultFormValues>) {
   return {
     name,
     access,
@@ -56,7 +59,7 @@ function optionsOf({ name, access, site, maxBytes, renew, epochs }: Partial<Vaul
   };
 }
 
-/** A value of these stands behind "=", and "no" has to be said. */
+/** Builds a boolean option: `--name` for true, and an explicit `--name=false` for false. */
 function flag(name: string, value: boolean | undefined): Record<string, true> {
   if (value === undefined) return {};
   return { [value ? name : `${name}=false`]: true };

@@ -1,14 +1,14 @@
-/** All vaults: who gets their files, for how long those are kept, and how full they are. */
+/** Lists of vaults, with their access, renewal and storage usage. */
 
 import { Link } from "@tanstack/react-router";
 import type { Vault } from "@wcdn/client";
 import { Folder, Lock } from "lucide-react";
-import { bytes, text, whole } from "@/format/numbers";
+import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Meter } from "@/ui/facts";
-import { Foreign } from "@/ui/foreign";
-import { useShow } from "./search";
+import { UntrustedText } from "@/ui/foreign";
+import { useUpdateSearch } from "./search";
 import { words } from "./words";
 
 const idOf = ({ id }: Vault) => id;
@@ -42,14 +42,14 @@ const columns: Column<Vault>[] = [
     isFigure: true,
     rank: 2,
     sort: ({ files }) => files,
-    cell: ({ files }) => whole(files),
+    cell: ({ files }) => formatInteger(files),
   },
   {
     id: "size",
     head: words.size,
     isFigure: true,
     sort: ({ bytes }) => bytes,
-    cell: (vault) => <Fullness of={vault} />,
+    cell: (vault) => <VaultUsage of={vault} />,
   },
 ];
 
@@ -59,7 +59,7 @@ export function renewal({ renew, backend }: Vault): string {
 }
 
 export function Vaults({ vaults }: { vaults: readonly Vault[] }) {
-  const show = useShow();
+  const show = useUpdateSearch();
   return (
     <DataTable
       label={words.vaults}
@@ -79,22 +79,22 @@ function VaultLink({ vault }: { vault: Vault }) {
       search={{ vault: vault.name }}
       className="flex w-0 min-w-full items-center gap-2"
     >
-      <Shape vault={vault} />
-      <Foreign fit="line" of={vault.name} className="min-w-0" />
+      <VaultIcon vault={vault} />
+      <UntrustedText fit="line" of={vault.name} className="min-w-0" />
     </Link>
   );
 }
 
-function Shape({ vault: { encrypted } }: { vault: Vault }) {
+function VaultIcon({ vault: { encrypted } }: { vault: Vault }) {
   if (encrypted) return <Lock aria-label={words.encrypted} className="text-muted-foreground" />;
   return <Folder aria-hidden className="text-muted-foreground" />;
 }
 
-/** How much is in it, and of how much if there is a limit. */
-export function Fullness({ of: { bytes: size, maxBytes } }: { of: Vault }) {
-  if (!maxBytes) return text(bytes(size));
+/** Shows a vault's size, with a meter if it has a quota. */
+export function VaultUsage({ of: { bytes: size, maxBytes } }: { of: Vault }) {
+  if (!maxBytes) return formatQuantity(bytes(size));
   const share = size / maxBytes;
-  const said = words.sizeOf(text(bytes(size)), text(bytes(maxBytes)));
+  const said = words.sizeOf(formatQuantity(bytes(size)), formatQuantity(bytes(maxBytes)));
   return (
     <span className="inline-grid gap-1">
       <span>{said}</span>
@@ -103,7 +103,7 @@ export function Fullness({ of: { bytes: size, maxBytes } }: { of: Vault }) {
   );
 }
 
-/** Beside the files of one of them, where there is room. */
+/** Vault navigation beside the file list, shown on wide screens. */
 export function VaultList({
   vaults,
   chosen,
@@ -125,10 +125,10 @@ export function VaultList({
                 vault.id === chosen?.id && "bg-accent font-semibold",
               )}
             >
-              <Shape vault={vault} />
-              <Foreign fit="line" of={vault.name} />
+              <VaultIcon vault={vault} />
+              <UntrustedText fit="line" of={vault.name} />
               <span className="text-xs font-normal text-muted-foreground">
-                {whole(vault.files)}
+                {formatInteger(vault.files)}
               </span>
             </Link>
           </li>

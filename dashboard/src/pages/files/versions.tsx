@@ -1,27 +1,27 @@
-/** What a file was, and a way back to it. */
+/** A file's version history, with rollback. */
 
 import type { File } from "@wcdn/client";
 import { History } from "lucide-react";
-import { useChange, useList } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { bytes, text } from "@/format/numbers";
-import { visible } from "@/format/visible";
+import { useApiList, useApiMutation } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { bytes, formatQuantity } from "@/format/numbers";
+import { escapeInvisible } from "@/format/visible";
 import { Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { Id } from "@/ui/copy";
 import { Time } from "@/ui/figure";
 import { PanelFoot } from "@/ui/panel";
-import { ABOUT_FILES } from "./change";
+import { FILE_QUERIES } from "./change";
 import { words } from "./words";
 
 export function Versions({ file }: { file: File }) {
-  const { items = [], hasNextPage, fetchNextPage } = useList("listVersions", { id: file.id });
-  const use = useChange("useVersion", {
-    outdates: ABOUT_FILES,
+  const { items = [], hasNextPage, fetchNextPage } = useApiList("listVersions", { id: file.id });
+  const use = useApiMutation("useVersion", {
+    outdates: FILE_QUERIES,
     done: (_, { body }) => words.using(body.version),
     failed: words.notUsed,
   });
-  const mayUse = useMay("useVersion") && !file.trashedAt;
+  const mayUse = useCanCall("useVersion") && !file.trashedAt;
   return (
     <section aria-label={words.versions}>
       <h3 className="border-t px-4 py-2 text-xs text-muted-foreground max-sm:px-3">
@@ -37,7 +37,7 @@ export function Versions({ file }: { file: File }) {
             <div className="min-w-0">
               <Time at={it.uploadedAt} />
               <small className="block text-xs break-words text-muted-foreground">
-                {visible(it.uploadedBy)}, {text(bytes(it.size))}
+                {escapeInvisible(it.uploadedBy)}, {formatQuantity(bytes(it.size))}
               </small>
               {it.blobId && <Id of={it.blobId} />}
             </div>

@@ -1,31 +1,31 @@
-/** What a key may do, on which vaults, and from where. */
+/** Form fields for a key's scopes, vaults and allowed networks. */
 
-import { useCall } from "@/api/calls";
-import { has } from "@/api/scopes";
-import { useMay, useSession } from "@/api/session";
-import { Segments } from "@/ui/segments";
-import { Several } from "@/ui/several";
-import { Tick } from "@/ui/tick";
-import type { Draft, Problems } from "./draft";
+import { useApiQuery } from "@/api/calls";
+import { hasScope } from "@/api/scopes";
+import { useCanCall, useSession } from "@/api/session";
+import { SegmentedControl } from "@/ui/segments";
+import { MultiValueInput } from "@/ui/several";
+import { LabeledCheckbox } from "@/ui/tick";
+import type { Draft, FieldErrors } from "./draft";
 import { ScopeLabel } from "./scope-label";
 import { SCOPES, type Scope } from "./scopes";
 import { words } from "./words";
 
-export interface BoundsProps {
+export interface PermissionFieldsProps {
   draft: Draft;
   change: (part: Partial<Draft>) => void;
-  problems: Problems;
+  problems: FieldErrors;
 }
 
 const { form } = words;
 
-export function Bounds({ draft, change, problems }: BoundsProps) {
+export function PermissionFields({ draft, change, problems }: PermissionFieldsProps) {
   const own = useSession(({ key }) => key?.scopes) ?? [];
-  const vaults = useCall("listVaults", { limit: 1_000 }, { enabled: useMay("listVaults") });
+  const vaults = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
   return (
     <>
-      <Rights draft={draft} change={change} own={own} problem={problems.scopes} />
-      <Several
+      <ScopePicker draft={draft} change={change} own={own} problem={problems.scopes} />
+      <MultiValueInput
         label={form.vaults}
         hint={form.vaultsHint}
         problem={problems.vaults}
@@ -33,7 +33,7 @@ export function Bounds({ draft, change, problems }: BoundsProps) {
         change={(vaults) => change({ vaults })}
         known={vaults.data?.items.map(({ name }) => name) ?? []}
       />
-      <Several
+      <MultiValueInput
         label={form.networks}
         hint={form.networksHint}
         problem={problems.networks}
@@ -44,12 +44,12 @@ export function Bounds({ draft, change, problems }: BoundsProps) {
   );
 }
 
-interface RightsProps extends Omit<BoundsProps, "problems"> {
+interface ScopePickerProps extends Omit<PermissionFieldsProps, "problems"> {
   own: readonly string[];
   problem: string | undefined;
 }
 
-function Rights({ draft, change, own, problem }: RightsProps) {
+function ScopePicker({ draft, change, own, problem }: ScopePickerProps) {
   const turn = (scope: Scope, isOn: boolean) =>
     change({
       scopes: isOn ? [...draft.scopes, scope] : draft.scopes.filter((it) => it !== scope),
@@ -58,7 +58,7 @@ function Rights({ draft, change, own, problem }: RightsProps) {
     <fieldset className="grid gap-2">
       <legend className="mb-1 font-medium">{form.may}</legend>
       {own.includes("*") && (
-        <Segments
+        <SegmentedControl
           label={form.may}
           value={draft.isAll ? "all" : "some"}
           change={(choice) => change({ isAll: choice === "all" })}
@@ -70,17 +70,17 @@ function Rights({ draft, change, own, problem }: RightsProps) {
       )}
       {!draft.isAll && (
         <div className="grid gap-x-4 gap-y-0.5 sm:grid-cols-2">
-          {SCOPES.filter((scope) => has(own, scope)).map((scope) => {
-            const isImplied = !draft.scopes.includes(scope) && has(draft.scopes, scope);
+          {SCOPES.filter((scope) => hasScope(own, scope)).map((scope) => {
+            const isImplied = !draft.scopes.includes(scope) && hasScope(draft.scopes, scope);
             return (
-              <Tick
+              <LabeledCheckbox
                 key={scope}
                 checked={isImplied || draft.scopes.includes(scope)}
                 disabled={isImplied}
                 change={(isOn) => turn(scope, isOn)}
               >
                 <ScopeLabel name={scope}>{words.scopes[scope]}</ScopeLabel>
-              </Tick>
+              </LabeledCheckbox>
             );
           })}
         </div>

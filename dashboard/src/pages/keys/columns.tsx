@@ -4,9 +4,9 @@ import type { Key } from "@wcdn/client";
 import { Badge, Tag } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
-import { rights } from "./scopes";
-import { endsSoon, isOver, isOverdue } from "./sentence";
+import { UntrustedText } from "@/ui/foreign";
+import { minimalScopes } from "./scopes";
+import { expiresSoon, isRevokedOrExpired, isRotationOverdue } from "./sentence";
 import { words } from "./words";
 
 const { columns } = words;
@@ -21,15 +21,15 @@ export const columnsFor = (own: string | undefined): readonly Column<Key>[] => [
     cell: (key) => (
       <>
         <span className="flex flex-wrap items-center gap-x-2">
-          <Foreign
+          <UntrustedText
             fit="lines"
             of={key.name}
-            className={isOver(key) ? "text-muted-foreground" : "font-medium"}
+            className={isRevokedOrExpired(key) ? "text-muted-foreground" : "font-medium"}
           />
           {key.id === own && <Tag>{words.own}</Tag>}
         </span>
-        {isOverdue(key) && (
-          // Where there is no room for the column that says so.
+        {isRotationOverdue(key) && (
+          // Replaces the rotation column on narrow screens.
           <small className="hidden text-xs text-warn @max-[860px]:block">
             {columns.rotate} <Time at={key.rotateAt} ago />
           </small>
@@ -37,19 +37,19 @@ export const columnsFor = (own: string | undefined): readonly Column<Key>[] => [
       </>
     ),
   },
-  { id: "may", head: columns.may, rank: 3, cell: ({ scopes }) => <Rights of={scopes} /> },
+  { id: "may", head: columns.may, rank: 3, cell: ({ scopes }) => <ScopeSummary of={scopes} /> },
   {
     id: "used",
     head: columns.used,
     sort: ({ usedAt }) => -time(usedAt, 0),
-    cell: ({ usedAt }) => (usedAt ? <Time at={usedAt} ago /> : <Quiet>{words.unused}</Quiet>),
+    cell: ({ usedAt }) => (usedAt ? <Time at={usedAt} ago /> : <Muted>{words.unused}</Muted>),
   },
   {
     id: "rotate",
     head: columns.rotate,
     rank: 4,
     sort: ({ rotateAt }) => time(rotateAt, Number.MAX_SAFE_INTEGER),
-    cell: (key) => <Due at={key.rotateAt} isUrgent={isOverdue(key)} />,
+    cell: (key) => <Due at={key.rotateAt} isUrgent={isRotationOverdue(key)} />,
   },
   {
     id: "ends",
@@ -57,29 +57,29 @@ export const columnsFor = (own: string | undefined): readonly Column<Key>[] => [
     rank: 2,
     sort: ({ expiresAt }) => time(expiresAt, Number.MAX_SAFE_INTEGER),
     cell: (key) => {
-      if (key.revokedAt) return <Quiet>{words.wasRevoked}</Quiet>;
-      if (isOver(key)) return <Quiet>{words.hasExpired}</Quiet>;
-      return <Due at={key.expiresAt} isUrgent={endsSoon(key)} />;
+      if (key.revokedAt) return <Muted>{words.wasRevoked}</Muted>;
+      if (isRevokedOrExpired(key)) return <Muted>{words.hasExpired}</Muted>;
+      return <Due at={key.expiresAt} isUrgent={expiresSoon(key)} />;
     },
   },
 ];
 
 const SCOPES_SHOWN = 2;
 
-function Rights({ of }: { of: readonly string[] }) {
+function ScopeSummary({ of }: { of: readonly string[] }) {
   if (of.includes("*")) return words.form.everything;
-  const scopes = rights(of);
+  const scopes = minimalScopes(of);
   const hidden = scopes.length - SCOPES_SHOWN;
   return (
     <span title={scopes.join("\n")}>
       <span className="font-mono text-xs">{scopes.slice(0, SCOPES_SHOWN).join(", ")}</span>
-      {hidden > 0 && <Quiet> {words.more(hidden)}</Quiet>}
+      {hidden > 0 && <Muted> {words.more(hidden)}</Muted>}
     </span>
   );
 }
 
 function Due({ at, isUrgent }: { at: string | null | undefined; isUrgent: boolean }) {
-  if (!at) return <Quiet>{words.never}</Quiet>;
+  if (!at) return <Muted>{words.never}</Muted>;
   if (!isUrgent) return <Time at={at} ago />;
   return (
     <Badge tone="warn">
@@ -88,6 +88,6 @@ function Due({ at, isUrgent }: { at: string | null | undefined; isUrgent: boolea
   );
 }
 
-function Quiet({ children }: { children: React.ReactNode }) {
+function Muted({ children }: { children: React.ReactNode }) {
   return <span className="text-muted-foreground">{children}</span>;
 }

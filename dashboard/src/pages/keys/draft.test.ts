@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { draftOf, EMPTY, keyFrom, patchFrom, sizeFrom } from "./draft";
+import { draftOf, EMPTY, keyFrom, parseSize, patchFrom } from "./draft";
 
 describe("a new key", () => {
   it("has what the form says, and no limits that nobody set", () => {
@@ -25,10 +25,10 @@ describe("a new key", () => {
   it("names the fields that make no sense", () => {
     const draft = { ...EMPTY, perMinute: "-4", maxFile: "much", maxBytes: "0 GB" };
     expect(Object.keys(keyFrom(draft).problems)).toEqual(["perMinute", "maxFile", "maxBytes"]);
-    for (const text of ["1.5gb", "1500 MB"]) expect(sizeFrom(text)).toBe(1_500_000_000);
-    for (const text of ["1000 MiB", "1,000mib"]) expect(sizeFrom(text)).toBe(1_000 * 2 ** 20);
+    for (const text of ["1.5gb", "1500 MB"]) expect(parseSize(text)).toBe(1_500_000_000);
+    for (const text of ["1000 MiB", "1,000mib"]) expect(parseSize(text)).toBe(1_000 * 2 ** 20);
     for (const text of ["", "5", "1,5 GB", "5 iB", "1.2.3 MB", "9999999 PB"])
-      expect(sizeFrom(text)).toBeUndefined();
+      expect(parseSize(text)).toBeUndefined();
   });
 });
 

@@ -1,7 +1,7 @@
-/** A key as a form has it, and what is asked for. */
+/** Form state of an API key, and its conversion to API requests. */
 
 import { ApiError, type Key, type KeyPatch, type NewKey } from "@wcdn/client";
-import { bytes, text } from "@/format/numbers";
+import { bytes, formatQuantity } from "@/format/numbers";
 import { words } from "./words";
 
 export interface Draft {
@@ -10,7 +10,7 @@ export interface Draft {
   scopes: string[];
   vaults: string[];
   networks: string[];
-  /** Days, as text; empty for never. */
+  /** Days until expiry, as text. Empty means never. */
   ends: string;
   rotate: string;
   endsIfNot: boolean;
@@ -33,10 +33,10 @@ export const EMPTY: Draft = {
   maxBytes: "",
 };
 
-export type Problems = { [field: string]: string };
+export type FieldErrors = { [field: string]: string };
 
 /** Parses a size in binary or decimal units, such as "50 MiB" or "50 MB", to bytes. */
-export function sizeFrom(text: string): number | undefined {
+export function parseSize(text: string): number | undefined {
   const ungrouped = text.trim().replace(/,(?=\d{3}(?!\d))/g, "");
   const [, value, prefix, binary] = /^([\d.]+)\s*(?:([kmgtp])(i)?)?b$/i.exec(ungrouped) ?? [];
   const power = prefix ? "kmgtp".indexOf(prefix.toLowerCase()) + 1 : 0;
@@ -48,9 +48,9 @@ export function daysFromNow(days: string, now = Date.now()): string {
   return new Date(now + Number(days) * 86_400_000).toISOString();
 }
 
-/** What is wrong is told by field, as the control plane does. */
-export function keyFrom(draft: Draft, now = Date.now()): { key: NewKey; problems: Problems } {
-  const problems: Problems = {};
+/** Converts a draft to a create request. Reports validation errors by field, as the control plane does. */
+export function keyFrom(draft: Draft, now = Date.now()): { key: NewKey; problems: FieldErrors } {
+  const problems: FieldErrors = {};
   const read = <Value>(field: keyof Draft, value: Value | undefined, problem: string) => {
     if (draft[field] === "") return null;
     if (value === undefined) problems[field] = problem;
@@ -66,8 +66,8 @@ export function keyFrom(draft: Draft, now = Date.now()): { key: NewKey; problems
     vaults: draft.vaults,
     networks: draft.networks,
     perMinute: read("perMinute", isCount ? perMinute : undefined, noCount),
-    maxFile: read("maxFile", sizeFrom(draft.maxFile), noSize),
-    maxBytes: read("maxBytes", sizeFrom(draft.maxBytes), noSize),
+    maxFile: read("maxFile", parseSize(draft.maxFile), noSize),
+    maxBytes: read("maxBytes", parseSize(draft.maxBytes), noSize),
     rotateEveryDays: draft.rotate === "" ? null : Number(draft.rotate),
     endsIfNotRotated: endsIfNot,
     expiresAt: draft.ends === "" || endsIfNot ? null : daysFromNow(draft.ends, now),
@@ -75,9 +75,9 @@ export function keyFrom(draft: Draft, now = Date.now()): { key: NewKey; problems
   return { key, problems };
 }
 
-/** What is known of a key, as a form has it. */
+/** Converts an existing key to a draft. */
 export function draftOf(key: Key): Draft {
-  const size = (of: number | null | undefined) => (of ? text(bytes(of)) : "");
+  const size = (of: number | null | undefined) => (of ? formatQuantity(bytes(of)) : "");
   return {
     ...EMPTY,
     name: key.name,
@@ -91,19 +91,19 @@ export function draftOf(key: Key): Draft {
   };
 }
 
-const CHANGED = ["vaults", "networks", "perMinute", "maxFile", "maxBytes"] as const;
+const EDITABLE_FIELDS = ["vaults", "networks", "perMinute", "maxFile", "maxBytes"] as const;
 
-/** What a draft changes. A size that nobody touched is not sent: the form has only its first digits. */
-export function patchFrom(draft: Draft, before: Draft): { patch: KeyPatch; problems: Problems } {
+/** Builds a patch of the edited fields. Unedited sizes are omitted, because the form holds only rounded values. */
+export function patchFrom(draft: Draft, before: Draft): { patch: KeyPatch; problems: FieldErrors } {
   const { key, problems } = keyFrom(draft);
-  const fields = CHANGED.filter((field) => draft[field] !== before[field]);
+  const fields = EDITABLE_FIELDS.filter((field) => draft[field] !== before[field]);
   const mayElse = draft.isAll !== before.isAll || draft.scopes !== before.scopes;
   const patch: KeyPatch = Object.fromEntries(fields.map((field) => [field, key[field]]));
   return { patch: mayElse ? { ...patch, scopes: key.scopes } : patch, problems };
 }
 
-/** What the control plane says of each field. */
-export function told(error: Error | null): Problems {
+/** Extracts the per-field validation errors from an API error. */
+export function fieldErrors(error: Error | null): FieldErrors {
   if (!(error instanceof ApiError)) return {};
   return Object.fromEntries(
     error.fields.map(({ field, problem }) => [field.split(/[.[]/)[0], problem]),

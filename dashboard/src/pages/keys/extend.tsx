@@ -1,31 +1,31 @@
-/** Has a key end at another time: the remedy for one that ends before those who use it are ready. */
+/** Dialog that changes an API key's expiry, for example when its clients need more time. */
 
 import type { Key } from "@wcdn/client";
 import { useState } from "react";
-import { useChange } from "@/api/calls";
-import { named } from "@/format/visible";
+import { useApiMutation } from "@/api/calls";
+import { inlineName } from "@/format/visible";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
 import { daysFromNow } from "./draft";
-import { Spans } from "./spans";
+import { DurationOptions } from "./spans";
 import { words } from "./words";
 
 const { extend } = words;
 
 export function ExtendKey({ of: key, close }: { of: Key; close: () => void }) {
   const [days, setDays] = useState("90");
-  const change = useChange("updateKey", {
+  const change = useApiMutation("updateKey", {
     outdates: ["listKeys", "getKey"],
-    done: () => extend.done(named(key.name)),
+    done: () => extend.done(inlineName(key.name)),
     failed: extend.failed,
   });
-  // Nothing else of the key is sent, so what others change meanwhile stays.
+  // Send only the expiry, so that concurrent changes to other fields are kept.
   const body = { expiresAt: days === "" ? null : daysFromNow(days) };
   return (
     <ConfirmDialog
       isOpen
       close={close}
-      title={extend.title(named(key.name))}
+      title={extend.title(inlineName(key.name))}
       action={extend.action}
       run={() => change.mutate({ id: key.id, ifMatch: "*", body }, { onSuccess: close })}
       isRunning={change.isPending}
@@ -34,7 +34,7 @@ export function ExtendKey({ of: key, close }: { of: Key; close: () => void }) {
       <Field label={words.form.ends}>
         {(control) => (
           <Select {...control} value={days} onChange={(event) => setDays(event.target.value)}>
-            <Spans of={words.form.spans} />
+            <DurationOptions of={words.form.spans} />
           </Select>
         )}
       </Field>

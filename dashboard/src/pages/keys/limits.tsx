@@ -1,20 +1,20 @@
-/** Bounds that few keys need: requests, and bytes for those that upload. */
+/** Form fields for a key's optional limits: request rate, and sizes for keys that upload. */
 
-import { has } from "@/api/scopes";
+import { hasScope } from "@/api/scopes";
 import { Field, Input } from "@/ui/field";
-import type { Draft, Problems } from "./draft";
+import type { Draft, FieldErrors } from "./draft";
 import { words } from "./words";
 
 interface Props {
   draft: Draft;
   change: (part: Partial<Draft>) => void;
-  problems: Problems;
+  problems: FieldErrors;
 }
 
 const { form } = words;
 
 export function Limits({ draft, change, problems }: Props) {
-  const uploads = draft.isAll || has(draft.scopes, "files:upload");
+  const uploads = draft.isAll || hasScope(draft.scopes, "files:upload");
   const limits = (
     [
       ["perMinute", form.perMinute, form.perMinuteHint],

@@ -1,10 +1,10 @@
-/** What makes or changes a key in a shell. */
+/** Builds the CLI commands that create or update an API key. */
 
 import type { Key } from "@wcdn/client";
 import { wcdn } from "@/format/shell";
 import { type Draft, keyFrom, patchFrom } from "./draft";
 
-export function lineToMake(draft: Draft): string {
+export function createKeyCommand(draft: Draft): string {
   const { key } = keyFrom(draft);
   const days = (of: string) => of && `${of}d`;
   return wcdn("keys create", [key.name || "NAME"], {
@@ -20,8 +20,8 @@ export function lineToMake(draft: Draft): string {
   });
 }
 
-/** Only what differs: the rest stays as it is. */
-export function lineToChange({ id }: Pick<Key, "id">, draft: Draft, before: Draft): string {
+/** Builds the update command with only the changed settings. */
+export function updateKeyCommand({ id }: Pick<Key, "id">, draft: Draft, before: Draft): string {
   const { patch, problems } = patchFrom(draft, before);
   const limit = (field: "perMinute" | "maxFile" | "maxBytes", unit: string) => {
     const value = patch[field];

@@ -1,16 +1,16 @@
-/** A form for a new key: what it may do, where, from where and for how long. */
+/** Dialog that creates an API key: scopes, vaults, networks and expiry. */
 
 import type { MadeKey } from "@wcdn/client";
 import { useState } from "react";
-import { useChange } from "@/api/calls";
+import { useApiMutation } from "@/api/calls";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { Tick } from "@/ui/tick";
-import { Bounds, type BoundsProps } from "./bounds";
-import { type Draft, EMPTY, keyFrom, type Problems, told } from "./draft";
+import { LabeledCheckbox } from "@/ui/tick";
+import { PermissionFields, type PermissionFieldsProps } from "./bounds";
+import { type Draft, EMPTY, type FieldErrors, fieldErrors, keyFrom } from "./draft";
 import { Limits } from "./limits";
-import { lineToMake } from "./line";
-import { Spans } from "./spans";
+import { createKeyCommand } from "./line";
+import { DurationOptions } from "./spans";
 import { words } from "./words";
 
 interface Props {
@@ -20,12 +20,12 @@ interface Props {
 
 const { form } = words;
 
-export function MakeKey({ close, made }: Props) {
+export function CreateKeyDialog({ close, made }: Props) {
   const [draft, setDraft] = useState<Draft>(EMPTY);
-  const [wrong, setWrong] = useState<Problems>({});
-  const make = useChange("createKey", { outdates: ["listKeys"] });
+  const [wrong, setWrong] = useState<FieldErrors>({});
+  const make = useApiMutation("createKey", { outdates: ["listKeys"] });
   const change = (part: Partial<Draft>) => setDraft((former) => ({ ...former, ...part }));
-  const problems = { ...told(make.error), ...wrong };
+  const problems = { ...fieldErrors(make.error), ...wrong };
   const submit = () => {
     const { key, problems } = keyFrom(draft);
     setWrong(problems);
@@ -44,7 +44,7 @@ export function MakeKey({ close, made }: Props) {
       submit={submit}
       change={make}
       isReady={isReady}
-      line={lineToMake(draft)}
+      line={createKeyCommand(draft)}
     >
       <Field label={form.name} hint={form.nameHint} problem={problems.name}>
         {(control) => (
@@ -57,8 +57,8 @@ export function MakeKey({ close, made }: Props) {
           />
         )}
       </Field>
-      <Bounds draft={draft} change={change} problems={problems} />
-      <Ends draft={draft} change={change} />
+      <PermissionFields draft={draft} change={change} problems={problems} />
+      <ExpiryFields draft={draft} change={change} />
       <Limits draft={draft} change={change} problems={problems} />
       {!isReady && (
         <p role="status" className="text-muted-foreground">
@@ -69,7 +69,7 @@ export function MakeKey({ close, made }: Props) {
   );
 }
 
-function Ends({ draft, change }: Pick<BoundsProps, "draft" | "change">) {
+function ExpiryFields({ draft, change }: Pick<PermissionFieldsProps, "draft" | "change">) {
   const endsByRotation = draft.rotate !== "" && draft.endsIfNot;
   return (
     <div className="grid gap-4 sm:grid-cols-2">
@@ -81,7 +81,7 @@ function Ends({ draft, change }: Pick<BoundsProps, "draft" | "change">) {
             value={draft.rotate}
             onChange={(event) => change({ rotate: event.target.value })}
           >
-            <Spans of={form.everySpans} />
+            <DurationOptions of={form.everySpans} />
           </Select>
         )}
       </Field>
@@ -94,18 +94,18 @@ function Ends({ draft, change }: Pick<BoundsProps, "draft" | "change">) {
             disabled={endsByRotation}
             onChange={(event) => change({ ends: event.target.value })}
           >
-            <Spans of={form.spans} />
+            <DurationOptions of={form.spans} />
           </Select>
         )}
       </Field>
       {draft.rotate !== "" && (
-        <Tick
+        <LabeledCheckbox
           className="sm:col-span-2"
           checked={draft.endsIfNot}
           change={(endsIfNot) => change({ endsIfNot })}
         >
           {form.endsIfNot}
-        </Tick>
+        </LabeledCheckbox>
       )}
     </div>
   );

@@ -1,40 +1,40 @@
-/** The key that is open, and what can be done with it. */
+/** Detail panel and actions for the selected API key. */
 
 import type { Key, MadeKey } from "@wcdn/client";
 import { useState } from "react";
-import { useCall } from "@/api/calls";
+import { useApiQuery } from "@/api/calls";
 import { Button, CloseButton } from "@/ui/button";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Notice } from "@/ui/notice";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
-import { AboutKey, LogOfKey } from "./about";
-import { ChangeKey } from "./change";
+import { KeyAuditLink, KeyProperties } from "./about";
+import { EditKeyDialog } from "./change";
 import { ExtendKey } from "./extend";
 import { RevokeKey } from "./revoke";
 import { RotateKey } from "./rotate";
-import { isOver } from "./sentence";
-import { TextOfKey } from "./text-of-key";
+import { isRevokedOrExpired } from "./sentence";
+import { KeySecretDialog } from "./text-of-key";
 import { words } from "./words";
 
 interface Props {
   id: string;
-  /** All that are good. */
+  /** All active keys. */
   keys: readonly Key[];
   close: () => void;
 }
 
-export function OpenedKey({ id, keys, close }: Props) {
+export function KeyPanel({ id, keys, close }: Props) {
   const [asked, setAsked] = useState<"change" | "rotate" | "extend" | "revoke">();
   const [text, setText] = useState<MadeKey>();
   const [goingOn, setGoingOn] = useState<readonly string[]>([]);
-  const query = useCall("getKey", { id });
-  // What was known of another one is not shown as this one.
+  const query = useApiQuery("getKey", { id });
+  // Placeholder data belongs to the previously selected key, so it is not shown.
   const found = query.isPlaceholderData ? undefined : query.data;
   const leave = () => setAsked(undefined);
   return (
     <Panel
-      title={found ? <Foreign fit="lines" of={found.name} /> : words.key}
+      title={found ? <UntrustedText fit="lines" of={found.name} /> : words.key}
       aside={<CloseButton close={close} />}
     >
       <StateView query={{ ...query, data: found }} what={words.theKey}>
@@ -45,12 +45,12 @@ export function OpenedKey({ id, keys, close }: Props) {
                 <Notice tone="warn">
                   {words.revoke.goOn(goingOn.length)}{" "}
                   <b>
-                    <Foreign of={goingOn.join(", ")} />
+                    <UntrustedText of={goingOn.join(", ")} />
                   </b>
                 </Notice>
               )}
-              <AboutKey of={key} />
-              {!isOver(key) && (
+              <KeyProperties of={key} />
+              {!isRevokedOrExpired(key) && (
                 <div className="flex flex-wrap gap-2">
                   <Button onClick={() => setAsked("change")}>{words.change.open}</Button>
                   <Button onClick={() => setAsked("rotate")}>{words.rotate.open}</Button>
@@ -64,9 +64,9 @@ export function OpenedKey({ id, keys, close }: Props) {
               )}
             </PanelBody>
             <PanelFoot>
-              <LogOfKey name={key.name} />
+              <KeyAuditLink name={key.name} />
             </PanelFoot>
-            {asked === "change" && <ChangeKey of={key} close={leave} />}
+            {asked === "change" && <EditKeyDialog of={key} close={leave} />}
             {asked === "extend" && <ExtendKey of={key} close={leave} />}
             {asked === "rotate" && (
               <RotateKey
@@ -92,7 +92,7 @@ export function OpenedKey({ id, keys, close }: Props) {
           </>
         )}
       </StateView>
-      {text && <TextOfKey of={text} stored={() => setText(undefined)} />}
+      {text && <KeySecretDialog of={text} stored={() => setText(undefined)} />}
     </Panel>
   );
 }

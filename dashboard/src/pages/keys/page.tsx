@@ -1,28 +1,28 @@
-/** Who has what: each key, when it was last used, and when it ends or is to be rotated. */
+/** The API keys page: each key's scopes, last use, expiry and rotation date. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { Key, MadeKey } from "@wcdn/client";
 import { KeyRound, Plus } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useList } from "@/api/calls";
+import { useApiList } from "@/api/calls";
 import { useSession } from "@/api/session";
 import { words as frame } from "@/shell/words";
-import { Beside } from "@/ui/beside";
+import { ListDetailLayout } from "@/ui/beside";
 import { Button } from "@/ui/button";
 import { DataTable } from "@/ui/data-table";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
-import { Tick } from "@/ui/tick";
+import { EmptyState, StateView } from "@/ui/state-view";
+import { LabeledCheckbox } from "@/ui/tick";
 import { columnsFor } from "./columns";
-import { MakeKey } from "./make";
-import { OpenedKey } from "./opened";
-import { endsSoon, isOver, isOverdue, keysSaid } from "./sentence";
-import { TextOfKey } from "./text-of-key";
+import { CreateKeyDialog } from "./make";
+import { KeyPanel } from "./opened";
+import { expiresSoon, isRevokedOrExpired, isRotationOverdue, keysStatus } from "./sentence";
+import { KeySecretDialog } from "./text-of-key";
 import { words } from "./words";
 
 const idOf = ({ id }: Key) => id;
-const isUrgent = (key: Key) => isOverdue(key) || endsSoon(key);
+const isUrgent = (key: Key) => isRotationOverdue(key) || expiresSoon(key);
 
 export function Keys() {
   const { id, ended } = useSearch({ from: "/keys" });
@@ -30,9 +30,9 @@ export function Keys() {
   const [isMaking, setMaking] = useState(false);
   const [text, setText] = useState<MadeKey>();
   const own = useSession(({ key }) => key?.id);
-  const list = useList("listKeys", ended ? { ended: true } : {}, { every: 30 });
+  const list = useApiList("listKeys", ended ? { ended: true } : {}, { every: 30 });
   const columns = useMemo(() => columnsFor(own), [own]);
-  const said = list.items && !list.hasNextPage ? keysSaid(list.items) : undefined;
+  const said = list.items && !list.hasNextPage ? keysStatus(list.items) : undefined;
   const show = (change: { id?: string | undefined; ended?: string | undefined }) =>
     void navigate({ search: (search) => ({ ...search, ...change }), replace: true });
   return (
@@ -48,14 +48,14 @@ export function Keys() {
           </Button>
         }
       />
-      <Beside
+      <ListDetailLayout
         openId={id}
         one={
           id && (
-            <OpenedKey
+            <KeyPanel
               key={id}
               id={id}
-              keys={list.items?.filter((key) => !isOver(key)) ?? []}
+              keys={list.items?.filter((key) => !isRevokedOrExpired(key)) ?? []}
               close={() => show({ id: undefined })}
             />
           )
@@ -64,13 +64,13 @@ export function Keys() {
         <Panel
           title={words.list}
           aside={
-            <Tick
+            <LabeledCheckbox
               className="text-xs"
               checked={ended !== undefined}
               change={(isOn) => show({ ended: isOn ? "yes" : undefined })}
             >
               {words.ended}
-            </Tick>
+            </LabeledCheckbox>
           }
         >
           <StateView
@@ -78,9 +78,9 @@ export function Keys() {
             what={words.theKeys}
             empty={(items) =>
               items.length === 0 && (
-                <Blank icon={KeyRound} title={words.none}>
+                <EmptyState icon={KeyRound} title={words.none}>
                   {words.noneDetail}
-                </Blank>
+                </EmptyState>
               )
             }
           >
@@ -99,9 +99,9 @@ export function Keys() {
             )}
           </StateView>
         </Panel>
-      </Beside>
+      </ListDetailLayout>
       {isMaking && (
-        <MakeKey
+        <CreateKeyDialog
           close={() => setMaking(false)}
           made={(key) => {
             setMaking(false);
@@ -109,7 +109,7 @@ export function Keys() {
           }}
         />
       )}
-      {text && <TextOfKey of={text} stored={() => setText(undefined)} />}
+      {text && <KeySecretDialog of={text} stored={() => setText(undefined)} />}
     </>
   );
 }

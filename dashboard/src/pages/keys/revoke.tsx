@@ -1,12 +1,12 @@
-/** Ends a key for good, after it was said what ends along with it and what does not. */
+/** Confirmation dialog that lists what revoking a key affects, then revokes it permanently. */
 
 import type { Key } from "@wcdn/client";
 import { useState } from "react";
-import { useCall, useChange } from "@/api/calls";
-import { signOut, useMay, useSession } from "@/api/session";
-import { whole } from "@/format/numbers";
+import { useApiMutation, useApiQuery } from "@/api/calls";
+import { signOut, useCanCall, useSession } from "@/api/session";
+import { formatInteger } from "@/format/numbers";
 import { wcdn } from "@/format/shell";
-import { named } from "@/format/visible";
+import { inlineName } from "@/format/visible";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Input } from "@/ui/field";
 import { Time } from "@/ui/figure";
@@ -14,10 +14,10 @@ import { words } from "./words";
 
 interface Props {
   of: Key;
-  /** All that are good, of which it may have made some. */
+  /** All active keys, used to count those that this key created. */
   keys: readonly Key[];
   close: () => void;
-  /** With the names of keys that it made, which are still good. */
+  /** Called with the names of the still-active keys that the revoked key created. */
   revoked: (made: string[]) => void;
 }
 
@@ -26,17 +26,17 @@ const { revoke } = words;
 export function RevokeKey({ of: key, keys, close, revoked }: Props) {
   const [reason, setReason] = useState("");
   const isOwn = useSession((session) => session.key?.id === key.id);
-  const seesHooks = useMay("listHooks");
-  const hooks = useCall("listHooks", {}, { enabled: seesHooks });
-  const webhooks = useCall("listWebhooks", {}, { enabled: seesHooks });
-  const change = useChange("revokeKey", {
+  const seesHooks = useCanCall("listHooks");
+  const hooks = useApiQuery("listHooks", {}, { enabled: seesHooks });
+  const webhooks = useApiQuery("listWebhooks", {}, { enabled: seesHooks });
+  const change = useApiMutation("revokeKey", {
     outdates: ["listKeys", "getKey", "listHooks", "listWebhooks"],
-    done: () => revoke.done(named(key.name)),
+    done: () => revoke.done(inlineName(key.name)),
     failed: revoke.failed,
   });
   const isOf = (it: { createdBy?: string | null }) => it.createdBy === key.name;
   const counted = (items?: readonly { createdBy?: string | null }[]) =>
-    items ? whole(items.filter(isOf).length) : "–";
+    items ? formatInteger(items.filter(isOf).length) : "–";
   const ending: [string, string][] = [
     [revoke.reach.hooks, counted(hooks.data?.items)],
     [revoke.reach.webhooks, counted(webhooks.data?.items)],
@@ -56,7 +56,7 @@ export function RevokeKey({ of: key, keys, close, revoked }: Props) {
     <ConfirmDialog
       isOpen
       close={close}
-      title={revoke.title(named(key.name))}
+      title={revoke.title(inlineName(key.name))}
       action={revoke.action}
       run={run}
       isRunning={change.isPending}

@@ -1,10 +1,10 @@
-/** Gives a key another text, and asks how long the one before is still good. */
+/** Dialog that rotates a key's secret, with a grace period for the old secret. */
 
 import type { Key, MadeKey } from "@wcdn/client";
 import { useState } from "react";
-import { useChange } from "@/api/calls";
+import { useApiMutation } from "@/api/calls";
 import { signIn, useSession } from "@/api/session";
-import { named } from "@/format/visible";
+import { inlineName } from "@/format/visible";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
 import { toast } from "@/ui/toast";
@@ -21,7 +21,7 @@ const { rotate } = words;
 export function RotateKey({ of: key, close, rotated }: Props) {
   const [grace, setGrace] = useState("");
   const own = useSession((session) => session.key?.id);
-  const change = useChange("rotateKey", {
+  const change = useApiMutation("rotateKey", {
     outdates: ["listKeys", "getKey"],
     failed: rotate.failed,
   });
@@ -31,7 +31,7 @@ export function RotateKey({ of: key, close, rotated }: Props) {
       {
         onSuccess: (made) => {
           rotated(made);
-          // This tab goes on with the new text: the one before is soon refused.
+          // Switch this tab to the new secret, because the old one will soon be rejected.
           if (key.id === own) {
             signIn(made.key).catch((error) => toast.failed(rotate.failed, error));
           }
@@ -42,7 +42,7 @@ export function RotateKey({ of: key, close, rotated }: Props) {
     <ConfirmDialog
       isOpen
       close={close}
-      title={rotate.title(named(key.name))}
+      title={rotate.title(inlineName(key.name))}
       action={rotate.action}
       run={run}
       isRunning={change.isPending}

@@ -1,11 +1,11 @@
 /** An identifier such as `cache:purge`, with its description below. */
 
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 
 export function ScopeLabel({ name, children }: { name: string; children: string | undefined }) {
   return (
     <>
-      <Foreign of={name} className="font-mono text-xs" />{" "}
+      <UntrustedText of={name} className="font-mono text-xs" />{" "}
       <small className="block text-xs text-muted-foreground">{children}</small>
     </>
   );

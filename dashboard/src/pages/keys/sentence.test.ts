@@ -1,8 +1,8 @@
 import type { Key } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { has } from "@/api/scopes";
-import { rights } from "./scopes";
-import { keysSaid } from "./sentence";
+import { hasScope } from "@/api/scopes";
+import { minimalScopes } from "./scopes";
+import { keysStatus } from "./sentence";
 
 const NOW = Date.parse("2026-12-22T03:12:00Z");
 const day = (days: number) => new Date(NOW + days * 86_400_000).toISOString();
@@ -22,19 +22,21 @@ const key = (name: string, more: Partial<Key> = {}): Key => ({
 
 describe("the sentence of keys", () => {
   it("is quiet when none waits, and remarks on those that nobody uses", () => {
-    expect(keysSaid([key("a"), key("b")], NOW)).toEqual({
+    expect(keysStatus([key("a"), key("b")], NOW)).toEqual({
       tone: "ok",
       sentence: "2 active keys",
     });
-    expect(keysSaid([key("a"), key("b", { usedAt: day(-100) })], NOW).detail).toMatch(
+    expect(keysStatus([key("a"), key("b", { usedAt: day(-100) })], NOW).detail).toMatch(
       /^1 key has not been used for 90 days/,
     );
   });
 
   it("names the one that ends, before the one that is to be rotated", () => {
     const late = key("late", { rotateAt: day(-3) });
-    expect(keysSaid([late], NOW).sentence).toBe("1 active key, rotation of late is 3 days overdue");
-    expect(keysSaid([late, key("ci", { expiresAt: day(2) })], NOW)).toMatchObject({
+    expect(keysStatus([late], NOW).sentence).toBe(
+      "1 active key, rotation of late is 3 days overdue",
+    );
+    expect(keysStatus([late, key("ci", { expiresAt: day(2) })], NOW)).toMatchObject({
       tone: "warn",
       sentence: "2 active keys, ci expires in 2 days, rotation of late is 3 days overdue",
       detail: "Requests with an expired key are rejected.",
@@ -43,15 +45,15 @@ describe("the sentence of keys", () => {
 
   it("does not count those that ended", () => {
     const over = [key("a", { revokedAt: day(-1) }), key("b", { expiresAt: day(-1) })];
-    expect(keysSaid(over, NOW).sentence).toBe("No active keys");
+    expect(keysStatus(over, NOW).sentence).toBe("No active keys");
   });
 });
 
 describe("what a key may do", () => {
   it("is told without what is in it anyway", () => {
-    expect(rights(["pins:read", "pins:write"])).toEqual(["pins:write"]);
-    expect(rights(["later:scope"])).toEqual(["later:scope"]);
-    expect(has(["files:write"], "files:upload")).toBe(true);
-    expect(has(["pins:read"], "pins:write")).toBe(false);
+    expect(minimalScopes(["pins:read", "pins:write"])).toEqual(["pins:write"]);
+    expect(minimalScopes(["later:scope"])).toEqual(["later:scope"]);
+    expect(hasScope(["files:write"], "files:upload")).toBe(true);
+    expect(hasScope(["pins:read"], "pins:write")).toBe(false);
   });
 });

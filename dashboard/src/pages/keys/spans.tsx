@@ -1,7 +1,7 @@
-/** Times to choose from. */
+/** Duration options for a select element. */
 
-/** Numbers as keys of an object come first whatever their order: never, the usual one, is put before them. */
-export function Spans({ of: { "": never, ...spans } }: { of: Record<string, string> }) {
+/** Renders "Never", the default, first. Numeric object keys would otherwise always precede it. */
+export function DurationOptions({ of: { "": never, ...spans } }: { of: Record<string, string> }) {
   return (
     <>
       <option value="">{never}</option>

@@ -1,18 +1,18 @@
-/** The text of a key that was made or rotated. */
+/** One-time display of the secret of a newly created or rotated key. */
 
 import type { MadeKey } from "@wcdn/client";
-import { named } from "@/format/visible";
+import { inlineName } from "@/format/visible";
 import { Time } from "@/ui/figure";
-import { ShownOnce } from "@/ui/shown-once";
+import { OneTimeSecretDialog } from "@/ui/shown-once";
 import { words } from "./words";
 
 const { once } = words;
 
-export function TextOfKey({ of: made, stored }: { of: MadeKey; stored: () => void }) {
+export function KeySecretDialog({ of: made, stored }: { of: MadeKey; stored: () => void }) {
   const until = made.about?.previousUntil;
   return (
-    <ShownOnce
-      title={once.title(named(made.about?.name ?? made.id))}
+    <OneTimeSecretDialog
+      title={once.title(inlineName(made.about?.name ?? made.id))}
       secrets={[[once.text, made.key]]}
       stored={stored}
     >
@@ -22,6 +22,6 @@ export function TextOfKey({ of: made, stored }: { of: MadeKey; stored: () => voi
           {once.formerUntil} <Time at={until} />
         </p>
       )}
-    </ShownOnce>
+    </OneTimeSecretDialog>
   );
 }

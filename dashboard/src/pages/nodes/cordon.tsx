@@ -1,8 +1,8 @@
-/** Has a node take no more viewers, with a reason, or take them again. */
+/** Controls to cordon a node (stop new traffic to it) with a reason, and to uncordon it. */
 
 import type { Node } from "@wcdn/client";
-import { useChange } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiMutation } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { isServing } from "@/format/nodes";
 import { wcdn } from "@/format/shell";
 import { Button } from "@/ui/button";
@@ -11,23 +11,23 @@ import { FormDialog } from "@/ui/form-dialog";
 import { Notice } from "@/ui/notice";
 import { words } from "./words";
 
-const OUTDATED = { outdates: ["listNodes" as const] };
+const INVALIDATE_NODES = { outdates: ["listNodes" as const] };
 
 interface ButtonProps {
   node: Node;
-  /** Asks before it cordons. */
+  /** Opens the confirmation dialog for cordoning. */
   ask: (node: Node) => void;
   kind?: "plain" | "bare";
 }
 
 export function CordonButton({ node, ask, kind = "plain" }: ButtonProps) {
-  const uncordon = useChange("uncordonNode", {
-    ...OUTDATED,
+  const uncordon = useApiMutation("uncordonNode", {
+    ...INVALIDATE_NODES,
     done: (_, { id }) => words.done.uncordoned(id),
     failed: words.done.notUncordoned,
   });
-  const canCordon = useMay("cordonNode");
-  const canUncordon = useMay("uncordonNode");
+  const canCordon = useCanCall("cordonNode");
+  const canUncordon = useCanCall("uncordonNode");
   if (node.cordoned) {
     return (
       canUncordon && (
@@ -53,8 +53,8 @@ interface DialogProps {
 }
 
 export function CordonDialog({ node, nodes, close }: DialogProps) {
-  const cordon = useChange("cordonNode", {
-    ...OUTDATED,
+  const cordon = useApiMutation("cordonNode", {
+    ...INVALIDATE_NODES,
     done: (_, { id }) => words.done.cordoned(id),
   });
   const { ask } = words;

@@ -1,4 +1,4 @@
-/** Coasts, as coarse as a map needs that shows where regions are: longitude and latitude of each corner. */
+/** Coarse coastlines for the region map, as the longitude and latitude of each vertex. */
 
 const COASTS = [
   // The Americas, and Greenland
@@ -19,7 +19,7 @@ const COASTS = [
   // Africa
   "-6 35 10 37 11 33 20 31 32 31 37 21 43 12 51 12 47 4 40 -4 40 -15 35 -24 32 -29 26 -34 18 -34 14 -23 13 -12 9 -1 9 4 4 6 -8 4 -13 8 -17 14 -17 21 -10 30",
   "49 -12 50 -16 47 -25 44 -24 44 -17",
-  // Australia and around
+  // Australia and nearby islands
   "114 -22 122 -17 130 -12 136 -12 140 -17 142 -11 146 -19 153 -26 150 -37 141 -38 131 -32 116 -35",
   "131 -1 141 -3 150 -10 141 -9",
   "173 -35 178 -38 175 -41 167 -46 172 -41",
@@ -28,17 +28,17 @@ const COASTS = [
 export const WIDTH = 720;
 export const HEIGHT = 268;
 
-/** Two units a degree, from 76° north to 58° south. */
-export function at(longitude: number, latitude: number): { x: number; y: number } {
+/** Converts coordinates to a map position, at two units per degree from 76° north to 58° south. */
+export function toMapPoint(longitude: number, latitude: number): { x: number; y: number } {
   return { x: (longitude + 180) * 2, y: (76 - latitude) * 2 };
 }
 
-/** All of them as the path of an SVG. */
-export const LAND = COASTS.map((coast) => {
+/** All coastlines as one SVG path. */
+export const LAND_PATH = COASTS.map((coast) => {
   const corners = coast.match(/\S+ \S+/g) ?? [];
   const points = corners.map((corner) => {
     const [longitude = 0, latitude = 0] = corner.split(" ").map(Number);
-    const { x, y } = at(longitude, latitude);
+    const { x, y } = toMapPoint(longitude, latitude);
     return `${x} ${y}`;
   });
   return `M${points.join("L")}Z`;

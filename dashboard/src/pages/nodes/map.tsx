@@ -1,30 +1,30 @@
-/** Regions on a map, for those who think in places. The table beside it says the same and more. */
+/** World map of the regions. The regions table shows the same data in more detail. */
 
 import { cn } from "@/ui/classes";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelFoot } from "@/ui/panel";
-import { at, HEIGHT, LAND, WIDTH } from "./land";
-import { type Place, placeOf } from "./places";
-import { summed } from "./regions";
-import type { Row } from "./table";
+import { HEIGHT, LAND_PATH, toMapPoint, WIDTH } from "./land";
+import { locateRegion, type Place } from "./places";
+import { summarizeRegions } from "./regions";
+import type { NodeRow } from "./table";
 import { words } from "./words";
 
-type Region = ReturnType<typeof summed>[number];
+type Region = ReturnType<typeof summarizeRegions>[number];
 
-/** Of one line of names, in units of the map. */
-const LINE = 13;
+/** Line height of region labels, in map units. */
+const LINE_HEIGHT = 13;
 
-/** Nothing where no name tells a place, nor where there is no room to read them. */
-export function RegionMap({ rows }: { rows: readonly Row[] }) {
-  const regions = summed(rows);
+/** Renders the map. It is omitted on narrow screens, and if no region name matches a known location. */
+export function RegionMap({ rows }: { rows: readonly NodeRow[] }) {
+  const regions = summarizeRegions(rows);
   const placed = new Map<string, { place: Place; regions: Region[] }>();
   for (const region of regions) {
-    const place = placeOf(region.name);
+    const place = locateRegion(region.name);
     if (!place) continue;
     const key = `${place.longitude} ${place.latitude}`;
     placed.set(key, { place, regions: [...(placed.get(key)?.regions ?? []), region] });
   }
-  const others = regions.filter(({ name }) => !placeOf(name)).map(({ name }) => name);
+  const others = regions.filter(({ name }) => !locateRegion(name)).map(({ name }) => name);
   if (regions.length < 2 || placed.size === 0) return null;
   return (
     <Panel title={words.map} className="max-lg:hidden">
@@ -35,19 +35,19 @@ export function RegionMap({ rows }: { rows: readonly Row[] }) {
         className="mx-auto block w-full max-w-[820px]"
       >
         <path
-          d={LAND}
+          d={LAND_PATH}
           strokeWidth={3}
           strokeLinejoin="round"
           className="fill-border stroke-border"
         />
         {[...placed].map(([key, { place, regions }]) => (
-          <Point key={key} place={place} regions={regions} />
+          <RegionMarker key={key} place={place} regions={regions} />
         ))}
       </svg>
       {others.length > 0 && (
         <PanelFoot>
           <span>
-            {words.elsewhere} <Foreign of={others.join(", ")} />
+            {words.elsewhere} <UntrustedText of={others.join(", ")} />
           </span>
         </PanelFoot>
       )}
@@ -55,9 +55,9 @@ export function RegionMap({ rows }: { rows: readonly Row[] }) {
   );
 }
 
-/** A dot where all is well, a triangle where some take no viewers, a diamond where none does. */
-function Point({ place, regions }: { place: Place; regions: readonly Region[] }) {
-  const { x, y } = at(place.longitude, place.latitude);
+/** Marks a location with a dot if all nodes serve traffic, a triangle if some do not, or a diamond if none do. */
+function RegionMarker({ place, regions }: { place: Place; regions: readonly Region[] }) {
+  const { x, y } = toMapPoint(place.longitude, place.latitude);
   const isDark = regions.some(({ taking }) => taking === 0);
   const isLess = regions.some(({ taking, nodes }) => taking < nodes);
   const isLeft = place.side === "left";
@@ -74,10 +74,12 @@ function Point({ place, regions }: { place: Place; regions: readonly Region[] })
         <text
           key={name}
           x={x + (isLeft ? -10 : 10)}
-          y={y + 4 + line * LINE}
+          y={y + 4 + line * LINE_HEIGHT}
           textAnchor={isLeft ? "end" : "start"}
           fontSize={12.5}
-          className={taking === nodes ? "fill-foreground" : cn("font-semibold", inkOf(taking))}
+          className={
+            taking === nodes ? "fill-foreground" : cn("font-semibold", labelColorClass(taking))
+          }
         >
           {taking < nodes ? `${name}: ${words.ofAll(taking, nodes)}` : name}
         </text>
@@ -86,6 +88,6 @@ function Point({ place, regions }: { place: Place; regions: readonly Region[] })
   );
 }
 
-function inkOf(taking: number): string {
+function labelColorClass(taking: number): string {
   return taking === 0 ? "fill-destructive" : "fill-warn";
 }

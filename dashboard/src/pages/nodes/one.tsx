@@ -1,41 +1,41 @@
-/** One node: where it is, how it does, and what can be done with it. */
+/** Detail panel for one node: its location, health, load and actions. */
 
 import type { Node, NodeLoad } from "@wcdn/client";
 import { Server } from "lucide-react";
-import { useMay } from "@/api/session";
+import { useCanCall } from "@/api/session";
 import { useTraffic } from "@/api/traffic";
-import { isSilent } from "@/format/nodes";
-import { bytes, rate, text, whole } from "@/format/numbers";
-import { span } from "@/format/times";
+import { isUnreachable } from "@/format/nodes";
+import { bytes, formatInteger, formatQuantity, rate } from "@/format/numbers";
+import { formatDuration } from "@/format/times";
 import { CloseButton } from "@/ui/button";
 import { Chart } from "@/ui/chart";
 import { CopyButton, CopyLine } from "@/ui/copy";
-import { Facts, Meter } from "@/ui/facts";
+import { DescriptionList, Meter } from "@/ui/facts";
 import { Time } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
-import { Blank } from "@/ui/state-view";
+import { EmptyState } from "@/ui/state-view";
 import { CordonButton } from "./cordon";
-import { type Row, State } from "./table";
+import { type NodeRow, NodeState } from "./table";
 import { words } from "./words";
 
 interface Props {
   name: string;
-  /** Undefined if no node is called so. */
-  row: Row | undefined;
+  /** Undefined if no node has this name. */
+  row: NodeRow | undefined;
   head: string | null | undefined;
   close: () => void;
   cordon: (node: Node) => void;
 }
 
-export function OneNode({ name, row, close, cordon }: Props) {
-  const seesTraffic = useMay("getTraffic");
+export function NodeDetails({ name, row, close, cordon }: Props) {
+  const seesTraffic = useCanCall("getTraffic");
   const closing = <CloseButton close={close} />;
   if (!row) {
     return (
       <Panel title={words.node} aside={closing}>
-        <Blank icon={Server} title={words.unknown(name)}>
+        <EmptyState icon={Server} title={words.unknown(name)}>
           {words.unknownDetail}
-        </Blank>
+        </EmptyState>
       </Panel>
     );
   }
@@ -44,9 +44,9 @@ export function OneNode({ name, row, close, cordon }: Props) {
   return (
     <Panel title={node.node} aside={closing}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
-        <Facts
+        <DescriptionList
           of={[
-            [words.state, <State key="state" node={node} />],
+            [words.state, <NodeState key="state" node={node} />],
             [words.region, node.region],
             [facts.address, <Address key="address" of={node.edgeUrl} />],
             [
@@ -57,22 +57,22 @@ export function OneNode({ name, row, close, cordon }: Props) {
             [facts.session, node.hasSession ? facts.here : facts.elsewhere],
             [facts.strict, node.strict ? facts.stops : facts.serves],
             [words.version, node.version],
-            [facts.uptime, live && span(live.load.uptimeS * 1_000)],
-            [facts.connections, live && whole(live.load.connections)],
+            [facts.uptime, live && formatDuration(live.load.uptimeS * 1_000)],
+            [facts.connections, live && formatInteger(live.load.connections)],
           ]}
         />
-        {live && <Load of={live.load} />}
+        {live && <LoadMeters of={live.load} />}
         <div className="flex flex-wrap gap-2">
           <CordonButton node={node} ask={cordon} />
         </div>
         <CopyLine>{`wcdn nodes ${node.cordoned ? "uncordon" : "cordon"} ${node.node}`}</CopyLine>
       </PanelBody>
-      {seesTraffic && !isSilent(node) && <Requests node={node.node} />}
+      {seesTraffic && !isUnreachable(node) && <RequestsChart node={node.node} />}
     </Panel>
   );
 }
 
-/** As the edge names it: to be copied, not followed. */
+/** Shows the edge's self-reported URL as copyable text, not as a link. */
 function Address({ of }: { of: string }) {
   return (
     <span className="break-all">
@@ -81,18 +81,23 @@ function Address({ of }: { of: string }) {
   );
 }
 
-function Load({ of }: { of: NodeLoad }) {
+function LoadMeters({ of }: { of: NodeLoad }) {
   const disk = of.diskBytes - of.diskFreeBytes;
   const meters = [
-    [words.cpu, of.cpu, 1_000, `${whole(of.cpu / 10)} %`],
+    [words.cpu, of.cpu, 1_000, `${formatInteger(of.cpu / 10)} %`],
     [
       words.memory,
       of.memoryBytes,
       of.memoryLimitBytes,
-      filled(of.memoryBytes, of.memoryLimitBytes),
+      formatUsage(of.memoryBytes, of.memoryLimitBytes),
     ],
-    [words.cache, of.cacheBytes, of.cacheLimitBytes, filled(of.cacheBytes, of.cacheLimitBytes)],
-    [words.disk, disk, of.diskBytes, filled(disk, of.diskBytes)],
+    [
+      words.cache,
+      of.cacheBytes,
+      of.cacheLimitBytes,
+      formatUsage(of.cacheBytes, of.cacheLimitBytes),
+    ],
+    [words.disk, disk, of.diskBytes, formatUsage(disk, of.diskBytes)],
   ] as const;
   return (
     <div className="grid gap-2">
@@ -114,10 +119,12 @@ function Load({ of }: { of: NodeLoad }) {
   );
 }
 
-const filled = (value: number, most: number) =>
-  most > 0 ? words.filled(text(bytes(value)), text(bytes(most))) : text(bytes(value));
+const formatUsage = (value: number, most: number) =>
+  most > 0
+    ? words.filled(formatQuantity(bytes(value)), formatQuantity(bytes(most)))
+    : formatQuantity(bytes(value));
 
-function Requests({ node }: { node: string }) {
+function RequestsChart({ node }: { node: string }) {
   const { data } = useTraffic({ node });
   if (!data || data.points.length < 2) return null;
   const times = data.points.map(({ at }) => Date.parse(at ?? ""));

@@ -1,40 +1,40 @@
-/** Where nodes are, which are sick, and how far behind. */
+/** The Nodes page: each node's region, health and event lag. */
 
 import { useNavigate } from "@tanstack/react-router";
 import type { Node } from "@wcdn/client";
 import { Server } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useCall } from "@/api/calls";
-import { useSeconds } from "@/api/seconds";
+import { useApiQuery } from "@/api/calls";
+import { useLiveTraffic } from "@/api/seconds";
 import { useView } from "@/api/view";
 import { Route } from "@/routes/nodes";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { CordonDialog } from "./cordon";
 import { RegionMap } from "./map";
-import { OneNode } from "./one";
+import { NodeDetails } from "./one";
 import { Regions } from "./regions";
-import { sentence } from "./sentence";
-import { behind } from "./standing";
-import { type Row, Table } from "./table";
+import { nodesStatus } from "./sentence";
+import { eventLag } from "./standing";
+import { type NodeRow, NodesTable } from "./table";
 import { words } from "./words";
 
 export function Nodes() {
   const { node: chosen } = Route.useSearch();
   const { region, show } = useView();
   const navigate = useNavigate();
-  const nodes = useCall("listNodes", {}, { every: 10 });
-  const second = useSeconds().at(-1);
+  const nodes = useApiQuery("listNodes", {}, { every: 10 });
+  const second = useLiveTraffic().at(-1);
   const [asked, ask] = useState<Node>();
   const { items, head } = nodes.data ?? {};
   const all = useMemo(
     () =>
-      (items ?? []).map((node): Row => {
+      (items ?? []).map((node): NodeRow => {
         const live = second?.nodes.find((it) => it.node === node.node);
-        return { node, live, behind: behind(node.applied, head) };
+        return { node, live, behind: eventLag(node.applied, head) };
       }),
     [items, head, second],
   );
@@ -42,7 +42,7 @@ export function Nodes() {
     () => all.filter(({ node }) => !region || node.region === region),
     [all, region],
   );
-  const said = nodes.data && sentence(rows.map(({ node }) => node));
+  const said = nodes.data && nodesStatus(rows.map(({ node }) => node));
   const open = (node?: string) =>
     void navigate({ to: "/nodes", search: node ? { node } : {}, resetScroll: false });
   const one = all.find(({ node }) => node.node === chosen);
@@ -55,7 +55,7 @@ export function Nodes() {
           rows.length === 0 && <Empty region={region} showAll={() => show({ region: undefined })} />
         }
       >
-        {() => <Table rows={rows} openId={chosen} open={open} cordon={ask} />}
+        {() => <NodesTable rows={rows} openId={chosen} open={open} cordon={ask} />}
       </StateView>
     </Panel>
   );
@@ -69,7 +69,9 @@ export function Nodes() {
       />
       {chosen && nodes.data ? (
         <Columns
-          aside={<OneNode name={chosen} row={one} head={head} close={() => open()} cordon={ask} />}
+          aside={
+            <NodeDetails name={chosen} row={one} head={head} close={() => open()} cordon={ask} />
+          }
         >
           {table}
           <Regions rows={all} />
@@ -90,15 +92,15 @@ export function Nodes() {
 function Empty({ region, showAll }: { region: string | undefined; showAll: () => void }) {
   if (!region) {
     return (
-      <Blank icon={Server} title={words.empty}>
+      <EmptyState icon={Server} title={words.empty}>
         {words.emptyDetail}
-      </Blank>
+      </EmptyState>
     );
   }
   const actions = <Button onClick={showAll}>{words.allRegions}</Button>;
   return (
-    <Blank icon={Server} title={words.emptyRegion(region)} actions={actions}>
+    <EmptyState icon={Server} title={words.emptyRegion(region)} actions={actions}>
       {words.emptyRegionDetail}
-    </Blank>
+    </EmptyState>
   );
 }

@@ -1,9 +1,9 @@
-/** Where regions are, by what their names begin with: clouds and operators name them much alike. */
+/** Geographic locations of regions, matched by name prefix. Clouds and operators use similar region names. */
 
 export interface Place {
   longitude: number;
   latitude: number;
-  /** On which side of it there is room for its name. */
+  /** The side of the marker that has space for the label. */
   side: "left" | "right";
 }
 
@@ -35,8 +35,8 @@ const PLACES: Record<string, readonly [longitude: number, latitude: number, side
   "au-": [151, -34, "left"],
 };
 
-/** Longer names of parts of the world. */
-const ALSO: readonly [RegExp, string][] = [
+/** Long forms of region prefixes, with their short equivalents. */
+const PREFIX_ALIASES: readonly [RegExp, string][] = [
   [/^europe-/, "eu-"],
   [/^(southamerica|south-america)-/, "sa-"],
   [/^(northamerica|north-america)-/, "us-"],
@@ -46,9 +46,9 @@ const ALSO: readonly [RegExp, string][] = [
   [/^canada\b-?/, "ca-"],
 ];
 
-/** Undefined where the name says nothing. The longest beginning that is known counts. */
-export function placeOf(region: string): Place | undefined {
-  const name = ALSO.reduce((name, [long, short]) => name.replace(long, short), region);
+/** Returns the location for the longest matching prefix of a region name, or undefined if none matches. */
+export function locateRegion(region: string): Place | undefined {
+  const name = PREFIX_ALIASES.reduce((name, [long, short]) => name.replace(long, short), region);
   const [best] = Object.keys(PLACES)
     .filter((part) => name.startsWith(part))
     .sort((a, b) => b.length - a.length);

@@ -1,4 +1,4 @@
-/** Regions: who takes viewers there, and how busy they are. A click shows one of them alone. */
+/** Table of regions with their serving nodes and load. Clicking a region filters the page by it. */
 
 import { Link } from "@tanstack/react-router";
 import { isServing } from "@/format/nodes";
@@ -7,7 +7,7 @@ import { Badge } from "@/ui/badge";
 import { Value } from "@/ui/figure";
 import { Panel } from "@/ui/panel";
 import { type Column, Table } from "@/ui/table";
-import type { Row } from "./table";
+import type { NodeRow } from "./table";
 import { words } from "./words";
 
 interface Region {
@@ -16,7 +16,7 @@ interface Region {
   taking: number;
   requests: number | undefined;
   hits: number | null;
-  /** Of its processors, on average; undefined if none of its nodes told. */
+  /** Average CPU utilization, or undefined if no node in the region has reported. */
   cpu: number | undefined;
 }
 
@@ -61,8 +61,8 @@ const COLUMNS: readonly Column<Region>[] = [
   },
 ];
 
-export function Regions({ rows }: { rows: readonly Row[] }) {
-  const regions = summed(rows);
+export function Regions({ rows }: { rows: readonly NodeRow[] }) {
+  const regions = summarizeRegions(rows);
   if (regions.length < 2) return null;
   return (
     <Panel title={words.regions}>
@@ -71,8 +71,8 @@ export function Regions({ rows }: { rows: readonly Row[] }) {
   );
 }
 
-/** Each region by its name, with what its nodes did together. */
-export function summed(rows: readonly Row[]): Region[] {
+/** Aggregates node metrics by region, sorted by region name. */
+export function summarizeRegions(rows: readonly NodeRow[]): Region[] {
   const names = [...new Set(rows.map(({ node }) => node.region))].sort();
   return names.map((name) => {
     const own = rows.filter(({ node }) => node.region === name);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { NODES } from "@/demo/night";
-import { sentence } from "./sentence";
-import { behind } from "./standing";
+import { nodesStatus } from "./sentence";
+import { eventLag } from "./standing";
 
 const well = NODES.map((node) => ({ ...node, state: "live", confirmedAgoMs: 400 }));
 const [first, second, ...others] = well;
@@ -9,22 +9,22 @@ if (!first || !second) throw new Error("the demo has nodes");
 
 describe("the sentence of the nodes", () => {
   it("counts them when all is well", () => {
-    expect(sentence(well)).toEqual({
+    expect(nodesStatus(well)).toEqual({
       tone: "ok",
       sentence: "14 nodes serving traffic in 4 regions",
     });
-    expect(sentence([first]).sentence).toBe("1 node serving traffic");
+    expect(nodesStatus([first]).sentence).toBe("1 node serving traffic");
   });
 
   it("says which versions run if they differ", () => {
-    expect(sentence([{ ...first, version: "0.0.9" }, second, ...others]).detail).toBe(
+    expect(nodesStatus([{ ...first, version: "0.0.9" }, second, ...others]).detail).toBe(
       "Nodes run different versions: 0.1.0 on 13 nodes, 0.0.9 on 1 node.",
     );
   });
 
   it("names the one that is silent, and since when", () => {
     const silent = { ...first, state: "lost", confirmedAgoMs: 480_000 };
-    const said = sentence([silent, second, ...others], Date.parse("2026-12-22T03:12:00Z"));
+    const said = nodesStatus([silent, second, ...others], Date.parse("2026-12-22T03:12:00Z"));
     expect(said.sentence).toBe(
       "13 of 14 nodes serving traffic, eu-west-1 unreachable for 8 minutes",
     );
@@ -32,7 +32,7 @@ describe("the sentence of the nodes", () => {
   });
 
   it("tells those that were cordoned from those that are sick", () => {
-    const said = sentence([{ ...first, cordoned: true }, second, ...others]);
+    const said = nodesStatus([{ ...first, cordoned: true }, second, ...others]);
     expect(said).toEqual({
       tone: "warn",
       sentence: "13 of 14 nodes serving traffic, 1 cordoned",
@@ -41,26 +41,26 @@ describe("the sentence of the nodes", () => {
 
   it("says first where nobody serves", () => {
     const nodes = well.map((node) => ({ ...node, cordoned: node.region === "sa-east" }));
-    expect(sentence(nodes)).toMatchObject({
+    expect(nodesStatus(nodes)).toMatchObject({
       tone: "bad",
       sentence: "No nodes are serving traffic in sa-east",
     });
   });
 
   it("says so if there is none", () => {
-    expect(sentence([]).sentence).toBe("No nodes connected");
+    expect(nodesStatus([]).sentence).toBe("No nodes connected");
   });
 });
 
 describe("how far a node is behind", () => {
   it("is counted in changes of the same log", () => {
-    expect(behind("7:8842", "7:8851")).toBe(9);
-    expect(behind("7:8852", "7:8851")).toBe(0);
+    expect(eventLag("7:8842", "7:8851")).toBe(9);
+    expect(eventLag("7:8852", "7:8851")).toBe(0);
   });
 
   it("is not known of another log, or of none", () => {
-    expect(behind("6:8842", "7:8851")).toBeUndefined();
-    expect(behind(null, "7:8851")).toBeUndefined();
-    expect(behind("<b>", "<b>")).toBeUndefined();
+    expect(eventLag("6:8842", "7:8851")).toBeUndefined();
+    expect(eventLag(null, "7:8851")).toBeUndefined();
+    expect(eventLag("<b>", "<b>")).toBeUndefined();
   });
 });

@@ -1,28 +1,28 @@
-/** The sentence of the nodes: how many take viewers, and who does not. */
+/** Status line of the Nodes page: how many nodes serve traffic, and which do not. */
 
 import type { Node } from "@wcdn/client";
-import { isServing, isSilent } from "@/format/nodes";
-import { clock, span, zoned } from "@/format/times";
-import type { Said } from "@/ui/page-header";
-import { dark, versions } from "./standing";
+import { isServing, isUnreachable } from "@/format/nodes";
+import { formatClock, formatDuration, withZone } from "@/format/times";
+import type { PageStatus } from "@/ui/page-header";
+import { downRegions, versionCounts } from "./standing";
 import { words } from "./words";
 
 const { say } = words;
 
-export function sentence(nodes: readonly Node[], now = Date.now()): Said {
+export function nodesStatus(nodes: readonly Node[], now = Date.now()): PageStatus {
   if (nodes.length === 0) return { tone: "warn", sentence: say.nobody, detail: words.emptyDetail };
-  const empty = dark(nodes);
+  const empty = downRegions(nodes);
   if (empty.length > 0) {
     return { tone: "bad", sentence: say.dark(empty.join(", ")), detail: say.darkDetail };
   }
   const taking = say.some(nodes.filter(isServing).length, nodes.length);
-  const silent = nodes.filter(isSilent);
+  const silent = nodes.filter(isUnreachable);
   const [first] = silent;
   if (first && silent.length === 1) {
-    const since = zoned(clock(new Date(now - first.confirmedAgoMs)));
+    const since = withZone(formatClock(new Date(now - first.confirmedAgoMs)));
     return {
       tone: "warn",
-      sentence: taking + say.silent(first.node, span(first.confirmedAgoMs)),
+      sentence: taking + say.silent(first.node, formatDuration(first.confirmedAgoMs)),
       detail: say.silentDetail(since),
     };
   }
@@ -33,7 +33,7 @@ export function sentence(nodes: readonly Node[], now = Date.now()): Said {
   const cordoned = nodes.filter((node) => node.cordoned).length;
   if (cordoned > 0) return { tone: "warn", sentence: taking + say.cordoned(cordoned) };
   const regions = new Set(nodes.map(({ region }) => region)).size;
-  const run = versions(nodes);
+  const run = versionCounts(nodes);
   const detail = run.map(([version, count]) => say.versionOf(version, count)).join(", ");
   return {
     tone: "ok",

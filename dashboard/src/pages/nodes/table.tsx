@@ -1,43 +1,43 @@
-/** Every node in a line: whether it takes viewers, how far behind it is, and how busy. */
+/** Table of nodes with their status, event lag and load. */
 
 import { Link } from "@tanstack/react-router";
 import type { LiveNode, Node } from "@wcdn/client";
 import { useMemo } from "react";
-import { isSilent } from "@/format/nodes";
-import { percent, rate, whole } from "@/format/numbers";
+import { isUnreachable } from "@/format/nodes";
+import { formatInteger, percent, rate } from "@/format/numbers";
 import { hitRate } from "@/format/traffic";
 import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Value } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { CordonButton } from "./cordon";
-import { told, versions } from "./standing";
+import { describeNodeState, versionCounts } from "./standing";
 import { words } from "./words";
 
-export interface Row {
+export interface NodeRow {
   node: Node;
-  /** What it did in the last second, if it told. */
+  /** The node's metrics for the last second, if it reported any. */
   live: LiveNode | undefined;
   behind: number | undefined;
 }
 
 interface Props {
-  rows: readonly Row[];
+  rows: readonly NodeRow[];
   openId: string | undefined;
   open: (node: string) => void;
   cordon: (node: Node) => void;
 }
 
-/** So busy that viewers feel it. */
-const BUSY = 0.85;
+/** CPU utilization at which viewers notice a slowdown. */
+const CPU_WARNING_THRESHOLD = 0.85;
 
-const share = (part: number, all: number) => (all > 0 ? part / all : 0);
+const ratio = (part: number, all: number) => (all > 0 ? part / all : 0);
 
-export function Table({ rows, openId, open, cordon }: Props) {
-  const [common] = versions(rows.map(({ node }) => node))[0] ?? [];
+export function NodesTable({ rows, openId, open, cordon }: Props) {
+  const [common] = versionCounts(rows.map(({ node }) => node))[0] ?? [];
   const columns = useMemo(
-    (): Column<Row>[] => [
+    (): Column<NodeRow>[] => [
       {
         id: "node",
         head: words.node,
@@ -51,8 +51,8 @@ export function Table({ rows, openId, open, cordon }: Props) {
       {
         id: "state",
         head: words.state,
-        sort: ({ node }) => told(node).name,
-        cell: ({ node }) => <State node={node} />,
+        sort: ({ node }) => describeNodeState(node).name,
+        cell: ({ node }) => <NodeState node={node} />,
       },
       {
         id: "region",
@@ -67,7 +67,7 @@ export function Table({ rows, openId, open, cordon }: Props) {
         isFigure: true,
         rank: 2,
         sort: (row) => row.behind ?? Number.MAX_SAFE_INTEGER,
-        cell: (row) => (row.behind === undefined ? "–" : whole(row.behind)),
+        cell: (row) => (row.behind === undefined ? "–" : formatInteger(row.behind)),
       },
       {
         id: "requests",
@@ -83,7 +83,7 @@ export function Table({ rows, openId, open, cordon }: Props) {
         isFigure: true,
         rank: 4,
         sort: ({ live }) => (live && hitRate(live.figures)) ?? -1,
-        cell: ({ live }) => <Share of={live && hitRate(live.figures)} />,
+        cell: ({ live }) => <Percentage of={live && hitRate(live.figures)} />,
       },
       {
         id: "cpu",
@@ -91,16 +91,18 @@ export function Table({ rows, openId, open, cordon }: Props) {
         isFigure: true,
         rank: 3,
         sort: ({ live }) => live?.load.cpu ?? -1,
-        cell: ({ live }) => <Share of={live && live.load.cpu / 1_000} warnFrom={BUSY} />,
+        cell: ({ live }) => (
+          <Percentage of={live && live.load.cpu / 1_000} warnFrom={CPU_WARNING_THRESHOLD} />
+        ),
       },
       {
         id: "cache",
         head: words.cache,
         isFigure: true,
         rank: 4,
-        sort: ({ live }) => (live ? share(live.load.cacheBytes, live.load.cacheLimitBytes) : -1),
+        sort: ({ live }) => (live ? ratio(live.load.cacheBytes, live.load.cacheLimitBytes) : -1),
         cell: ({ live }) => (
-          <Share of={live && share(live.load.cacheBytes, live.load.cacheLimitBytes)} />
+          <Percentage of={live && ratio(live.load.cacheBytes, live.load.cacheLimitBytes)} />
         ),
       },
       {
@@ -129,7 +131,7 @@ export function Table({ rows, openId, open, cordon }: Props) {
       items={rows}
       columns={columns}
       idOf={({ node }) => node.node}
-      isUrgent={({ node }) => isSilent(node) || node.cordoned}
+      isUrgent={({ node }) => isUnreachable(node) || node.cordoned}
       sortedBy={{ id: "node" }}
       open={({ node }) => open(node.node)}
       openId={openId}
@@ -137,22 +139,28 @@ export function Table({ rows, openId, open, cordon }: Props) {
   );
 }
 
-/** The state, and why it takes no viewers if somebody said so. */
-export function State({ node }: { node: Node }) {
-  const { tone, name } = told(node);
+/** Shows a node's status badge and its cordon reason, if any. */
+export function NodeState({ node }: { node: Node }) {
+  const { tone, name } = describeNodeState(node);
   return (
     <>
       <Badge tone={tone}>{name}</Badge>
       {node.cordonReason && (
         <small className="line-clamp-2 max-w-[44ch] text-xs break-words text-muted-foreground">
-          <Foreign of={node.cordonReason} />
+          <UntrustedText of={node.cordonReason} />
         </small>
       )}
     </>
   );
 }
 
-function Share({ of, warnFrom = Infinity }: { of: number | null | undefined; warnFrom?: number }) {
+function Percentage({
+  of,
+  warnFrom = Infinity,
+}: {
+  of: number | null | undefined;
+  warnFrom?: number;
+}) {
   if (of == null) return "–";
   return (
     <span className={cn(of >= warnFrom && "font-semibold text-warn")}>

@@ -1,14 +1,14 @@
-/** Which origins became worse or better, the latest first. */
+/** History of origin health changes, newest first. */
 
 import type { OriginHealth, StateChange } from "@wcdn/client";
 import { Check, CircleX, TriangleAlert } from "lucide-react";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { words } from "./words";
 
-/** More of them are in the audit log. */
-const MOST = 12;
+/** Maximum number of changes shown. The audit log has the rest. */
+const MAX_CHANGES = 12;
 
 const ICONS: Record<string, typeof Check> = {
   healthy: Check,
@@ -17,8 +17,8 @@ const ICONS: Record<string, typeof Check> = {
   ejected: CircleX,
 };
 
-export function Changes({ of }: { of: readonly OriginHealth[] }) {
-  const changes = latest(of);
+export function StatusHistory({ of }: { of: readonly OriginHealth[] }) {
+  const changes = latestChanges(of);
   return (
     <Panel title={words.changes}>
       {changes.length === 0 && (
@@ -40,7 +40,7 @@ export function Changes({ of }: { of: readonly OriginHealth[] }) {
                 {words.became(name, words.states[to] ?? to)}
                 {reason && (
                   <small className="block text-xs text-muted-foreground">
-                    <Foreign of={reason} />
+                    <UntrustedText of={reason} />
                   </small>
                 )}
               </span>
@@ -52,15 +52,15 @@ export function Changes({ of }: { of: readonly OriginHealth[] }) {
   );
 }
 
-interface Changed {
+interface OriginStateChange {
   name: string;
   kind: string;
   change: StateChange;
 }
 
-export function latest(of: readonly OriginHealth[]): Changed[] {
+export function latestChanges(of: readonly OriginHealth[]): OriginStateChange[] {
   return of
     .flatMap(({ name, kind, changes }) => changes.map((change) => ({ name, kind, change })))
     .sort((a, b) => (b.change.at ?? "").localeCompare(a.change.at ?? ""))
-    .slice(0, MOST);
+    .slice(0, MAX_CHANGES);
 }

@@ -1,24 +1,24 @@
-/** Ejects an origin, or returns it: a change of the pool, in which all else stays as it is. */
+/** Ejects or restores one origin by updating the pool, leaving everything else unchanged. */
 
 import { useMutation } from "@tanstack/react-query";
 import { ApiError, type NewPool, type Pool } from "@wcdn/client";
-import { type Problem, request } from "@/api/calls";
-import { outdate } from "@/api/queries";
+import { type RequestError, request } from "@/api/calls";
+import { invalidate } from "@/api/queries";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
-export interface Edit {
+export interface OriginEdit {
   name: string;
   kind: string;
-  /** Why it is ejected; it is returned if this is left out. */
+  /** The reason for ejecting the origin. Omit it to restore the origin. */
   reason?: string;
 }
 
-/** Somebody else may change the pool between our reading and our writing. */
-const TRIES = 4;
+/** Attempts per edit. Another client may change the pool between the read and the write. */
+const MAX_ATTEMPTS = 4;
 
-/** The pool after the edit; undefined if the origin is no longer in it. */
-export function edited(pool: Pool, { name, kind, reason }: Edit): NewPool | undefined {
+/** Returns the pool with the edit applied, or undefined if the origin is no longer in the pool. */
+export function applyEdit(pool: Pool, { name, kind, reason }: OriginEdit): NewPool | undefined {
   const list = kind === "publisher" ? "publishers" : "origins";
   if (!pool[list].some((origin) => origin.name === name)) return undefined;
   const changed = pool[list].map((origin) => {
@@ -29,26 +29,26 @@ export function edited(pool: Pool, { name, kind, reason }: Edit): NewPool | unde
   return { origins: pool.origins, publishers: pool.publishers, [list]: changed };
 }
 
-export function useEdit() {
-  return useMutation<void, Problem | Error, Edit>({
-    mutationFn: edit,
+export function useEditOrigin() {
+  return useMutation<void, RequestError | Error, OriginEdit>({
+    mutationFn: submitEdit,
     onSuccess: (_, { name, reason }) =>
       toast.done(reason === undefined ? words.done.returned(name) : words.done.ejected(name)),
-    // The dialog that asks for a reason says itself what went wrong.
+    // The eject dialog shows its own errors.
     onError: (error, { reason }) => {
       if (reason === undefined) toast.failed(words.done.notReturned, error);
     },
-    onSettled: () => outdate(["getOrigins", "getOriginHealth"]),
+    onSettled: () => invalidate(["getOrigins", "getOriginHealth"]),
   });
 }
 
-async function edit(wanted: Edit): Promise<void> {
-  for (let left = TRIES; ; left -= 1) {
+async function submitEdit(wanted: OriginEdit): Promise<void> {
+  for (let left = MAX_ATTEMPTS; ; left -= 1) {
     const pool = await request("getOrigins");
-    const body = edited(pool, wanted);
+    const body = applyEdit(pool, wanted);
     if (!body) throw new Error(words.done.gone);
     try {
-      // Made of the revision, since proxies that pack answers change their header.
+      // Build the ETag from the revision, because compressing proxies alter the ETag header.
       await request("setOrigins", { ifMatch: `"r${pool.revision}"`, body });
       return;
     } catch (error) {

@@ -1,27 +1,27 @@
-/** Takes an origin out, with a reason, or has it serve again. */
+/** Controls to eject an origin with a reason, and to restore it. */
 
 import type { OriginHealth } from "@wcdn/client";
-import { useMay } from "@/api/session";
+import { useCanCall } from "@/api/session";
 import { wcdn } from "@/format/shell";
 import { Button } from "@/ui/button";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { useEdit } from "./edit";
+import { useEditOrigin } from "./edit";
 import { words } from "./words";
 
 interface ButtonProps {
   origin: OriginHealth;
-  /** Asks before it ejects. */
+  /** Opens the confirmation dialog for ejecting. */
   ask: (origin: OriginHealth) => void;
-  /** The last aggregator cannot be taken out. */
+  /** Whether this is the only origin of its kind. The last aggregator cannot be ejected. */
   isOnly: boolean;
   kind?: "plain" | "bare";
 }
 
-export function EditButton({ origin, ask, isOnly, kind = "plain" }: ButtonProps) {
-  const edit = useEdit();
-  const canRead = useMay("getOrigins");
-  const canSet = useMay("setOrigins");
+export function EjectOrRestoreButton({ origin, ask, isOnly, kind = "plain" }: ButtonProps) {
+  const edit = useEditOrigin();
+  const canRead = useCanCall("getOrigins");
+  const canSet = useCanCall("setOrigins");
   if (!canRead || !canSet) return null;
   if (origin.state === "ejected") {
     const { name, kind } = origin;
@@ -41,13 +41,13 @@ export function EditButton({ origin, ask, isOnly, kind = "plain" }: ButtonProps)
 
 interface DialogProps {
   origin: OriginHealth;
-  /** Of what edges fetch, in words; undefined where that is not known. */
+  /** The origin's share of edge fetches, formatted, or undefined if unknown. */
   share: string | undefined;
   close: () => void;
 }
 
 export function EjectDialog({ origin: { name, kind }, share, close }: DialogProps) {
-  const edit = useEdit();
+  const edit = useEditOrigin();
   const { ask } = words;
   const submit = (fields: FormData) => {
     const reason = String(fields.get("reason")).trim();

@@ -1,33 +1,33 @@
-/** One origin: why it is as it is, what it answered, and what edges say of it. */
+/** Detail panel for one origin: its status and reason, recent probes, and traffic reported by edges. */
 
 import type { Origin, OriginHealth, Probe, RegionTraffic } from "@wcdn/client";
 import { Minus, Waypoints } from "lucide-react";
-import { count, micros, text, whole } from "@/format/numbers";
+import { count, formatInteger, formatQuantity, micros } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { CloseButton } from "@/ui/button";
 import { CopyButton, CopyLine } from "@/ui/copy";
-import { Facts } from "@/ui/facts";
+import { DescriptionList } from "@/ui/facts";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
-import { Blank } from "@/ui/state-view";
+import { EmptyState } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
-import { EditButton } from "./eject";
+import { EjectOrRestoreButton } from "./eject";
 import { ProbeButton } from "./probe";
-import { State } from "./table";
+import { OriginState } from "./table";
 import { words } from "./words";
 
 interface Props {
   health: OriginHealth;
-  /** As it is set, if the key may see that. */
+  /** The origin's configuration, if the key may read it. */
   origin: Origin | undefined;
   isOnly: boolean;
   eject: (origin: OriginHealth) => void;
-  /** Left out where it is shown by itself. */
+  /** Omitted when the panel opened automatically. */
   close?: (() => void) | undefined;
 }
 
-export function OneOrigin({ health, origin, isOnly, eject, close }: Props) {
+export function OriginDetails({ health, origin, isOnly, eject, close }: Props) {
   const { name, kind, state, url } = health;
   const { facts } = words;
   const isEjected = state === "ejected";
@@ -35,9 +35,9 @@ export function OneOrigin({ health, origin, isOnly, eject, close }: Props) {
   return (
     <Panel title={name} aside={close && <Close run={close} />}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
-        <Facts
+        <DescriptionList
           of={[
-            [words.state, <State key="state" of={health} />],
+            [words.state, <OriginState key="state" of={health} />],
             [facts.since, <Time key="since" at={health.since} />],
             [
               facts.by,
@@ -52,14 +52,17 @@ export function OneOrigin({ health, origin, isOnly, eject, close }: Props) {
                 {url.replace(/^https:\/\//, "")} <CopyButton text={url} />
               </span>,
             ],
-            [facts.operator, origin?.operator && <Foreign key="operator" of={origin.operator} />],
+            [
+              facts.operator,
+              origin?.operator && <UntrustedText key="operator" of={origin.operator} />,
+            ],
             [facts.trust, origin?.trusted ? facts.trusted : undefined],
             [facts.weight, origin?.weight || undefined],
             [facts.probed, <Time key="probed" ago at={health.probedAt} />],
           ]}
         />
         <div className="flex flex-wrap gap-2">
-          <EditButton origin={health} ask={eject} isOnly={isOnly} />
+          <EjectOrRestoreButton origin={health} ask={eject} isOnly={isOnly} />
           <ProbeButton names={[name]} />
         </div>
         <CopyLine>{`wcdn origins ${isEjected ? "restore" : "eject"} ${name}${flag}`}</CopyLine>
@@ -69,7 +72,7 @@ export function OneOrigin({ health, origin, isOnly, eject, close }: Props) {
           <Table
             label={words.asked}
             items={health.probes.slice(0, PROBES_SHOWN)}
-            columns={PROBES}
+            columns={PROBE_COLUMNS}
             idOf={({ at, asked, tookUs }) => `${at} ${asked} ${tookUs}`}
           />
         </div>
@@ -79,7 +82,7 @@ export function OneOrigin({ health, origin, isOnly, eject, close }: Props) {
           <Table
             label={words.regions}
             items={health.regions}
-            columns={REGIONS}
+            columns={REGION_COLUMNS}
             idOf={({ region }) => region}
           />
         </div>
@@ -88,13 +91,13 @@ export function OneOrigin({ health, origin, isOnly, eject, close }: Props) {
   );
 }
 
-/** For a name that leads to none. */
-export function Missing({ name, close }: { name: string; close: () => void }) {
+/** Shows a "not found" panel for an unknown origin name. */
+export function OriginNotFound({ name, close }: { name: string; close: () => void }) {
   return (
     <Panel title={words.origin} aside={<Close run={close} />}>
-      <Blank icon={Waypoints} title={words.missing(name)}>
+      <EmptyState icon={Waypoints} title={words.missing(name)}>
         {words.missingDetail}
-      </Blank>
+      </EmptyState>
     </Panel>
   );
 }
@@ -103,13 +106,13 @@ function Close({ run }: { run: () => void }) {
   return <CloseButton close={run} />;
 }
 
-/** Results that count neither for nor against it. */
-const NEITHER = ["unknown", "skipped"];
+/** Probe results that count as neither success nor failure. */
+const INCONCLUSIVE_RESULTS = ["unknown", "skipped"];
 
-/** The latest: more of them say nothing that the strip does not. */
+/** Number of recent probes listed. The probe strip already summarizes older ones. */
 const PROBES_SHOWN = 10;
 
-const PROBES: readonly Column<Probe>[] = [
+const PROBE_COLUMNS: readonly Column<Probe>[] = [
   { id: "at", head: words.asked, cell: ({ at }) => <Time at={at} /> },
   { id: "for", head: words.for, cell: ({ asked }) => words.purposes[asked] ?? asked },
   {
@@ -117,15 +120,15 @@ const PROBES: readonly Column<Probe>[] = [
     head: words.answer,
     cell: ({ result, reason, tookUs }) =>
       result === "ok" ? (
-        <Badge>{text(micros(tookUs))}</Badge>
+        <Badge>{formatQuantity(micros(tookUs))}</Badge>
       ) : (
         <>
-          <Badge {...(NEITHER.includes(result) ? { icon: Minus } : { tone: "bad" })}>
+          <Badge {...(INCONCLUSIVE_RESULTS.includes(result) ? { icon: Minus } : { tone: "bad" })}>
             {words.results[result] ?? result}
           </Badge>
           {reason && (
             <small className="block text-xs break-words text-muted-foreground">
-              <Foreign of={reason} />
+              <UntrustedText of={reason} />
             </small>
           )}
         </>
@@ -133,31 +136,31 @@ const PROBES: readonly Column<Probe>[] = [
   },
 ];
 
-const REGIONS: readonly Column<RegionTraffic>[] = [
+const REGION_COLUMNS: readonly Column<RegionTraffic>[] = [
   { id: "region", head: words.region, cell: ({ region }) => region },
   {
     id: "requests",
     head: words.requests,
     isFigure: true,
-    cell: ({ requests }) => text(count(requests)),
+    cell: ({ requests }) => formatQuantity(count(requests)),
   },
   {
     id: "failures",
     head: words.failures,
     isFigure: true,
-    cell: ({ failures }) => whole(failures),
+    cell: ({ failures }) => formatInteger(failures),
   },
   {
     id: "lies",
     head: words.lies,
     isFigure: true,
     cell: ({ lies }) =>
-      lies > 0 ? <b className="text-destructive">{whole(lies)}</b> : whole(lies),
+      lies > 0 ? <b className="text-destructive">{formatInteger(lies)}</b> : formatInteger(lies),
   },
   {
     id: "p95",
     head: words.p95,
     isFigure: true,
-    cell: ({ headP95Ms }) => (headP95Ms > 0 ? text(micros(headP95Ms * 1_000)) : "–"),
+    cell: ({ headP95Ms }) => (headP95Ms > 0 ? formatQuantity(micros(headP95Ms * 1_000)) : "–"),
   },
 ];

@@ -1,42 +1,42 @@
-/** Which origin is ejected, and why. */
+/** The Origins page: the health of each origin, and why any are ejected. */
 
 import { useNavigate } from "@tanstack/react-router";
 import type { OriginHealth } from "@wcdn/client";
 import { Waypoints } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { percent, text } from "@/format/numbers";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { formatQuantity, percent } from "@/format/numbers";
 import { Route } from "@/routes/origins";
 import { words as frame } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
-import { Blank, StateView } from "@/ui/state-view";
-import { Changes } from "./changes";
+import { SegmentedControl } from "@/ui/segments";
+import { EmptyState, StateView } from "@/ui/state-view";
+import { StatusHistory } from "./changes";
 import { EjectDialog } from "./eject";
-import { Missing, OneOrigin } from "./one";
+import { OriginDetails, OriginNotFound } from "./one";
 import { ProbeButton } from "./probe";
-import { isOut, sentence } from "./sentence";
-import { StripKey } from "./strip";
-import { fetches, idOf, Table } from "./table";
+import { isUnavailable, originsStatus } from "./sentence";
+import { ProbeStripLegend } from "./strip";
+import { fetchCount, idOf, OriginsTable } from "./table";
 import { words } from "./words";
 
-const NONE: readonly OriginHealth[] = [];
+const NO_ORIGINS: readonly OriginHealth[] = [];
 
 export function Origins() {
   const { name, kind } = Route.useSearch();
   const navigate = useNavigate();
-  const health = useCall("getOriginHealth", {}, { every: 30 });
-  const pool = useCall("getOrigins", {}, { enabled: useMay("getOrigins") }).data;
+  const health = useApiQuery("getOriginHealth", {}, { every: 30 });
+  const pool = useApiQuery("getOrigins", {}, { enabled: useCanCall("getOrigins") }).data;
   const [asked, ask] = useState<OriginHealth>();
-  const all = health.data?.items ?? NONE;
+  const all = health.data?.items ?? NO_ORIGINS;
   const named = all.find((it) => it.name === name && (!kind || it.kind === kind));
   const shownKind = (kind ?? named?.kind) === "publisher" ? "publisher" : "aggregator";
   const items = useMemo(() => all.filter((it) => it.kind === shownKind), [all, shownKind]);
-  // Without a name, what needs a decision is open.
-  const one = name ? named : items.find(isOut);
-  const said = health.data && sentence(all);
+  // If the URL names no origin, open the first unavailable one.
+  const one = name ? named : items.find(isUnavailable);
+  const said = health.data && originsStatus(all);
   const open = (search: { name?: string; kind?: string }) =>
     void navigate({ to: "/origins", search, resetScroll: false });
   const count = (of: string) => all.filter((it) => it.kind === of).length;
@@ -45,9 +45,9 @@ export function Origins() {
   const table = (
     <Panel
       title={words[shownKind]}
-      note={<StripKey />}
+      note={<ProbeStripLegend />}
       aside={
-        <Segments
+        <SegmentedControl
           label={words.kind}
           value={shownKind}
           change={(kind) => open({ kind })}
@@ -64,7 +64,7 @@ export function Origins() {
         empty={() => items.length === 0 && <Empty kind={shownKind} />}
       >
         {() => (
-          <Table
+          <OriginsTable
             items={items}
             openId={one && idOf(one)}
             open={({ name, kind }) => open({ name, kind })}
@@ -76,7 +76,7 @@ export function Origins() {
   );
   const close = () => open({ kind: shownKind });
   const aside = one ? (
-    <OneOrigin
+    <OriginDetails
       health={one}
       origin={list?.find((it) => it.name === one.name)}
       isOnly={items.length === 1}
@@ -84,7 +84,7 @@ export function Origins() {
       close={name ? close : undefined}
     />
   ) : (
-    name && health.data && <Missing name={name} close={close} />
+    name && health.data && <OriginNotFound name={name} close={close} />
   );
   return (
     <>
@@ -98,42 +98,46 @@ export function Origins() {
       {aside ? (
         <Columns aside={aside}>
           {table}
-          {all.length > 0 && <Changes of={items} />}
+          {all.length > 0 && <StatusHistory of={items} />}
         </Columns>
       ) : (
         <>
           {table}
-          {all.length > 0 && <Changes of={items} />}
+          {all.length > 0 && <StatusHistory of={items} />}
         </>
       )}
       {asked && (
-        <EjectDialog origin={asked} share={share(asked, items)} close={() => ask(undefined)} />
+        <EjectDialog
+          origin={asked}
+          share={formatFetchShare(asked, items)}
+          close={() => ask(undefined)}
+        />
       )}
     </>
   );
 }
 
-/** Of what edges fetched lately, the part that it sent. */
-function share(origin: OriginHealth, of: readonly OriginHealth[]): string | undefined {
-  const all = of.reduce((sum, it) => sum + fetches(it), 0);
-  return fetches(origin) > 0 ? text(percent(fetches(origin) / all)) : undefined;
+/** Formats an origin's share of recent edge fetches. */
+function formatFetchShare(origin: OriginHealth, of: readonly OriginHealth[]): string | undefined {
+  const all = of.reduce((sum, it) => sum + fetchCount(it), 0);
+  return fetchCount(origin) > 0 ? formatQuantity(percent(fetchCount(origin) / all)) : undefined;
 }
 
 function Empty({ kind }: { kind: "aggregator" | "publisher" }) {
   if (kind === "publisher") {
     return (
-      <Blank
+      <EmptyState
         icon={Waypoints}
         title={words.noPublishers}
         line="wcdn origins add NAME https://… --publisher"
       >
         {words.noPublishersDetail}
-      </Blank>
+      </EmptyState>
     );
   }
   return (
-    <Blank icon={Waypoints} title={words.none} line="wcdn origins add NAME https://…">
+    <EmptyState icon={Waypoints} title={words.none} line="wcdn origins add NAME https://…">
       {words.noneDetail}
-    </Blank>
+    </EmptyState>
   );
 }

@@ -1,14 +1,14 @@
-/** Asks origins now, and says what they answered. */
+/** Button that probes origins immediately and reports the result. */
 
 import { RotateCw } from "lucide-react";
-import { useChange } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiMutation } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { Button } from "@/ui/button";
 import { words } from "./words";
 
-/** Of these names; of all if there are none. */
+/** Probes the named origins, or all origins if `names` is empty. */
 export function ProbeButton({ names = [] }: { names?: string[] }) {
-  const probe = useChange("probeOrigins", {
+  const probe = useApiMutation("probeOrigins", {
     outdates: ["getOriginHealth"],
     done: ({ items }) => {
       const good = items.filter((it) => it.probe?.result === "ok").length;
@@ -16,7 +16,7 @@ export function ProbeButton({ names = [] }: { names?: string[] }) {
     },
     failed: words.done.notProbed,
   });
-  if (!useMay("probeOrigins")) return null;
+  if (!useCanCall("probeOrigins")) return null;
   return (
     <Button disabled={probe.isPending} onClick={() => probe.mutate({ body: { names } })}>
       <RotateCw />

@@ -1,8 +1,8 @@
 import type { OriginHealth } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
 import { origins } from "@/demo/answers/origins";
-import { edited } from "./edit";
-import { sentence } from "./sentence";
+import { applyEdit } from "./edit";
+import { originsStatus } from "./sentence";
 import { summary } from "./strip";
 
 const healthy = origins().map((it): OriginHealth => ({ ...it, state: "healthy", reason: null }));
@@ -11,12 +11,12 @@ if (!first) throw new Error("the demo has origins");
 
 describe("the sentence of the origins", () => {
   it("counts them when all is well", () => {
-    expect(sentence(healthy)).toEqual({ tone: "ok", sentence: "9 origins available" });
+    expect(originsStatus(healthy)).toEqual({ tone: "ok", sentence: "9 origins available" });
   });
 
   it("names the one that is out, and why", () => {
     const out = { ...first, state: "ejected", reason: "returned corrupt data" };
-    expect(sentence([out, ...others])).toEqual({
+    expect(originsStatus([out, ...others])).toEqual({
       tone: "warn",
       sentence: "8 of 9 origins available, baltic ejected: returned corrupt data",
       detail: "Edges fetch content from the origins that are still available.",
@@ -25,18 +25,18 @@ describe("the sentence of the origins", () => {
 
   it("cuts a reason that would be the whole page", () => {
     const out = { ...first, state: "unhealthy", reason: "💥".repeat(500) };
-    expect([...sentence([out, ...others]).sentence].length).toBeLessThan(150);
+    expect([...originsStatus([out, ...others]).sentence].length).toBeLessThan(150);
   });
 
   it("says what does not serve at all", () => {
     const out = healthy.map((it) => ({ ...it, state: "ejected" }));
-    expect(sentence(out)).toMatchObject({ tone: "bad", sentence: "No origins available" });
-    expect(sentence([]).sentence).toBe("No origins configured");
+    expect(originsStatus(out)).toMatchObject({ tone: "bad", sentence: "No origins available" });
+    expect(originsStatus([]).sentence).toBe("No origins configured");
   });
 
   it("tells of publishers after them", () => {
     const known = healthy.map((it) => (it.name === "quay" ? { ...it, state: "unhealthy" } : it));
-    expect(sentence(known)).toEqual({
+    expect(originsStatus(known)).toEqual({
       tone: "warn",
       sentence: "9 origins available",
       detail: "1 of 2 publishers is available.",
@@ -49,7 +49,7 @@ describe("an edit of the pool", () => {
   const pool = { revision: 3, origins: [baltic], publishers: [{ ...baltic, trusted: true }] };
 
   it("ejects one, and leaves all else as it is", () => {
-    expect(edited(pool, { name: "baltic", kind: "aggregator", reason: "slow" })).toEqual({
+    expect(applyEdit(pool, { name: "baltic", kind: "aggregator", reason: "slow" })).toEqual({
       origins: [{ ...baltic, ejected: true, reason: "slow" }],
       publishers: pool.publishers,
     });
@@ -57,14 +57,14 @@ describe("an edit of the pool", () => {
 
   it("returns one without the reason that it had", () => {
     const publishers = [{ ...baltic, ejected: true, automatic: true, reason: "slow" }];
-    expect(edited({ ...pool, publishers }, { name: "baltic", kind: "publisher" })).toEqual({
+    expect(applyEdit({ ...pool, publishers }, { name: "baltic", kind: "publisher" })).toEqual({
       origins: [baltic],
       publishers: [{ ...baltic, ejected: false }],
     });
   });
 
   it("is none of what was removed meanwhile", () => {
-    expect(edited(pool, { name: "sierra", kind: "aggregator" })).toBeUndefined();
+    expect(applyEdit(pool, { name: "sierra", kind: "aggregator" })).toBeUndefined();
   });
 });
 

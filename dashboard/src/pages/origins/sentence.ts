@@ -1,24 +1,25 @@
-/** The sentence of the origins: how many serve, and why one does not. */
+/** Status line of the Origins page: how many origins are available, and why one is not. */
 
 import type { OriginHealth } from "@wcdn/client";
-import { visible } from "@/format/visible";
-import type { Said } from "@/ui/page-header";
+import { escapeInvisible } from "@/format/visible";
+import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
-/** More of a reason stands beside the origin. */
-const REASON_CHARS = 90;
+/** Maximum length of a reason in the status line. The origin's row shows more. */
+const MAX_REASON_CHARS = 90;
 
 const { say, states } = words;
 
-/** Whether it is asked as others are. */
-export const isOut = ({ state }: OriginHealth) => state === "ejected" || state === "unhealthy";
+/** Returns whether an origin is out of rotation. */
+export const isUnavailable = ({ state }: OriginHealth) =>
+  state === "ejected" || state === "unhealthy";
 
-export function sentence(items: readonly OriginHealth[]): Said {
+export function originsStatus(items: readonly OriginHealth[]): PageStatus {
   const aggregators = items.filter(({ kind }) => kind === "aggregator");
   const publishers = items.filter(({ kind }) => kind === "publisher");
-  const out = aggregators.filter(isOut);
+  const out = aggregators.filter(isUnavailable);
   const serving = aggregators.length - out.length;
-  const uploads = ofPublishers(publishers);
+  const uploads = describePublishers(publishers);
   if (aggregators.length === 0) {
     return { tone: "warn", sentence: say.none, detail: uploads ?? words.noneDetail };
   }
@@ -30,7 +31,7 @@ export function sentence(items: readonly OriginHealth[]): Said {
   }
   const told =
     out.length === 1
-      ? say.out(first.name, states[first.state] ?? first.state, short(first.reason ?? ""))
+      ? say.out(first.name, states[first.state] ?? first.state, truncateReason(first.reason ?? ""))
       : say.manyOut(out.map(({ name }) => name).join(", "));
   return {
     tone: "warn",
@@ -39,15 +40,17 @@ export function sentence(items: readonly OriginHealth[]): Said {
   };
 }
 
-/** What is wrong with publishers; undefined if nothing is. */
-function ofPublishers(publishers: readonly OriginHealth[]): string | undefined {
-  const serving = publishers.filter((it) => !isOut(it)).length;
+/** Describes unavailable publishers, or returns undefined if all are available. */
+function describePublishers(publishers: readonly OriginHealth[]): string | undefined {
+  const serving = publishers.filter((it) => !isUnavailable(it)).length;
   if (serving === publishers.length) return undefined;
   return serving === 0 ? say.noPublisher : say.publishers(serving, publishers.length);
 }
 
-function short(reason: string): string {
-  const plain = visible(reason).replace(/\.$/, "");
+function truncateReason(reason: string): string {
+  const plain = escapeInvisible(reason).replace(/\.$/, "");
   const letters = [...plain];
-  return letters.length > REASON_CHARS ? `${letters.slice(0, REASON_CHARS).join("")}…` : plain;
+  return letters.length > MAX_REASON_CHARS
+    ? `${letters.slice(0, MAX_REASON_CHARS).join("")}…`
+    : plain;
 }

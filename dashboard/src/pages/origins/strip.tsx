@@ -1,16 +1,16 @@
-/** A day of probes in quarters of an hour: bad ones stand up, so that they are found without colour. */
+/** Bar strip of 24 hours of probes in 15-minute intervals. Failures are taller, so they stand out without colour. */
 
 import type { Cell } from "@wcdn/client";
-import { clock } from "@/format/times";
+import { formatClock } from "@/format/times";
 import { cn } from "@/ui/classes";
 import { words } from "./words";
 
-const QUARTERS = 96;
+const INTERVALS_PER_DAY = 96;
 const HEIGHT = 20;
 
-type Kind = keyof typeof LOOKS;
+type Kind = keyof typeof BAR_STYLES;
 
-const LOOKS = {
+const BAR_STYLES = {
   unknown: { height: 1, color: "fill-border", key: "h-px bg-border" },
   good: { height: 5, color: "fill-chart-past", key: "h-1 bg-chart-past" },
   some: { height: 10, color: "fill-chart-2", key: "h-2 bg-chart-2" },
@@ -23,18 +23,18 @@ export function kindOf({ good, bad }: Cell): Kind {
   return good === 0 ? "bad" : "some";
 }
 
-export function Strip({ of }: { of: readonly Cell[] }) {
-  const first = QUARTERS - of.length;
+export function ProbeStrip({ of }: { of: readonly Cell[] }) {
+  const first = INTERVALS_PER_DAY - of.length;
   return (
     <svg
       role="img"
       aria-label={`${words.day}: ${summary(of)}`}
-      viewBox={`0 0 ${QUARTERS} ${HEIGHT}`}
+      viewBox={`0 0 ${INTERVALS_PER_DAY} ${HEIGHT}`}
       preserveAspectRatio="none"
       className="block h-5 w-full min-w-16"
     >
       {of.map((cell, at) => {
-        const { height, color } = LOOKS[kindOf(cell)];
+        const { height, color } = BAR_STYLES[kindOf(cell)];
         return (
           <rect
             key={cell.from ?? at}
@@ -44,7 +44,7 @@ export function Strip({ of }: { of: readonly Cell[] }) {
             height={height}
             className={color}
           >
-            <title>{told(cell)}</title>
+            <title>{cellTooltip(cell)}</title>
           </rect>
         );
       })}
@@ -52,8 +52,8 @@ export function Strip({ of }: { of: readonly Cell[] }) {
   );
 }
 
-function told(cell: Cell): string {
-  const time = cell.from ? clock(new Date(cell.from)) : "";
+function cellTooltip(cell: Cell): string {
+  const time = cell.from ? formatClock(new Date(cell.from)) : "";
   if (kindOf(cell) === "unknown") return words.cellUnknown(time);
   return words.cell(time, cell.good, cell.bad);
 }
@@ -65,12 +65,12 @@ export function summary(cells: readonly Cell[]): string {
   return bad === 0 ? words.stripGood : words.stripBad(bad, known.length);
 }
 
-export function StripKey() {
+export function ProbeStripLegend() {
   return (
     <span className="inline-flex flex-wrap items-end gap-x-3 @max-[680px]:hidden">
       {(["good", "some", "bad", "unknown"] as const).map((kind) => (
         <span key={kind} className="inline-flex items-end gap-1">
-          <span aria-hidden className={cn("mb-[3px] w-[5px]", LOOKS[kind].key)} />
+          <span aria-hidden className={cn("mb-[3px] w-[5px]", BAR_STYLES[kind].key)} />
           {words.cells[kind]}
         </span>
       ))}

@@ -1,17 +1,17 @@
-/** Origins in lines: state and reason, a day of probes, score, share and speed. */
+/** Table of origins: status and reason, 24 hours of probes, score, traffic share and latency. */
 
 import { Link } from "@tanstack/react-router";
 import type { OriginHealth } from "@wcdn/client";
 import { useMemo } from "react";
 import { micros, percent } from "@/format/numbers";
-import { relative } from "@/format/times";
+import { formatRelative } from "@/format/times";
 import { Badge, type Tone } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Value } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
-import { EditButton } from "./eject";
-import { isOut } from "./sentence";
-import { Strip } from "./strip";
+import { UntrustedText } from "@/ui/foreign";
+import { EjectOrRestoreButton } from "./eject";
+import { isUnavailable } from "./sentence";
+import { ProbeStrip } from "./strip";
 import { words } from "./words";
 
 interface Props {
@@ -23,9 +23,9 @@ interface Props {
 
 const TONES: Record<string, Tone> = { degraded: "warn", unhealthy: "bad", ejected: "bad" };
 
-export function Table({ items, openId, open, eject }: Props) {
+export function OriginsTable({ items, openId, open, eject }: Props) {
   const columns = useMemo((): Column<OriginHealth>[] => {
-    const all = items.reduce((sum, it) => sum + fetches(it), 0);
+    const all = items.reduce((sum, it) => sum + fetchCount(it), 0);
     return [
       {
         id: "name",
@@ -53,13 +53,13 @@ export function Table({ items, openId, open, eject }: Props) {
         head: words.state,
         width: "24%",
         sort: ({ state }) => state,
-        cell: (origin) => <State of={origin} />,
+        cell: (origin) => <OriginState of={origin} />,
       },
       {
         id: "day",
         head: words.day,
         width: "20%",
-        cell: ({ strip }) => <Strip of={strip} />,
+        cell: ({ strip }) => <ProbeStrip of={strip} />,
       },
       {
         id: "score",
@@ -76,8 +76,8 @@ export function Table({ items, openId, open, eject }: Props) {
               head: words.share,
               isFigure: true,
               rank: 3 as const,
-              sort: fetches,
-              cell: (it: OriginHealth) => <Value of={percent(fetches(it) / all)} />,
+              sort: fetchCount,
+              cell: (it: OriginHealth) => <Value of={percent(fetchCount(it) / all)} />,
             },
           ]
         : []),
@@ -95,7 +95,12 @@ export function Table({ items, openId, open, eject }: Props) {
         isFigure: true,
         rank: 2,
         cell: (origin) => (
-          <EditButton origin={origin} ask={eject} isOnly={items.length === 1} kind="bare" />
+          <EjectOrRestoreButton
+            origin={origin}
+            ask={eject}
+            isOnly={items.length === 1}
+            kind="bare"
+          />
         ),
       },
     ];
@@ -106,7 +111,7 @@ export function Table({ items, openId, open, eject }: Props) {
       items={items}
       columns={columns}
       idOf={idOf}
-      isUrgent={isOut}
+      isUrgent={isUnavailable}
       sortedBy={{ id: "name" }}
       open={open}
       openId={openId}
@@ -114,21 +119,21 @@ export function Table({ items, openId, open, eject }: Props) {
   );
 }
 
-/** An aggregator and a publisher may have the same name. */
+/** Returns a row ID. It includes the kind, because an aggregator and a publisher may share a name. */
 export const idOf = ({ kind, name }: { kind: string; name: string }) => `${kind} ${name}`;
 
-/** What edges asked it for lately. */
-export const fetches = ({ regions }: OriginHealth) =>
+/** Returns the number of recent edge requests to an origin. */
+export const fetchCount = ({ regions }: OriginHealth) =>
   regions.reduce((sum, { requests }) => sum + requests, 0);
 
-export function State({ of: { state, reason, liedAt } }: { of: OriginHealth }) {
-  const why = reason || (liedAt && words.lied(relative(new Date(liedAt))));
+export function OriginState({ of: { state, reason, liedAt } }: { of: OriginHealth }) {
+  const why = reason || (liedAt && words.lied(formatRelative(new Date(liedAt))));
   return (
     <>
       <Badge tone={TONES[state] ?? "ok"}>{words.states[state] ?? state}</Badge>
       {why && (
         <small className="line-clamp-2 text-xs break-words text-muted-foreground">
-          <Foreign of={why} />
+          <UntrustedText of={why} />
         </small>
       )}
     </>

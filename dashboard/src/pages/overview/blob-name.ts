@@ -1,18 +1,18 @@
-/** What a blob is called here: the name of a file that it is. */
+/** Resolves a blob ID to the name of a file with that content. */
 
 import { useQuery } from "@tanstack/react-query";
 import type { File, Page } from "@wcdn/client";
-import { type Problem, request } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { type RequestError, request } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 
 /**
- * Undefined where there is no such file, and where the key may not see it.
+ * Returns the file name, or undefined if there is no such file or the key may not read it.
  *
- * Not a `useCall`: each file that is stored would have all of them asked for again, and names hardly change.
+ * Avoids `useApiQuery`, which would refetch every name whenever a file is stored. Names rarely change.
  */
 export function useBlobName(id: string | undefined): string | undefined {
-  const mayList = useMay("listFiles");
-  const { data } = useQuery<Page<File>, Problem>({
+  const mayList = useCanCall("listFiles");
+  const { data } = useQuery<Page<File>, RequestError>({
     queryKey: ["names of blobs", id],
     queryFn: ({ signal }) => request("listFiles", { blobId: id ?? "", limit: 1 }, signal),
     enabled: id !== undefined && mayList,

@@ -1,20 +1,20 @@
-/** What does not mend itself: nodes that are silent, origins that are ejected, alerts that nobody silenced. */
+/** Panel of issues that need an operator: unreachable nodes, ejected origins and unsilenced alerts. */
 
 import { Link } from "@tanstack/react-router";
 import type { Node, OriginHealth } from "@wcdn/client";
 import { TriangleAlert } from "lucide-react";
 import { memo, type ReactNode } from "react";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { isSilent } from "@/format/nodes";
-import { clock, relative, zoned } from "@/format/times";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { isUnreachable } from "@/format/nodes";
+import { formatClock, formatRelative, withZone } from "@/format/times";
 import { button } from "@/ui/button";
 import { cn } from "@/ui/classes";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { words } from "./words";
 
-interface Decision {
+interface AttentionItem {
   id: string;
   title: string;
   detail: string;
@@ -22,22 +22,23 @@ interface Decision {
   open: ReactNode;
 }
 
-/** Their nodes are named one by one. */
-const OF_NODES = ["node-lost", "node-behind"];
+/** Alert rules that are skipped here, because the affected nodes are listed individually. */
+const NODE_ALERT_RULES = ["node-lost", "node-behind"];
 
 interface Props {
   nodes: readonly Node[];
   origins: readonly OriginHealth[];
 }
 
-export const Decisions = memo(function Decisions({ nodes, origins }: Props) {
-  const { data } = useCall("listAlerts", {}, { every: 30, enabled: useMay("listAlerts") });
-  const alerts = data?.items.filter((it) => !it.silenced && !OF_NODES.includes(it.rule)) ?? [];
-  const decisions: Decision[] = [
-    ...nodes.filter(isSilent).map(({ node, confirmedAgoMs }) => ({
+export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: Props) {
+  const { data } = useApiQuery("listAlerts", {}, { every: 30, enabled: useCanCall("listAlerts") });
+  const alerts =
+    data?.items.filter((it) => !it.silenced && !NODE_ALERT_RULES.includes(it.rule)) ?? [];
+  const decisions: AttentionItem[] = [
+    ...nodes.filter(isUnreachable).map(({ node, confirmedAgoMs }) => ({
       id: node,
       title: words.isSilent(node),
-      detail: words.silentDetail(zoned(clock(new Date(Date.now() - confirmedAgoMs)))),
+      detail: words.silentDetail(withZone(formatClock(new Date(Date.now() - confirmedAgoMs)))),
       open: (
         <Link to="/nodes" search={{ node }} className={button()}>
           {words.open}
@@ -59,7 +60,7 @@ export const Decisions = memo(function Decisions({ nodes, origins }: Props) {
     ...alerts.map(({ id, summary, rule, beganAt, severity }) => ({
       id,
       title: summary,
-      detail: `${rule}, ${beganAt ? relative(new Date(beganAt)) : ""}`,
+      detail: `${rule}, ${beganAt ? formatRelative(new Date(beganAt)) : ""}`,
       isBad: severity === "critical",
       open: (
         <Link to="/alerts" search={{ id }} className={button()}>
@@ -87,9 +88,9 @@ export const Decisions = memo(function Decisions({ nodes, origins }: Props) {
               className={cn("mt-0.5 self-start text-warn", isBad && "text-destructive")}
             />
             <span className="break-words">
-              <Foreign of={title} />
+              <UntrustedText of={title} />
               <small className="block text-xs text-muted-foreground">
-                <Foreign of={detail} />
+                <UntrustedText of={detail} />
               </small>
             </span>
             {open}

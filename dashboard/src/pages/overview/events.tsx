@@ -1,4 +1,4 @@
-/** The latest entries of the audit log, in words. */
+/** Panel that describes the latest audit log entries. */
 
 import { Link } from "@tanstack/react-router";
 import type { AuditEntry } from "@wcdn/client";
@@ -15,20 +15,20 @@ import {
   Waypoints,
 } from "lucide-react";
 import { memo } from "react";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { clock, useZone } from "@/format/times";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { formatClock, useZone } from "@/format/times";
 import { hasApplied, useReceipt } from "@/pages/purges/receipt";
 import { cn } from "@/ui/classes";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { useBlobName } from "./blob-name";
-import { blobOf, type Known, tell } from "./happened";
+import { blobOf, describeEvent, type EventContext } from "./happened";
 import { useTargetName } from "./target-name";
 import { words } from "./words";
 
-/** By what an action begins with. */
+/** Icons by action prefix. */
 const ICONS: readonly (readonly [action: string, icon: LucideIcon])[] = [
   ["purge", Eraser],
   ["pin", Pin],
@@ -45,13 +45,13 @@ const ICONS: readonly (readonly [action: string, icon: LucideIcon])[] = [
   ["alert", Bell],
 ];
 
-/** No news: a key was used, or an upload is on its way to Walrus. */
-const QUIET = ["key.used", "file.store"];
+/** Routine actions that are hidden: key use, and an upload being sent to Walrus. */
+const HIDDEN_ACTIONS = ["key.used", "file.store"];
 
-const SHOWN = 8;
+const MAX_EVENTS = 8;
 
-export const Events = memo(function Events() {
-  const entries = useCall("listAudit", { limit: 5 * SHOWN }, { every: 10 });
+export const RecentEvents = memo(function RecentEvents() {
+  const entries = useApiQuery("listAudit", { limit: 5 * MAX_EVENTS }, { every: 10 });
   useZone();
   return (
     <Panel
@@ -66,8 +66,8 @@ export const Events = memo(function Events() {
         {({ items }) => (
           <ul className="divide-y">
             {items
-              .filter(({ action }) => !QUIET.includes(action))
-              .slice(0, SHOWN)
+              .filter(({ action }) => !HIDDEN_ACTIONS.includes(action))
+              .slice(0, MAX_EVENTS)
               .map((entry) => (
                 <Entry key={entry.seq} entry={entry} />
               ))}
@@ -78,10 +78,10 @@ export const Events = memo(function Events() {
   );
 });
 
-/** Of a purge, how many nodes have answered; of one that was refused there is no receipt. */
-function useNodes({ action, outcome, target, count }: AuditEntry): Known["nodes"] {
+/** Returns how many nodes have applied a purge. A rejected purge has no receipt. */
+function usePurgeProgress({ action, outcome, target, count }: AuditEntry): EventContext["nodes"] {
   const isOne = action === "purge" && outcome === "done" && count === 1;
-  const mayAsk = useMay("getReceipt");
+  const mayAsk = useCanCall("getReceipt");
   const { data } = useReceipt((isOne && mayAsk && target) || undefined);
   return data && { done: data.nodes.filter(hasApplied).length, all: data.nodes.length };
 }
@@ -90,17 +90,17 @@ function Entry({ entry }: { entry: AuditEntry }) {
   const { action, at, keyId, keyName, requestId } = entry;
   const Shape = ICONS.find(([begin]) => action.startsWith(begin))?.[1] ?? ScrollText;
   const file = useBlobName(blobOf(entry));
-  const { sentence, note, isTrouble } = tell(entry, {
+  const { sentence, note, isTrouble } = describeEvent(entry, {
     file,
     name: useTargetName(entry),
-    nodes: useNodes(entry),
+    nodes: usePurgeProgress(entry),
   });
-  // What the program did by itself has no key.
+  // Actions that the control plane took by itself have no key.
   const more = [keyId && keyName, note].filter(Boolean).join(" · ");
   return (
     <li className="grid grid-cols-[58px_16px_minmax(0,1fr)] items-start gap-x-2 px-4 py-1.5 max-sm:px-3">
       <time dateTime={at ?? ""} className="pt-0.5 text-xs text-muted-foreground">
-        {at && clock(new Date(at), { seconds: true })}
+        {at && formatClock(new Date(at), { seconds: true })}
       </time>
       <Shape aria-hidden className={cn("mt-0.5 text-muted-foreground", isTrouble && "text-warn")} />
       <div className="min-w-0">
@@ -113,7 +113,7 @@ function Entry({ entry }: { entry: AuditEntry }) {
         </Link>
         {more && (
           <small className="block text-xs text-muted-foreground">
-            <Foreign fit="line" of={more} />
+            <UntrustedText fit="line" of={more} />
           </small>
         )}
       </div>

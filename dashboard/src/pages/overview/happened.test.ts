@@ -1,6 +1,6 @@
 import type { AuditEntry } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { blobOf, type Known, tell } from "./happened";
+import { blobOf, describeEvent, type EventContext } from "./happened";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 const CHANGE = "chg_06h9wbtf809n7bcqhzwpc5fs";
@@ -11,8 +11,8 @@ function entry(action: string, detail: object = {}, more: Partial<AuditEntry> = 
   return { ...known, action, detail, target: CHANGE, ...more } as AuditEntry;
 }
 
-const say = (action: string, detail: object, known?: Known, target: string = CHANGE) =>
-  tell(entry(action, detail, { target }), known).sentence;
+const say = (action: string, detail: object, known?: EventContext, target: string = CHANGE) =>
+  describeEvent(entry(action, detail, { target }), known).sentence;
 
 describe("the latest events", () => {
   it("name a file, and never an id", () => {
@@ -48,20 +48,24 @@ describe("the latest events", () => {
 
   it("say why something went wrong", () => {
     const problem = "publisher-1 takes no file as large as this";
-    expect(tell(entry("file.delay", { blobs: 1, problem }), { file: "film.mp4" })).toEqual({
-      sentence: "Storing film.mp4 on Walrus is delayed",
-      note: problem,
-      isTrouble: true,
-    });
-    expect(tell(entry("pin", {}, { outcome: "refused", target: "SCOPE_MISSING" }))).toEqual({
+    expect(describeEvent(entry("file.delay", { blobs: 1, problem }), { file: "film.mp4" })).toEqual(
+      {
+        sentence: "Storing film.mp4 on Walrus is delayed",
+        note: problem,
+        isTrouble: true,
+      },
+    );
+    expect(
+      describeEvent(entry("pin", {}, { outcome: "refused", target: "SCOPE_MISSING" })),
+    ).toEqual({
       sentence: "Pin request rejected: API key lacks the required scope",
       note: "SCOPE_MISSING",
       isTrouble: true,
     });
     const refused = entry("key.refused", {}, { outcome: "refused", target: "API_KEY_EXPIRED" });
-    expect(tell(refused).sentence).toBe("API request rejected: expired API key");
+    expect(describeEvent(refused).sentence).toBe("API request rejected: expired API key");
     const pool = (ejected: boolean) => ({ origins: [{ name: "baltic", ejected, reason: "lies" }] });
-    expect(tell(entry("origins", { before: pool(false), after: pool(true) }))).toEqual({
+    expect(describeEvent(entry("origins", { before: pool(false), after: pool(true) }))).toEqual({
       sentence: "Origin baltic ejected",
       note: "lies",
       isTrouble: true,

@@ -1,23 +1,23 @@
-/** What an entry of the audit log says, in a sentence. */
+/** Describes audit log entries in plain sentences. */
 
 import type { AuditEntry } from "@wcdn/client";
-import { named, visible } from "@/format/visible";
+import { escapeInvisible, inlineName } from "@/format/visible";
 import { words } from "./words";
 
-export interface Happened {
+export interface EventDescription {
   sentence: string;
-  /** What else is to be known, such as a reason, for the line below. */
+  /** Extra information for the second line, such as a reason. */
   note?: string | undefined;
   isTrouble: boolean;
 }
 
-/** What the entry does not have itself. */
-export interface Known {
-  /** The name of the file that its blob is. */
+/** Data that an audit entry does not contain, looked up separately. */
+export interface EventContext {
+  /** The name of the file that the entry's blob belongs to. */
   file?: string | undefined;
   /** The name of the entry's target, if the entry has only its ID. */
   name?: string | undefined;
-  /** Nodes that have applied the change, and all that are to. */
+  /** The number of nodes that have applied the change, and the number expected to. */
   nodes?: { done: number; all: number } | undefined;
 }
 
@@ -25,22 +25,28 @@ type Detail = Readonly<Record<string, unknown>>;
 
 const { happened } = words;
 
-export function tell(entry: AuditEntry, known: Known = {}): Happened {
+export function describeEvent(entry: AuditEntry, known: EventContext = {}): EventDescription {
   const { action, outcome, target } = entry;
   if (outcome !== "done") {
     const what = happened.attempts[action] ?? happened.request(happened.plain(action));
-    const reason = happened.reasons[target || text(detailOf(entry).reason)];
+    const reason = happened.reasons[target || asString(detailOf(entry).reason)];
     const sentence = outcome === "failed" ? happened.failed(what) : happened.refused(what, reason);
     return { sentence, note: target || undefined, isTrouble: true };
   }
   const detail = detailOf(entry);
-  const sentence = SENTENCES[action]?.(detail, entry, known) ?? other(entry, known);
-  const { gone } = turned(detail);
-  const reason = [detail.reason, detail.problem, detail.why, gone?.reason].map(text).find(Boolean);
-  return { sentence, note: reason, isTrouble: gone !== undefined || TROUBLE.includes(action) };
+  const sentence = FORMATTERS[action]?.(detail, entry, known) ?? describeGenericEvent(entry, known);
+  const { gone } = findEjectionChanges(detail);
+  const reason = [detail.reason, detail.problem, detail.why, gone?.reason]
+    .map(asString)
+    .find(Boolean);
+  return {
+    sentence,
+    note: reason,
+    isTrouble: gone !== undefined || WARNING_ACTIONS.includes(action),
+  };
 }
 
-const TROUBLE = [
+const WARNING_ACTIONS = [
   "node.lost",
   "alert.begin",
   "file.fail",
@@ -50,66 +56,67 @@ const TROUBLE = [
   "webhook.disable",
 ];
 
-/** The one blob that an entry is about: it may be a file. */
+/** Returns the ID of the blob that an entry refers to, if there is exactly one. */
 export function blobOf(entry: AuditEntry): string | undefined {
   const detail = detailOf(entry);
   if (entry.action === "file.fail" || entry.action === "file.delay") {
     return detail.blobs === 1 ? (entry.target ?? undefined) : undefined;
   }
   const isOne = entry.action === "file.serve" ? detail.files === 1 : detail.ids === 1;
-  return isOne && Array.isArray(detail.some) ? text(detail.some[0]) || undefined : undefined;
+  return isOne && Array.isArray(detail.some) ? asString(detail.some[0]) || undefined : undefined;
 }
 
-type Tell = (detail: Detail, entry: AuditEntry, known: Known) => string;
+type EventFormatter = (detail: Detail, entry: AuditEntry, known: EventContext) => string;
 
-const SENTENCES: Readonly<Record<string, Tell>> = {
-  purge: (detail, _, known) => happened.purge(purged(detail, known), known.nodes),
-  pin: (detail, _, known) => happened.pin(blobs(detail, known)),
-  unpin: (detail, _, known) => happened.unpin(blobs(detail, known)),
-  block: (detail, _, known) => happened.block(blobs(detail, known), detail.list === true),
-  unblock: (detail, _, known) => happened.unblock(blobs(detail, known)),
-  preload: (detail, _, known) => happened.preload(blobs(detail, known)),
+const FORMATTERS: Readonly<Record<string, EventFormatter>> = {
+  purge: (detail, _, known) => happened.purge(describePurgeTarget(detail, known), known.nodes),
+  pin: (detail, _, known) => happened.pin(describeBlobs(detail, known)),
+  unpin: (detail, _, known) => happened.unpin(describeBlobs(detail, known)),
+  block: (detail, _, known) => happened.block(describeBlobs(detail, known), detail.list === true),
+  unblock: (detail, _, known) => happened.unblock(describeBlobs(detail, known)),
+  preload: (detail, _, known) => happened.preload(describeBlobs(detail, known)),
   certify: (detail, _, known) =>
-    happened.certify(known.file ? named(known.file) : happened.files(number(detail.files))),
+    happened.certify(known.file ? inlineName(known.file) : happened.files(asNumber(detail.files))),
   "file.upload": (detail, entry, known) =>
-    happened.upload(fileName(entry, known), number(detail.version)),
+    happened.upload(fileName(entry, known), asNumber(detail.version)),
   "file.import": (_, entry, known) => happened.imported(fileName(entry, known)),
   "file.serve": ({ files, regions }, _, { file }) =>
     happened.serve(
-      file ? named(file) : happened.files(number(files)),
+      file ? inlineName(file) : happened.files(asNumber(files)),
       Array.isArray(regions) ? regions.length : 0,
     ),
   "file.delay": ({ blobs }, _, { file }) =>
-    happened.delay(file ? named(file) : happened.files(number(blobs))),
+    happened.delay(file ? inlineName(file) : happened.files(asNumber(blobs))),
   "file.fail": ({ blobs }, _, { file }) =>
-    happened.fail(file ? named(file) : happened.files(number(blobs))),
+    happened.fail(file ? inlineName(file) : happened.files(asNumber(blobs))),
   "file.update": ({ before, after }, entry, known) => {
-    const [former, present] = [part(before, "name"), part(after, "name")];
+    const [former, present] = [stringField(before, "name"), stringField(after, "name")];
     return former === present || !former || !present
       ? happened.update(fileName(entry, known))
-      : happened.rename(named(former), named(present));
+      : happened.rename(inlineName(former), inlineName(present));
   },
-  "file.use": (detail, entry, known) => happened.use(fileName(entry, known), number(detail.after)),
+  "file.use": (detail, entry, known) =>
+    happened.use(fileName(entry, known), asNumber(detail.after)),
   "file.trash": (_, entry, known) => happened.trash(fileName(entry, known)),
   "file.restore": (_, entry, known) => happened.restore(fileName(entry, known)),
-  "file.retry": ({ uploads }) => happened.retry(number(uploads)),
+  "file.retry": ({ uploads }) => happened.retry(asNumber(uploads)),
   "vault.expiring": ({ files, days }, entry, known) =>
-    happened.expiring(number(files), targetName(entry, known), number(days)),
-  "region.scale": ({ wanted }, { target }) => happened.scale(target ?? "", number(wanted)),
-  "control_plane.start": ({ node }) => happened.started(named(text(node))),
+    happened.expiring(asNumber(files), targetName(entry, known), asNumber(days)),
+  "region.scale": ({ wanted }, { target }) => happened.scale(target ?? "", asNumber(wanted)),
+  "control_plane.start": ({ node }) => happened.started(inlineName(asString(node))),
   "alert.begin": ({ summary }, { target }) => visibleOr(summary, target),
-  "alert.end": ({ rule, subject }) => happened.alertEnded(text(rule), text(subject)),
-  origins,
+  "alert.end": ({ rule, subject }) => happened.alertEnded(asString(rule), asString(subject)),
+  origins: describePoolChange,
 };
 
 /** Describes an action that needs only its target's name, or one that a newer control plane added. */
-function other(entry: AuditEntry, known: Known): string {
+function describeGenericEvent(entry: AuditEntry, known: EventContext): string {
   const name = targetName(entry, known);
   const plain = happened.plain(entry.action);
   return happened.simple[entry.action]?.(name) ?? (name ? `${plain}: ${name}` : plain);
 }
 
-/** An id says nothing to people. */
+/** Returns whether a target is an opaque ID, which is not worth showing to users. */
 function isId(target: string): boolean {
   return /^[a-z]{3}_[0-9a-z]+$/.test(target) || /^[\w-]{43,50}$/.test(target);
 }
@@ -117,37 +124,37 @@ function isId(target: string): boolean {
 /** Returns the name stored in the entry itself, or "". */
 export function recordedName(entry: AuditEntry): string {
   const { name, after } = detailOf(entry);
-  return text(name) || part(after, "name");
+  return asString(name) || stringField(after, "name");
 }
 
 /** Returns the target's name, or "" if only its ID is known. */
-function targetName(entry: AuditEntry, known: Known): string {
+function targetName(entry: AuditEntry, known: EventContext): string {
   const { target } = entry;
-  return named(recordedName(entry) || known.name || (target && !isId(target) ? target : ""));
+  return inlineName(recordedName(entry) || known.name || (target && !isId(target) ? target : ""));
 }
 
-function fileName(entry: AuditEntry, known: Known): string {
+function fileName(entry: AuditEntry, known: EventContext): string {
   return targetName(entry, known) || happened.aFile;
 }
 
-function purged(detail: Detail, known: Known): string {
+function describePurgeTarget(detail: Detail, known: EventContext): string {
   if (detail.all === true) return happened.everything;
-  const files = text(detail.files);
-  return files ? named(files) : blobs(detail, known);
+  const files = asString(detail.files);
+  return files ? inlineName(files) : describeBlobs(detail, known);
 }
 
-function blobs({ ids }: Detail, { file }: Known): string {
-  return file ? named(file) : happened.blobs(number(ids));
+function describeBlobs({ ids }: Detail, { file }: EventContext): string {
+  return file ? inlineName(file) : happened.blobs(asNumber(ids));
 }
 
-function origins(detail: Detail): string {
-  const { gone, back } = turned(detail);
-  if (gone) return happened.ejected(named(text(gone.name)));
-  return back ? happened.returned(named(text(back.name))) : happened.originsChanged;
+function describePoolChange(detail: Detail): string {
+  const { gone, back } = findEjectionChanges(detail);
+  if (gone) return happened.ejected(inlineName(asString(gone.name)));
+  return back ? happened.returned(inlineName(asString(back.name))) : happened.originsChanged;
 }
 
-/** An origin that was ejected by a change of the pool, and one that is asked again. */
-function turned({ before, after }: Detail): { gone?: Detail; back?: Detail } {
+/** Finds an origin that a pool update ejected (`gone`), and one that it restored (`back`). */
+function findEjectionChanges({ before, after }: Detail): { gone?: Detail; back?: Detail } {
   const all = (pool: unknown): Detail[] =>
     ["origins", "publishers"].flatMap((list) => {
       const some = isRecord(pool) ? pool[list] : undefined;
@@ -171,18 +178,18 @@ function isRecord(value: unknown): value is Detail {
   return typeof value === "object" && value !== null;
 }
 
-function part(value: unknown, name: string): string {
-  return isRecord(value) ? text(value[name]) : "";
+function stringField(value: unknown, name: string): string {
+  return isRecord(value) ? asString(value[name]) : "";
 }
 
-function text(value: unknown): string {
+function asString(value: unknown): string {
   return typeof value === "string" ? value : "";
 }
 
-function number(value: unknown): number {
+function asNumber(value: unknown): number {
   return typeof value === "number" ? value : 0;
 }
 
 function visibleOr(value: unknown, otherwise: string | null | undefined): string {
-  return visible(text(value) || otherwise || "");
+  return escapeInvisible(asString(value) || otherwise || "");
 }

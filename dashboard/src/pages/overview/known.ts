@@ -1,22 +1,22 @@
-/** What the overview rests on, as far as the key may see it. */
+/** Loads the overview's data, limited to what the key may read. */
 
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { useTraffic } from "@/api/traffic";
 import { useView } from "@/api/view";
-import { health } from "./sentence";
+import { overviewStatus } from "./sentence";
 
-export function useKnown() {
+export function useOverviewData() {
   const { region } = useView();
-  const seesNodes = useMay("listNodes");
-  const seesOrigins = useMay("getOriginHealth");
-  const seesTraffic = useMay("getTraffic");
-  const all = useCall("listNodes", {}, { every: 10, enabled: seesNodes }).data?.items;
+  const seesNodes = useCanCall("listNodes");
+  const seesOrigins = useCanCall("getOriginHealth");
+  const seesTraffic = useCanCall("getTraffic");
+  const all = useApiQuery("listNodes", {}, { every: 10, enabled: seesNodes }).data?.items;
   const brief = { brief: true };
-  const origins = useCall("getOriginHealth", brief, { every: 30, enabled: seesOrigins }).data
+  const origins = useApiQuery("getOriginHealth", brief, { every: 30, enabled: seesOrigins }).data
     ?.items;
   const traffic = useTraffic({ region }, { enabled: seesTraffic });
   const nodes = region ? all?.filter((node) => node.region === region) : all;
-  const said = health({ nodes, origins, total: traffic.data?.total });
+  const said = overviewStatus({ nodes, origins, total: traffic.data?.total });
   return { region, nodes, origins, traffic, said, seesNodes, seesTraffic };
 }

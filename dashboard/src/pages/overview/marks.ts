@@ -1,27 +1,27 @@
-/** What happened to nodes and origins in the time that is looked at. */
+/** Timeline markers for node and origin incidents in the selected time range. */
 
 import type { Node, OriginHealth } from "@wcdn/client";
-import { isSilent } from "@/format/nodes";
+import { isUnreachable } from "@/format/nodes";
 import { words } from "./words";
 
 export interface Mark {
   at: number;
-  /** Of the time: 0 at its beginning, 1 now. */
+  /** Position in the time range: 0 is the start and 1 is now. */
   share: number;
   name: string;
 }
 
-/** More of them would hide what they explain. */
-const MOST = 4;
+/** Maximum number of markers. More would obscure the chart. */
+const MAX_MARKS = 4;
 
-/** The latest few, in their order. */
-export function marked(
+/** Returns the most recent markers in chronological order. */
+export function incidentMarks(
   nodes: readonly Node[],
   origins: readonly OriginHealth[],
   from: number,
   until: number,
 ): Mark[] {
-  const silent = nodes.filter(isSilent).map(({ node, confirmedAgoMs }) => ({
+  const silent = nodes.filter(isUnreachable).map(({ node, confirmedAgoMs }) => ({
     at: until - confirmedAgoMs,
     name: words.silent(node),
   }));
@@ -31,6 +31,6 @@ export function marked(
   return [...silent, ...ejected]
     .filter(({ at }) => at >= from && at <= until)
     .sort((a, b) => a.at - b.at)
-    .slice(-MOST)
+    .slice(-MAX_MARKS)
     .map((mark) => ({ ...mark, share: (mark.at - from) / (until - from) }));
 }

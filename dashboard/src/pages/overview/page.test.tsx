@@ -1,6 +1,6 @@
 import { screen, within } from "@testing-library/react";
 import { describe, expect, it } from "vitest";
-import { Refusal } from "@/demo/control-plane";
+import { MockApiError } from "@/demo/control-plane";
 import { statusLine, visit } from "@/demo/visit";
 
 const [OLD, NEW] = ["A".repeat(43), "B".repeat(43)] as const;
@@ -43,7 +43,7 @@ describe("the Overview page", () => {
 
   it("shows short IDs for a repeated file name if the versions are unavailable", async () => {
     const missing = () => {
-      throw new Refusal(404, "FILE_UNKNOWN", "file not found");
+      throw new MockApiError(404, "FILE_UNKNOWN", "file not found");
     };
     await visit("/analytics", { listTop, listVersions: missing });
     expect(await screen.findByText("AAAAAA…AAAAA")).toBeTruthy();

@@ -1,40 +1,40 @@
-/** Whether anything is wrong, where, and since when. */
+/** The Overview page: whether anything is failing, where, and since when. */
 
 import { Link } from "@tanstack/react-router";
 import { Monitor } from "lucide-react";
 import { useDeferredValue } from "react";
-import { useMay } from "@/api/session";
+import { useCanCall } from "@/api/session";
 import { words as frame } from "@/shell/words";
 import { button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns } from "@/ui/panel";
-import { Decisions } from "./decisions";
-import { Events } from "./events";
-import { KeyFigures } from "./key-figures";
-import { useKnown } from "./known";
-import { Recorder } from "./recorder";
-import type { Said } from "./sentence";
-import { Top } from "./top";
+import { NeedsAttention } from "./decisions";
+import { RecentEvents } from "./events";
+import { KeyMetrics } from "./key-figures";
+import { useOverviewData } from "./known";
+import { RegionTimeline } from "./recorder";
+import type { OverviewStatus } from "./sentence";
+import { TopFiles } from "./top";
 import { words } from "./words";
 
-/** The same one each time: what is shown of it need not be made anew. */
-const NONE: readonly never[] = [];
+/** A stable empty array, so that memoized components do not re-render. */
+const EMPTY: readonly never[] = [];
 
 export function Overview() {
-  const { region, nodes, origins, traffic, said, seesNodes, seesTraffic } = useKnown();
-  // What a phone has below its edge comes after what is seen, and asks after it.
+  const { region, nodes, origins, traffic, said, seesNodes, seesTraffic } = useOverviewData();
+  // Content below the fold on a phone renders, and fetches its data, after the visible content.
   const isNext = useDeferredValue(true, false);
-  const mayAudit = useMay("listAudit");
+  const mayAudit = useCanCall("listAudit");
   return (
     <>
       <PageHeader
         name={frame.pages.overview}
         tone={said.tone}
         sentence={said.sentence}
-        detail={said.detail && <Detail said={said} />}
+        detail={said.detail && <StatusDetail said={said} />}
         actions={
           <>
-            {said.about && <More about={said.about} />}
+            {said.about && <StatusLink about={said.about} />}
             <Link
               to="/wall"
               aria-label={words.wall}
@@ -47,7 +47,7 @@ export function Overview() {
         }
       />
       {seesTraffic && (
-        <KeyFigures
+        <KeyMetrics
           data={traffic.data}
           error={traffic.error}
           retry={traffic.refetch}
@@ -57,19 +57,21 @@ export function Overview() {
       <Columns
         aside={
           <>
-            {seesNodes && <Decisions nodes={nodes ?? NONE} origins={origins ?? NONE} />}
-            {isNext && mayAudit && <Events />}
+            {seesNodes && <NeedsAttention nodes={nodes ?? EMPTY} origins={origins ?? EMPTY} />}
+            {isNext && mayAudit && <RecentEvents />}
           </>
         }
       >
-        {isNext && seesTraffic && seesNodes && <Recorder nodes={nodes} origins={origins ?? NONE} />}
-        {isNext && seesTraffic && <Top />}
+        {isNext && seesTraffic && seesNodes && (
+          <RegionTimeline nodes={nodes} origins={origins ?? EMPTY} />
+        )}
+        {isNext && seesTraffic && <TopFiles />}
       </Columns>
     </>
   );
 }
 
-function Detail({ said: { detail, about } }: { said: Said }) {
+function StatusDetail({ said: { detail, about } }: { said: OverviewStatus }) {
   if (!about?.node) return detail;
   return (
     <>
@@ -81,7 +83,7 @@ function Detail({ said: { detail, about } }: { said: Said }) {
   );
 }
 
-function More({ about: { page, node } }: { about: NonNullable<Said["about"]> }) {
+function StatusLink({ about: { page, node } }: { about: NonNullable<OverviewStatus["about"]> }) {
   if (page === "origins") {
     return (
       <Link to="/origins" className={button()}>

@@ -1,35 +1,35 @@
-/** All regions over the same time, with what happened running through them: cause and effect. */
+/** Panel that charts all regions on one time axis, with incident markers to show cause and effect. */
 
 import type { Node, OriginHealth } from "@wcdn/client";
 import { memo, useDeferredValue, useMemo, useState } from "react";
-import { useTrafficAlone } from "@/api/traffic";
+import { useTrafficData } from "@/api/traffic";
 import { useView } from "@/api/view";
-import type { MeasureName } from "@/format/traffic";
+import type { MetricName } from "@/format/traffic";
 import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
+import { SegmentedControl } from "@/ui/segments";
 import { RowsLoading } from "@/ui/state-view";
-import { Second } from "./second";
-import { Tracks } from "./tracks";
+import { LiveTraffic } from "./second";
+import { RegionTracks } from "./tracks";
 import { words } from "./words";
 
 interface Props {
-  /** Undefined while they are not known. */
+  /** Undefined while loading. */
   nodes: readonly Node[] | undefined;
   origins: readonly OriginHealth[];
 }
 
-const NONE: readonly Node[] = [];
+const NO_NODES: readonly Node[] = [];
 
-export const Recorder = memo(function Recorder({ nodes = NONE, origins }: Props) {
-  const [measure, setMeasure] = useState<MeasureName>("hits");
+export const RegionTimeline = memo(function RegionTimeline({ nodes = NO_NODES, origins }: Props) {
+  const [measure, setMeasure] = useState<MetricName>("hits");
   const { range } = useView();
   const regions = useMemo(() => [...new Set(nodes.map((node) => node.region))].sort(), [nodes]);
   const filters = regions.map((region) => ({ region }));
-  const present = useTrafficAlone(filters);
+  const present = useTrafficData(filters);
   const isKnown = present.every((data) => data !== undefined);
-  const past = useTrafficAlone(filters, { past: true, enabled: isKnown });
-  // Answers come one by one: what is drawn of them comes together, while the browser has nothing else to do.
+  const past = useTrafficData(filters, { past: true, enabled: isKnown });
+  // Responses arrive one at a time. Defer rendering, so that they are drawn together when the browser is idle.
   const told = useDeferredValue(
     useMemo(() => ({ regions, present, past }), [regions, present, past]),
   );
@@ -44,7 +44,7 @@ export const Recorder = memo(function Recorder({ nodes = NONE, origins }: Props)
         </>
       }
       aside={
-        <Segments
+        <SegmentedControl
           label={words.measure}
           value={measure}
           change={setMeasure}
@@ -59,9 +59,9 @@ export const Recorder = memo(function Recorder({ nodes = NONE, origins }: Props)
       {told.regions.length === 0 ? (
         <RowsLoading rows={4} />
       ) : (
-        <Tracks {...told} {...{ nodes, origins, measure, range }} />
+        <RegionTracks {...told} {...{ nodes, origins, measure, range }} />
       )}
-      <Second />
+      <LiveTraffic />
     </Panel>
   );
 });

@@ -1,16 +1,16 @@
-/** What edges do this very second. */
+/** Live edge traffic, updated every second. */
 
-import { useSeconds } from "@/api/seconds";
+import { useLiveTraffic } from "@/api/seconds";
 import { useView } from "@/api/view";
 import { bitrate, percent, rate } from "@/format/numbers";
 import { Value } from "@/ui/figure";
 import { PanelFoot } from "@/ui/panel";
-import { Spark } from "@/ui/spark";
+import { Sparkline } from "@/ui/spark";
 import { words } from "./words";
 
-export function Second() {
+export function LiveTraffic() {
   const { region } = useView();
-  const seconds = useSeconds().map(({ nodes }) => {
+  const seconds = useLiveTraffic().map(({ nodes }) => {
     const shown = nodes.filter((node) => !region || node.region === region);
     const sum = (of: (figures: (typeof shown)[number]["figures"]) => number) =>
       shown.reduce((total, node) => total + of(node.figures), 0);
@@ -39,7 +39,7 @@ export function Second() {
           </span>
         )}
         <span className="h-4 min-w-24 flex-1">
-          <Spark points={seconds.map((it) => it.requests)} className="h-4" />
+          <Sparkline points={seconds.map((it) => it.requests)} className="h-4" />
         </span>
       </span>
     </PanelFoot>

@@ -1,43 +1,46 @@
-/** The sentence of the overview: whether viewers are served, and what is wrong first. */
+/** Status line of the Overview page: whether viewers are being served, and the most serious problem. */
 
 import type { Figures, Node, OriginHealth } from "@wcdn/client";
-import { isServing, isSilent } from "@/format/nodes";
-import { percent, text } from "@/format/numbers";
-import { clock, span, zoned } from "@/format/times";
+import { isServing, isUnreachable } from "@/format/nodes";
+import { formatQuantity, percent } from "@/format/numbers";
+import { formatClock, formatDuration, withZone } from "@/format/times";
 import { errorRate } from "@/format/traffic";
 import type { Tone } from "@/ui/badge";
 import { words } from "./words";
 
-export interface Known {
+export interface HealthInputs {
   nodes?: readonly Node[] | undefined;
   origins?: readonly OriginHealth[] | undefined;
   total?: Figures | undefined;
 }
 
-export interface Said {
+export interface OverviewStatus {
   tone: Tone;
   sentence: string;
   detail?: string;
-  /** What the detail begins with, and the page that knows more. */
+  /** The page with more information, and the node whose name precedes `detail`. */
   about?: { page: "nodes" | "origins"; node?: string };
 }
 
-/** So many of a hundred requests that fail are no accident. */
-const FAILING = 0.05;
+/** Error rate at which requests are reported as failing. */
+const ERROR_RATE_THRESHOLD = 0.05;
 
 const { say } = words;
 
-/** What is known may be less than all: a key may see only some of it. */
-export function health({ nodes, origins, total }: Known, now = Date.now()): Said {
+/** Summarizes the network's health. Inputs may be missing, because a key may lack the scopes to read them. */
+export function overviewStatus(
+  { nodes, origins, total }: HealthInputs,
+  now = Date.now(),
+): OverviewStatus {
   const failing = total ? errorRate(total) : null;
-  if (failing !== null && failing >= FAILING) {
+  if (failing !== null && failing >= ERROR_RATE_THRESHOLD) {
     return {
       tone: "bad",
-      sentence: say.failing(text(percent(failing))),
+      sentence: say.failing(formatQuantity(percent(failing))),
       detail: say.failingDetail,
     };
   }
-  if (!nodes) return ofTraffic(failing);
+  if (!nodes) return statusFromErrorRate(failing);
   if (nodes.length === 0) return { tone: "warn", sentence: say.nobody, detail: say.nobodyDetail };
   const regions = [...new Set(nodes.map((node) => node.region))];
   const dark = regions.filter(
@@ -47,17 +50,17 @@ export function health({ nodes, origins, total }: Known, now = Date.now()): Said
   if (dark.length > 0) {
     return { tone: "bad", sentence: say.dark(dark.join(", ")), detail: say.darkDetail, about };
   }
-  const silent = nodes.filter(isSilent);
+  const silent = nodes.filter(isUnreachable);
   const [first] = silent;
   if (first) {
-    const since = zoned(clock(new Date(now - first.confirmedAgoMs)));
+    const since = withZone(formatClock(new Date(now - first.confirmedAgoMs)));
     const isOne = silent.length === 1;
     return {
       tone: "warn",
       sentence:
         say.served +
         (isOne
-          ? say.oneSilent(nodes.length, span(first.confirmedAgoMs))
+          ? say.oneSilent(nodes.length, formatDuration(first.confirmedAgoMs))
           : say.someSilent(silent.length, nodes.length)),
       detail: isOne ? say.mayBeOld(since) : say.manyMayBeOld,
       about: isOne ? { ...about, node: first.node } : about,
@@ -73,7 +76,7 @@ export function health({ nodes, origins, total }: Known, now = Date.now()): Said
   return { tone: "ok", sentence: say.served + say.by(nodes.length, regions.length) };
 }
 
-function ofTraffic(failing: number | null): Said {
+function statusFromErrorRate(failing: number | null): OverviewStatus {
   if (failing === null) return { tone: "ok", sentence: say.unknown };
-  return { tone: "ok", sentence: say.traffic(text(percent(1 - failing))) };
+  return { tone: "ok", sentence: say.traffic(formatQuantity(percent(1 - failing))) };
 }

@@ -3,7 +3,7 @@
 import { useQuery } from "@tanstack/react-query";
 import type { AuditEntry } from "@wcdn/client";
 import { request } from "@/api/calls";
-import { may } from "@/api/session";
+import { canCall } from "@/api/session";
 import { recordedName } from "./happened";
 
 function lookupFor({ action, outcome, target }: AuditEntry) {
@@ -21,7 +21,7 @@ export function useTargetName(entry: AuditEntry): string | undefined {
   const { data } = useQuery({
     queryKey: ["target name", call, id],
     queryFn: async ({ signal }) => (call ? (await request(call, { id }, signal)).name : ""),
-    enabled: call !== undefined && may(call),
+    enabled: call !== undefined && canCall(call),
     staleTime: Number.POSITIVE_INFINITY,
   });
   return data;

@@ -1,12 +1,12 @@
-/** The time that all tracks of the recorder share: what happened above them, the hours below. */
+/** The time axis that the region tracks share, with incident labels above and times below. */
 
 import { RANGES } from "@/api/view";
-import { clock, day } from "@/format/times";
+import { formatClock, formatDate } from "@/format/times";
 import { cn } from "@/ui/classes";
 import type { Mark } from "./marks";
 
-/** Names end at their lines; two that are near each other stand above one another. */
-export function MarkNames({ marks }: { marks: readonly Mark[] }) {
+/** Renders each label against its marker line, at alternating heights so that close labels do not overlap. */
+export function MarkLabels({ marks }: { marks: readonly Mark[] }) {
   return (
     <div className="relative h-9 @max-[680px]:hidden">
       {marks.map(({ name, share, at }, index) => (
@@ -19,7 +19,7 @@ export function MarkNames({ marks }: { marks: readonly Mark[] }) {
           )}
           style={{ left: `${share * 100}%` }}
         >
-          {clock(new Date(at))} {name}
+          {formatClock(new Date(at))} {name}
         </span>
       ))}
     </div>
@@ -34,7 +34,7 @@ export function Ticks({ from, until }: { from: number; until: number }) {
         const at = new Date(from + (until - from) * share);
         return (
           <span key={share} className={cn(share % 0.5 > 0 && "@max-[480px]:hidden")}>
-            {isLong ? day(at) : clock(at)}
+            {isLong ? formatDate(at) : formatClock(at)}
           </span>
         );
       })}

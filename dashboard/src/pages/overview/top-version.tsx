@@ -1,19 +1,19 @@
 /** Distinguishes the rows of a top list that are versions of the same file. */
 
 import type { Top } from "@wcdn/client";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { isOf } from "@/pages/explorer/stored";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { isStoredIn } from "@/pages/explorer/stored";
 import { words } from "./words";
 
 /** Shows the row's version if its file is listed more than once, or its short ID if the version is unknown. */
 export function TopVersion({ item, items = [] }: { item: Top; items: readonly Top[] | undefined }) {
   const { file, name: id } = item;
   const isRepeated = Boolean(file) && items.some((it) => it.file === file && it.name !== id);
-  const enabled = useMay("listVersions") && isRepeated;
-  const { data } = useCall("listVersions", { id: file ?? "" }, { enabled });
+  const enabled = useCanCall("listVersions") && isRepeated;
+  const { data } = useApiQuery("listVersions", { id: file ?? "" }, { enabled });
   if (!isRepeated) return null;
-  const version = data?.items.find((it) => isOf(it, id))?.version;
+  const version = data?.items.find((it) => isStoredIn(it, id))?.version;
   return (
     <small className="ml-1.5 text-xs whitespace-nowrap text-muted-foreground">
       {version ? words.version(version) : `${id.slice(0, 6)}…${id.slice(-5)}`}

@@ -1,13 +1,13 @@
-/** What viewers ask for most in the time that is looked at. */
+/** Panel of the most requested files in the selected time range. */
 
 import { Link } from "@tanstack/react-router";
 import type { Top as Item } from "@wcdn/client";
 import { memo, useMemo } from "react";
-import { useCall } from "@/api/calls";
+import { useApiQuery } from "@/api/calls";
 import { RANGES, useView } from "@/api/view";
 import { count } from "@/format/numbers";
 import { Bytes, Value } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
@@ -16,11 +16,11 @@ import { words } from "./words";
 
 const MINUTE = 60_000;
 
-export const Top = memo(function Top() {
+export const TopFiles = memo(function TopFiles() {
   const { range, region } = useView();
-  // The same question for a minute, so that it is one answer.
+  // Round down to the minute, so that the query stays the same and its response is reused.
   const from = new Date(Math.floor(Date.now() / MINUTE) * MINUTE - RANGES[range]).toISOString();
-  const top = useCall("listTop", { kind: "content", limit: 8, from, region });
+  const top = useApiQuery("listTop", { kind: "content", limit: 8, from, region });
   const columns = useMemo(
     (): Column<Item>[] => [
       {
@@ -34,7 +34,7 @@ export const Top = memo(function Top() {
               className="link break-all"
               title={item.name}
             >
-              <Foreign of={item.file ?? item.name} />
+              <UntrustedText of={item.file ?? item.name} />
             </Link>
             <TopVersion item={item} items={top.data?.items} />
           </span>

@@ -1,52 +1,52 @@
-/** One track for each region, on one scale. */
+/** One sparkline row per region, all on the same scale. */
 
 import { Link } from "@tanstack/react-router";
 import type { Node, OriginHealth, Traffic } from "@wcdn/client";
 import { memo } from "react";
 import { RANGES, type Range } from "@/api/view";
-import { points } from "@/format/change";
+import { timeSeries } from "@/format/change";
 import { isServing } from "@/format/nodes";
-import { percent, text } from "@/format/numbers";
-import { MEASURES, type MeasureName, troubleFrom } from "@/format/traffic";
+import { formatQuantity, percent } from "@/format/numbers";
+import { degradedSince, METRICS, type MetricName } from "@/format/traffic";
 import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
 import { Value } from "@/ui/figure";
-import { Spark, scale } from "@/ui/spark";
+import { paddedRange, Sparkline } from "@/ui/spark";
 import { Skeleton } from "@/ui/state-view";
-import { marked } from "./marks";
-import { MarkNames, Ticks } from "./time-axis";
+import { incidentMarks } from "./marks";
+import { MarkLabels, Ticks } from "./time-axis";
 import { words } from "./words";
 
 interface Props {
   regions: readonly string[];
   nodes: readonly Node[];
   origins: readonly OriginHealth[];
-  measure: MeasureName;
+  measure: MetricName;
   range: Range;
-  /** Of each region, undefined while it is not known. */
+  /** Traffic for each region, undefined while loading. */
   present: readonly (Traffic | undefined)[];
   past: readonly (Traffic | undefined)[];
 }
 
-/** In this order; those with a rank leave where there is no room, unless one is what is looked at. */
-const COLUMNS: readonly (readonly [measure: MeasureName, head: string, leaves: string])[] = [
+/** Metric columns in display order, each with the class that hides it in narrow panels unless it is selected. */
+const COLUMNS: readonly (readonly [measure: MetricName, head: string, leaves: string])[] = [
   ["hits", words.hits, "@max-[480px]:hidden"],
   ["p95", words.p95, "@max-[480px]:hidden"],
   ["errors", words.errors, "@max-[680px]:hidden"],
   ["requests", words.requests, "@max-[680px]:hidden"],
 ];
 
-export const Tracks = memo(function Tracks(props: Props) {
+export const RegionTracks = memo(function RegionTracks(props: Props) {
   const { regions, nodes, origins, measure, range, present, past } = props;
-  const { of, format } = MEASURES[measure];
-  const lines = present.map((data) => points(data, (it) => of(it, data?.stepS ?? 1)));
-  const pasts = past.map((data) => points(data, (it) => of(it, data?.stepS ?? 1)));
-  const [least, above] = scale([...lines, ...pasts].flat());
-  // There is no room above the whole of something.
+  const { of, format } = METRICS[measure];
+  const lines = present.map((data) => timeSeries(data, (it) => of(it, data?.stepS ?? 1)));
+  const pasts = past.map((data) => timeSeries(data, (it) => of(it, data?.stepS ?? 1)));
+  const [least, above] = paddedRange([...lines, ...pasts].flat());
+  // A percentage axis stops at 100%.
   const most = format === percent ? Math.min(1, above) : above;
   const until = Date.now();
   const from = until - RANGES[range];
-  const marks = marked(nodes, origins, from, until);
+  const marks = incidentMarks(nodes, origins, from, until);
   return (
     <table className="w-full border-collapse">
       <thead>
@@ -55,13 +55,13 @@ export const Tracks = memo(function Tracks(props: Props) {
             {words.region}
           </th>
           <td className="w-3/5 p-0">
-            <MarkNames marks={marks} />
+            <MarkLabels marks={marks} />
           </td>
           {COLUMNS.map(([name, head, leaves]) => (
             <th
               key={name}
               scope="col"
-              className={cn(cell, "font-medium", name !== measure && leaves)}
+              className={cn(CELL_CLASS, "font-medium", name !== measure && leaves)}
             >
               {head}
             </th>
@@ -78,19 +78,27 @@ export const Tracks = memo(function Tracks(props: Props) {
               <RegionCell region={region} nodes={nodes} />
               <td className="relative h-[58px] p-0">
                 {marks.map((mark) => (
-                  <span key={mark.name} className={MARK} style={{ left: `${mark.share * 100}%` }} />
+                  <span
+                    key={mark.name}
+                    className={MARK_CLASS}
+                    style={{ left: `${mark.share * 100}%` }}
+                  />
                 ))}
-                <Spark
+                <Sparkline
                   points={line}
                   past={pasts[at] ?? []}
                   range={[least, most]}
-                  warnFrom={troubleFrom(line, usual, MEASURES[measure])}
+                  warnFrom={degradedSince(line, usual, METRICS[measure])}
                   className="h-[46px]"
                 />
               </td>
               {COLUMNS.map(([name, , leaves]) => (
-                <td key={name} className={cn(cell, name !== measure && leaves)}>
-                  {data ? <Reading traffic={data} measure={name} /> : <Skeleton className="w-10" />}
+                <td key={name} className={cn(CELL_CLASS, name !== measure && leaves)}>
+                  {data ? (
+                    <MetricTotal traffic={data} measure={name} />
+                  ) : (
+                    <Skeleton className="w-10" />
+                  )}
                 </td>
               ))}
             </tr>
@@ -100,7 +108,7 @@ export const Tracks = memo(function Tracks(props: Props) {
       <tfoot>
         <tr className="border-t text-2xs text-muted-foreground">
           <td className="pr-4 pl-4 whitespace-nowrap">
-            {words.scale(text(format(Math.max(0, least))), text(format(most)))}
+            {words.scale(formatQuantity(format(Math.max(0, least))), formatQuantity(format(most)))}
           </td>
           <td className="p-0">
             <Ticks from={from} until={until} />
@@ -112,8 +120,8 @@ export const Tracks = memo(function Tracks(props: Props) {
   );
 });
 
-const cell = "px-3 text-right whitespace-nowrap last:pr-4 @max-[480px]:px-1.5";
-const MARK = "absolute inset-y-0 border-l border-dashed border-warn-line";
+const CELL_CLASS = "px-3 text-right whitespace-nowrap last:pr-4 @max-[480px]:px-1.5";
+const MARK_CLASS = "absolute inset-y-0 border-l border-dashed border-warn-line";
 
 function RegionCell({ region, nodes }: { region: string; nodes: readonly Node[] }) {
   const own = nodes.filter((node) => node.region === region);
@@ -139,16 +147,16 @@ function RegionCell({ region, nodes }: { region: string; nodes: readonly Node[] 
   );
 }
 
-/** A total, amber where it is worse than before. */
-function Reading({
+/** Shows a metric's total, in amber if it is worse than in the previous period. */
+function MetricTotal({
   traffic,
   measure,
 }: {
-  traffic: Parameters<typeof points>[0];
-  measure: MeasureName;
+  traffic: Parameters<typeof timeSeries>[0];
+  measure: MetricName;
 }) {
   if (!traffic) return null;
-  const { of, format, ...rest } = MEASURES[measure];
+  const { of, format, ...rest } = METRICS[measure];
   const seconds = Math.max(1, traffic.points.length * traffic.stepS);
   const [now, before] = [of(traffic.total, seconds), of(traffic.before, seconds)];
   if (now === null) return "–";

@@ -1,18 +1,18 @@
-/** The sentence of the overview and its recorder, for a screen on a wall: to be read from five metres. */
+/** Kiosk mode: the overview's status line and region timeline, sized to be read from five metres. */
 
 import { Link } from "@tanstack/react-router";
-import { useFollowed } from "@/shell/followed";
+import { useLiveUpdates } from "@/shell/followed";
 import { LiveState } from "@/shell/live-state";
 import { Offline } from "@/shell/offline";
 import { words as frame } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
-import { useKnown } from "./known";
-import { Recorder } from "./recorder";
+import { useOverviewData } from "./known";
+import { RegionTimeline } from "./recorder";
 import { words } from "./words";
 
-export function Wall() {
-  const { nodes, origins, said, seesNodes, seesTraffic } = useKnown();
-  useFollowed();
+export function KioskView() {
+  const { nodes, origins, said, seesNodes, seesTraffic } = useOverviewData();
+  useLiveUpdates();
   return (
     <main className="[&_#page-status]:text-xl [&_#page-status_svg]:size-6 grid grid-cols-[minmax(0,1fr)] gap-4 p-6 lg:[zoom:1.3] 2xl:[zoom:1.8] min-[3800px]:[zoom:3.6] [&_h1]:text-2xl">
       <Offline />
@@ -21,7 +21,7 @@ export function Wall() {
         {...said}
         detail={said.about?.node ? "" : said.detail}
       />
-      {seesTraffic && seesNodes && <Recorder nodes={nodes} origins={origins ?? []} />}
+      {seesTraffic && seesNodes && <RegionTimeline nodes={nodes} origins={origins ?? []} />}
       <footer className="flex items-center justify-between text-xs">
         <Link to="/" className="link">
           {words.unwall}

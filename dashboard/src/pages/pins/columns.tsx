@@ -1,4 +1,4 @@
-/** A pin as a row: which blob, what for, and how many nodes hold it. */
+/** Columns of the pins table: blob ID, note, status and the number of nodes that cache the blob. */
 
 import { Link } from "@tanstack/react-router";
 import type { Pin } from "@wcdn/client";
@@ -7,8 +7,8 @@ import { Badge } from "@/ui/badge";
 import { Id } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
-import { isLacking } from "./sentence";
+import { UntrustedText } from "@/ui/foreign";
+import { needsAttention } from "./sentence";
 import { words } from "./words";
 
 export const COLUMNS: readonly Column<Pin>[] = [
@@ -24,7 +24,7 @@ export const COLUMNS: readonly Column<Pin>[] = [
     sort: ({ note }) => note ?? "",
     cell: ({ note, standing }) => (
       <>
-        <Foreign fit="lines" of={note} none="–" />
+        <UntrustedText fit="lines" of={note} none="–" />
         {standing?.reason && (
           <small className="block text-xs break-words text-muted-foreground">
             {standing.reason}
@@ -49,7 +49,7 @@ export const COLUMNS: readonly Column<Pin>[] = [
     sort: ({ by }) => by,
     cell: ({ by }) => (
       <Link to="/audit" search={{ key: by }} className="link">
-        <Foreign fit="lines" of={by} none="–" />
+        <UntrustedText fit="lines" of={by} none="–" />
       </Link>
     ),
   },
@@ -65,11 +65,11 @@ export const COLUMNS: readonly Column<Pin>[] = [
 export function PinState({ of: pin }: { of: Pin }) {
   const state = stateOf(pin);
   const name = words.states[state] ?? state;
-  if (isLacking(pin)) return <Badge tone="warn">{name}</Badge>;
+  if (needsAttention(pin)) return <Badge tone="warn">{name}</Badge>;
   return state === "held" ? <Badge>{name}</Badge> : <Badge icon={CircleDashed}>{name}</Badge>;
 }
 
-/** One of which no node has told has no standing yet. */
+/** Returns a pin's state, which is "requested" until a node reports on it. */
 function stateOf({ standing }: Pin): string {
   return standing?.state ?? "requested";
 }

@@ -1,22 +1,22 @@
-/** The API changes one pin at a time: this does so with many. */
+/** Bulk pin and unpin, built on an API that changes one pin per request. */
 
 import { useState } from "react";
-import { request, type Takes } from "@/api/calls";
-import { outdate } from "@/api/queries";
+import { type ParamsOf, request } from "@/api/calls";
+import { invalidate } from "@/api/queries";
 import { toast } from "@/ui/toast";
 
-/** More than these would take a minute, and much of the key's limit. */
-export const MOST = 200;
+/** Maximum IDs per batch. More would take a minute and use much of the key's rate limit. */
+export const MAX_BULK_PINS = 200;
 
-interface Says {
+interface ResultMessages {
   done: (many: number) => string;
   failed: (many: number) => string;
 }
 
-/** Goes on after one that fails, and says how many did, and why the first one. */
-export function useEach(name: "pin" | "unpin", says: Says) {
+/** Sends the requests in sequence, continuing after failures. Reports the number that failed and the first error. */
+export function useBulkPinChange(name: "pin" | "unpin", says: ResultMessages) {
   const [isRunning, setRunning] = useState(false);
-  const run = async (all: readonly Takes<"pin">[]) => {
+  const run = async (all: readonly ParamsOf<"pin">[]) => {
     setRunning(true);
     const errors: unknown[] = [];
     for (const takes of all) {
@@ -27,7 +27,7 @@ export function useEach(name: "pin" | "unpin", says: Says) {
       }
     }
     setRunning(false);
-    void outdate(["listPins", "getPin", "explain"]);
+    void invalidate(["listPins", "getPin", "explain"]);
     if (all.length > errors.length) toast.done(says.done(all.length - errors.length));
     if (errors.length > 0) toast.failed(says.failed(errors.length), errors[0]);
   };

@@ -1,21 +1,21 @@
-/** Pins blobs that are named by their ids. */
+/** Dialog that pins blobs by ID. */
 
 import { useState } from "react";
-import { wcdnOf } from "@/format/shell";
-import { idsOf } from "@/pages/purges/typed";
+import { wcdnWithIds } from "@/format/shell";
+import { parseIds } from "@/pages/purges/typed";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, TextArea } from "@/ui/field";
-import { MOST, useEach } from "./each";
+import { MAX_BULK_PINS, useBulkPinChange } from "./each";
 import { words } from "./words";
 
-export function NewPins({ isOpen, close }: { isOpen: boolean; close: () => void }) {
+export function PinDialog({ isOpen, close }: { isOpen: boolean; close: () => void }) {
   const [text, setText] = useState("");
   const [note, setNote] = useState("");
-  const pin = useEach("pin", { done: words.pinned, failed: words.failed });
-  const ids = idsOf(text);
-  const isTooMany = ids.length > MOST;
+  const pin = useBulkPinChange("pin", { done: words.pinned, failed: words.failed });
+  const ids = parseIds(text);
+  const isTooMany = ids.length > MAX_BULK_PINS;
   const leave = () => {
     setText("");
     setNote("");
@@ -41,7 +41,7 @@ export function NewPins({ isOpen, close }: { isOpen: boolean; close: () => void 
       <Field
         label={words.ids}
         hint={words.idsHint}
-        problem={isTooMany ? words.most(MOST) : undefined}
+        problem={isTooMany ? words.most(MAX_BULK_PINS) : undefined}
       >
         {(control) => (
           <TextArea
@@ -59,7 +59,7 @@ export function NewPins({ isOpen, close }: { isOpen: boolean; close: () => void 
           <Input {...control} value={note} onChange={(event) => setNote(event.target.value)} />
         )}
       </Field>
-      <CopyLine>{wcdnOf("pin", ids, { note: note || undefined, wait: true })}</CopyLine>
+      <CopyLine>{wcdnWithIds("pin", ids, { note: note || undefined, wait: true })}</CopyLine>
     </Dialog>
   );
 }

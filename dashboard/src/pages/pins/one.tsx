@@ -1,28 +1,28 @@
-/** One pin: how far it is, and its end. */
+/** Detail panel for one pin, with its progress and an unpin button. */
 
 import { Link } from "@tanstack/react-router";
 import { ApiError } from "@wcdn/client";
 import { Pin as Shape } from "lucide-react";
-import { useCall, useChange } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiMutation, useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { Button, button, CloseButton } from "@/ui/button";
 import { Id } from "@/ui/copy";
-import { Facts } from "@/ui/facts";
+import { DescriptionList } from "@/ui/facts";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
 import { PinState } from "./columns";
 import { words } from "./words";
 
-export function One({ id, close }: { id: string; close: () => void }) {
-  const pin = useCall("getPin", { id }, { every: 5 });
-  const mayPin = useMay("pin");
-  const mayUnpin = useMay("unpin");
+export function PinDetails({ id, close }: { id: string; close: () => void }) {
+  const pin = useApiQuery("getPin", { id }, { every: 5 });
+  const mayPin = useCanCall("pin");
+  const mayUnpin = useCanCall("unpin");
   const outdates = ["listPins", "getPin"] as const;
-  const again = useChange("pin", { outdates: [...outdates], failed: words.failed(1) });
-  const unpin = useChange("unpin", { outdates: [...outdates], failed: words.notUnpinned });
+  const again = useApiMutation("pin", { outdates: [...outdates], failed: words.failed(1) });
+  const unpin = useApiMutation("unpin", { outdates: [...outdates], failed: words.notUnpinned });
   const isNone = pin.error instanceof ApiError && pin.error.status === 404;
   const end = (note: string) =>
     unpin.mutate(
@@ -43,14 +43,14 @@ export function One({ id, close }: { id: string; close: () => void }) {
   return (
     <Panel title={words.one} aside={<CloseButton close={close} />}>
       {isNone ? (
-        <Blank icon={Shape} title={words.notPinned} actions={explore}>
+        <EmptyState icon={Shape} title={words.notPinned} actions={explore}>
           {words.notPinnedDetail}
-        </Blank>
+        </EmptyState>
       ) : (
         <StateView query={pin} what={words.thePin}>
           {(pin) => (
             <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
-              <Facts
+              <DescriptionList
                 of={[
                   [words.id, <Id key="id" of={pin.id} />],
                   [words.state, <PinState key="state" of={pin} />],
@@ -59,8 +59,8 @@ export function One({ id, close }: { id: string; close: () => void }) {
                     pin.standing && words.heldOf(pin.standing.held, pin.standing.expected),
                   ],
                   [words.reason, pin.standing?.reason ?? undefined],
-                  [words.note, pin.note ? <Foreign key="note" of={pin.note} /> : undefined],
-                  [words.by, <Foreign key="by" of={pin.by} />],
+                  [words.note, pin.note ? <UntrustedText key="note" of={pin.note} /> : undefined],
+                  [words.by, <UntrustedText key="by" of={pin.by} />],
                   [words.since, <Time key="since" at={pin.pinnedAt} />],
                 ]}
               />

@@ -3,7 +3,7 @@ import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { HOSTILE } from "@/demo/hostile";
 import { visit } from "@/demo/visit";
-import { visible } from "@/format/visible";
+import { escapeInvisible } from "@/format/visible";
 
 const pin = (id: string, note: string) => ({ id, note, by: "ops" });
 
@@ -12,7 +12,7 @@ describe("the page of pins", () => {
     const notes = Object.values(HOSTILE);
     const items = notes.map((note, at) => pin(`id-${at}`, note));
     const { container } = await visit("/pins", { listPins: () => ({ items }) });
-    for (const note of notes.map(visible)) {
+    for (const note of notes.map(escapeInvisible)) {
       expect((await screen.findByTitle(note)).textContent).toBe(note);
     }
     expect(container.querySelector("img")).toBeNull();

@@ -1,12 +1,12 @@
-/** What is kept ready in every region, and whether it is. */
+/** The Pins page: pinned blobs, and whether every region has them cached. */
 
 import { getRouteApi, useNavigate } from "@tanstack/react-router";
 import type { Pin } from "@wcdn/client";
 import { Plus, Pin as Shape } from "lucide-react";
 import { useState } from "react";
-import { useList } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { wcdnOf } from "@/format/shell";
+import { useApiList } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { wcdnWithIds } from "@/format/shell";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
@@ -14,12 +14,12 @@ import { DataTable } from "@/ui/data-table";
 import { Select } from "@/ui/field";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { COLUMNS } from "./columns";
-import { useEach } from "./each";
-import { NewPins } from "./form";
-import { One } from "./one";
-import { isLacking, kept } from "./sentence";
+import { useBulkPinChange } from "./each";
+import { PinDialog } from "./form";
+import { PinDetails } from "./one";
+import { needsAttention, pinsStatus } from "./sentence";
 import { words } from "./words";
 
 const route = getRouteApi("/pins");
@@ -33,12 +33,12 @@ export function Pins() {
   const [state, setState] = useState<State>();
   const [isPinning, setPinning] = useState(false);
   const [leaving, setLeaving] = useState<{ pins: Pin[]; clear: () => void }>();
-  const mayPin = useMay("pin");
-  const mayUnpin = useMay("unpin");
-  const all = useList("listPins", { limit: 1_000 }, { every: 15 });
-  const some = useList("listPins", { limit: 1_000, state }, { every: 15, enabled: !!state });
+  const mayPin = useCanCall("pin");
+  const mayUnpin = useCanCall("unpin");
+  const all = useApiList("listPins", { limit: 1_000 }, { every: 15 });
+  const some = useApiList("listPins", { limit: 1_000, state }, { every: 15, enabled: !!state });
   const shown = state ? some : all;
-  const unpin = useEach("unpin", { done: words.unpinned, failed: words.failedOff });
+  const unpin = useBulkPinChange("unpin", { done: words.unpinned, failed: words.failedOff });
   const open = (pin?: Pin) =>
     void navigate({ to: "/pins", search: (all) => ({ ...all, id: pin?.id }) });
   const list = (
@@ -63,7 +63,7 @@ export function Pins() {
       <StateView
         query={{ ...shown, data: shown.items }}
         what={words.thePins}
-        empty={(pins) => pins.length === 0 && <None isFiltered={state !== undefined} />}
+        empty={(pins) => pins.length === 0 && <NoPins isFiltered={state !== undefined} />}
       >
         {(pins) => (
           <DataTable
@@ -71,7 +71,7 @@ export function Pins() {
             items={pins}
             columns={COLUMNS}
             idOf={(pin) => pin.id}
-            isUrgent={isLacking}
+            isUrgent={needsAttention}
             open={open}
             openId={id}
             more={shown}
@@ -91,7 +91,7 @@ export function Pins() {
     <>
       <PageHeader
         name={frame.pages.pins}
-        {...kept(all.items, all.hasNextPage)}
+        {...pinsStatus(all.items, all.hasNextPage)}
         actions={
           mayPin && (
             <Button kind="main" onClick={() => setPinning(true)}>
@@ -100,8 +100,12 @@ export function Pins() {
           )
         }
       />
-      {id ? <Columns aside={<One key={id} id={id} close={() => open()} />}>{list}</Columns> : list}
-      {mayPin && <NewPins isOpen={isPinning} close={() => setPinning(false)} />}
+      {id ? (
+        <Columns aside={<PinDetails key={id} id={id} close={() => open()} />}>{list}</Columns>
+      ) : (
+        list
+      )}
+      {mayPin && <PinDialog isOpen={isPinning} close={() => setPinning(false)} />}
       {leaving && (
         <ConfirmDialog
           isOpen
@@ -109,7 +113,7 @@ export function Pins() {
           title={words.unpinSure(leaving.pins.length)}
           action={words.unpinMany(leaving.pins.length)}
           isRunning={unpin.isRunning}
-          line={wcdnOf(
+          line={wcdnWithIds(
             "unpin",
             leaving.pins.map(({ id }) => id),
             { wait: true },
@@ -128,11 +132,11 @@ export function Pins() {
   );
 }
 
-function None({ isFiltered }: { isFiltered: boolean }) {
-  if (isFiltered) return <Blank icon={Shape} title={words.noneSo} />;
+function NoPins({ isFiltered }: { isFiltered: boolean }) {
+  if (isFiltered) return <EmptyState icon={Shape} title={words.noneSo} />;
   return (
-    <Blank icon={Shape} title={words.none} line={'wcdn pin ID --note "front page" --wait'}>
+    <EmptyState icon={Shape} title={words.none} line={'wcdn pin ID --note "front page" --wait'}>
       {words.noneDetail}
-    </Blank>
+    </EmptyState>
   );
 }

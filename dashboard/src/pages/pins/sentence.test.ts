@@ -1,6 +1,6 @@
 import type { Pin } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { kept } from "./sentence";
+import { pinsStatus } from "./sentence";
 
 function pins(...states: (string | undefined)[]): Pin[] {
   return states.map((state, at) => {
@@ -11,19 +11,21 @@ function pins(...states: (string | undefined)[]): Pin[] {
 
 describe("the sentence of pins", () => {
   it("is quiet when all are held", () => {
-    expect(kept(pins("held", "held"))).toEqual({
+    expect(pinsStatus(pins("held", "held"))).toEqual({
       tone: "ok",
       sentence: "2 blobs pinned, cached in every region",
     });
-    expect(kept([]).sentence).toBe("0 blobs pinned");
+    expect(pinsStatus([]).sentence).toBe("0 blobs pinned");
   });
 
   it("does not count as held what no node has told of", () => {
-    expect(kept(pins("held", undefined)).sentence).toBe("2 blobs pinned, 1 still being fetched");
+    expect(pinsStatus(pins("held", undefined)).sentence).toBe(
+      "2 blobs pinned, 1 still being fetched",
+    );
   });
 
   it("says first what somebody has to look at", () => {
-    const said = kept(pins("held", "filling", "degraded", "over_budget"), true);
+    const said = pinsStatus(pins("held", "filling", "degraded", "over_budget"), true);
     expect(said).toMatchObject({
       tone: "warn",
       sentence: "More than 4 blobs pinned, 2 missing from some nodes",

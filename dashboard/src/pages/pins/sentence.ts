@@ -1,21 +1,21 @@
-/** The sentence of pins: how many there are, and whether nodes hold them. */
+/** Status line of the Pins page: the number of pins, and whether nodes have cached them. */
 
 import type { Pin } from "@wcdn/client";
-import type { Said } from "@/ui/page-header";
+import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
-/** Whether somebody has to look at it. */
-export function isLacking({ standing }: Pin): boolean {
+/** Returns whether a pin is degraded or exceeds the memory limit for pins. */
+export function needsAttention({ standing }: Pin): boolean {
   return standing?.state === "degraded" || standing?.state === "over_budget";
 }
 
 const { say } = words;
 
-/** Of those that were read; there may be more. */
-export function kept(pins: readonly Pin[] | undefined, hasMore = false): Said {
+/** Summarizes the pins loaded so far. `hasMore` is true if more pages exist. */
+export function pinsStatus(pins: readonly Pin[] | undefined, hasMore = false): PageStatus {
   if (!pins) return { tone: "ok", sentence: say.unknown };
   if (pins.length === 0) return { tone: "ok", sentence: say.none };
-  const lacking = pins.filter(isLacking);
+  const lacking = pins.filter(needsAttention);
   if (lacking.length > 0) {
     const hasNoRoom = lacking.some(({ standing }) => standing?.state === "over_budget");
     return {

@@ -1,11 +1,11 @@
-/** What was asked for, by whom, and how to follow it elsewhere. */
+/** Details of a change: its target, who requested it, and the CLI command that waits for it. */
 
 import { Link } from "@tanstack/react-router";
 import type { Change } from "@wcdn/client";
 import { CopyLine, Id } from "@/ui/copy";
-import { Facts } from "@/ui/facts";
+import { DescriptionList } from "@/ui/facts";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import type { Purge } from "./list";
 import { words } from "./words";
@@ -13,11 +13,11 @@ import { words } from "./words";
 interface Props {
   id: string;
   change: Change | null | undefined;
-  /** What the audit log has of it, if it is a purge and among those that were read. */
+  /** The change's audit entry, if it is a purge and is among the loaded entries. */
   entry: Purge | undefined;
 }
 
-export function What({ id, change, entry }: Props) {
+export function ChangeDetails({ id, change, entry }: Props) {
   const asked = entry?.asked;
   const by = change?.by || entry?.keyName;
   const position = change?.last ?? asked?.position;
@@ -25,12 +25,15 @@ export function What({ id, change, entry }: Props) {
     <>
       <Panel title={words.asked}>
         <PanelBody>
-          <Facts
+          <DescriptionList
             of={[
               [words.change, <Id key="id" of={id} />],
               [words.kind, change?.kind],
-              [words.what, asked ? <Foreign key="what" of={asked.what} /> : undefined],
-              [words.by, by ? <By key="by" name={by} address={entry?.address} /> : undefined],
+              [words.what, asked ? <UntrustedText key="what" of={asked.what} /> : undefined],
+              [
+                words.by,
+                by ? <Requester key="by" name={by} address={entry?.address} /> : undefined,
+              ],
               [words.when, <Time key="at" at={change?.committedAt ?? entry?.at} />],
               [words.position, position ?? undefined],
               [words.forced, asked?.isForced ? words.forcedValue : undefined],
@@ -65,11 +68,11 @@ export function What({ id, change, entry }: Props) {
   );
 }
 
-function By({ name, address }: { name: string; address: string | null | undefined }) {
+function Requester({ name, address }: { name: string; address: string | null | undefined }) {
   return (
     <>
       <Link to="/audit" search={{ key: name }} className="link">
-        <Foreign of={name} />
+        <UntrustedText of={name} />
       </Link>
       {address && <small className="block text-xs text-muted-foreground">{address}</small>}
     </>

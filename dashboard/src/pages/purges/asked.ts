@@ -1,22 +1,25 @@
-/** What the audit log says of a purge. */
+/** Extracts the details of a purge from its audit log entry. */
 
 import type { AuditEntry } from "@wcdn/client";
 import { words } from "./words";
 
-export interface Asked {
-  /** "3 blobs", "everything", "files of vault "site"". */
+export interface PurgeSummary {
+  /** The target, such as "3 blobs" or "everything". */
   what: string;
-  /** By which the receipt is found; undefined of what was refused. */
+  /** The change ID, used to look up the receipt. Undefined for a rejected purge. */
   change: string | undefined;
   position: string | undefined;
   isForced: boolean;
-  /** How many ids there are, and some of them. */
+  /** The total number of IDs. `some` holds a sample of them. */
   ids: number;
   some: string[];
 }
 
-/** Details of the log are free: what is not as expected is left out. */
-export function askedOf({ detail, target }: Pick<AuditEntry, "detail" | "target">): Asked {
+/** Parses an entry's free-form details, ignoring values of an unexpected type. */
+export function parsePurgeEntry({
+  detail,
+  target,
+}: Pick<AuditEntry, "detail" | "target">): PurgeSummary {
   const known = detail as Record<string, unknown>;
   const word = (name: string) => (typeof known[name] === "string" ? known[name] : undefined);
   const ids = typeof known.ids === "number" ? known.ids : 0;

@@ -1,20 +1,20 @@
-/** A new purge: what it would remove is counted before it is asked about. */
+/** Dialog for a new purge. A dry run counts the matches before the user confirms. */
 
 import { useState } from "react";
-import { useCall, useChange } from "@/api/calls";
-import { has } from "@/api/scopes";
-import { useMay, useSession } from "@/api/session";
-import { whole } from "@/format/numbers";
+import { useApiMutation, useApiQuery } from "@/api/calls";
+import { hasScope } from "@/api/scopes";
+import { useCanCall, useSession } from "@/api/session";
+import { formatInteger } from "@/format/numbers";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, TextArea } from "@/ui/field";
 import { Notice } from "@/ui/notice";
-import { Refused } from "@/ui/refused";
-import { Segments } from "@/ui/segments";
-import { Tick } from "@/ui/tick";
-import { EMPTY, isFilled, lineOf, type Typed, wanted } from "./typed";
+import { ErrorNotice } from "@/ui/refused";
+import { SegmentedControl } from "@/ui/segments";
+import { LabeledCheckbox } from "@/ui/tick";
+import { EMPTY_FORM, hasSelection, type PurgeForm, toCliCommand, toInvalidation } from "./typed";
 import { words } from "./words";
 
 const { form } = words;
@@ -22,41 +22,41 @@ const { form } = words;
 interface Props {
   isOpen: boolean;
   close: () => void;
-  /** Told the id of the change. */
+  /** Called with the change ID. */
   made: (id: string) => void;
 }
 
-export function NewPurge({ isOpen, close, made }: Props) {
-  const [typed, setTyped] = useState<Typed>(EMPTY);
+export function PurgeDialog({ isOpen, close, made }: Props) {
+  const [typed, setTyped] = useState<PurgeForm>(EMPTY_FORM);
   const [counted, setCounted] = useState<number>();
-  const mayAll = useSession(({ key }) => has(key?.scopes ?? [], "cache:purge_all"));
-  const purge = useChange("purge", { outdates: ["listAudit"] });
+  const mayAll = useSession(({ key }) => hasScope(key?.scopes ?? [], "cache:purge_all"));
+  const purge = useApiMutation("purge", { outdates: ["listAudit"] });
   const leave = () => {
-    setTyped(EMPTY);
+    setTyped(EMPTY_FORM);
     setCounted(undefined);
     purge.reset();
     close();
   };
-  const change = (part: Partial<Typed>) => {
+  const change = (part: Partial<PurgeForm>) => {
     setTyped({ ...typed, ...part });
     setCounted(undefined);
     purge.reset();
   };
   const count = () =>
     purge.mutate(
-      { body: { ...wanted(typed), dryRun: true } },
+      { body: { ...toInvalidation(typed), dryRun: true } },
       { onSuccess: ({ matched }) => setCounted(matched ?? 0) },
     );
   const run = () =>
     purge.mutate(
-      { body: wanted(typed) },
+      { body: toInvalidation(typed) },
       {
         onSuccess: (gives) => {
           leave();
-          // What was only counted is no change.
+          // A dry run creates no change.
           if ("purge" in gives && gives.purge) made(gives.purge.id);
         },
-        // Back to the form, which says why.
+        // Return to the form, which shows the error.
         onError: () => setCounted(undefined),
       },
     );
@@ -77,7 +77,7 @@ export function NewPurge({ isOpen, close, made }: Props) {
             </Button>
             <Button
               kind="main"
-              disabled={!isFilled(typed) || purge.isPending}
+              disabled={!hasSelection(typed) || purge.isPending}
               onClick={isAll ? () => setCounted(0) : count}
             >
               {isAll ? form.next : form.count}
@@ -85,7 +85,7 @@ export function NewPurge({ isOpen, close, made }: Props) {
           </>
         }
       >
-        <Segments
+        <SegmentedControl
           label={form.of}
           value={typed.of}
           change={(of) => change({ of })}
@@ -96,27 +96,33 @@ export function NewPurge({ isOpen, close, made }: Props) {
           ]}
         />
         <Fields typed={typed} change={change} />
-        <Tick checked={typed.force} change={(force) => change({ force })}>
+        <LabeledCheckbox checked={typed.force} change={(force) => change({ force })}>
           {form.force}
-        </Tick>
-        <CopyLine>{lineOf(typed)}</CopyLine>
-        {purge.error && <Refused error={purge.error} title={form.failed} />}
+        </LabeledCheckbox>
+        <CopyLine>{toCliCommand(typed)}</CopyLine>
+        {purge.error && <ErrorNotice error={purge.error} title={form.failed} />}
         {isNothing && !purge.error && <Notice>{form.nothing}</Notice>}
       </Dialog>
-      <Sure
+      <ConfirmPurge
         isOpen={isOpen && isAsked}
         close={leave}
         blobs={isAll ? undefined : counted}
         run={run}
         isRunning={purge.isPending}
-        line={lineOf(typed)}
+        line={toCliCommand(typed)}
       />
     </>
   );
 }
 
-function Fields({ typed, change }: { typed: Typed; change: (part: Partial<Typed>) => void }) {
-  const vaults = useCall("listVaults", {}, { enabled: useMay("listVaults") });
+function Fields({
+  typed,
+  change,
+}: {
+  typed: PurgeForm;
+  change: (part: Partial<PurgeForm>) => void;
+}) {
+  const vaults = useApiQuery("listVaults", {}, { enabled: useCanCall("listVaults") });
   if (typed.of === "all") return <p>{form.allNote}</p>;
   if (typed.of === "ids") {
     return (
@@ -159,19 +165,19 @@ function Fields({ typed, change }: { typed: Typed; change: (part: Partial<Typed>
   );
 }
 
-interface SureProps {
+interface ConfirmPurgeProps {
   isOpen: boolean;
   close: () => void;
-  /** Undefined for everything. */
+  /** The number of matching blobs, or undefined when purging everything. */
   blobs: number | undefined;
   run: () => void;
   isRunning: boolean;
   line: string;
 }
 
-function Sure({ isOpen, close, blobs, run, isRunning, line }: SureProps) {
-  const seesNodes = useMay("listNodes");
-  const nodes = useCall("listNodes", {}, { enabled: isOpen && seesNodes });
+function ConfirmPurge({ isOpen, close, blobs, run, isRunning, line }: ConfirmPurgeProps) {
+  const seesNodes = useCanCall("listNodes");
+  const nodes = useApiQuery("listNodes", {}, { enabled: isOpen && seesNodes });
   const isAll = blobs === undefined;
   return (
     <ConfirmDialog
@@ -185,8 +191,8 @@ function Sure({ isOpen, close, blobs, run, isRunning, line }: SureProps) {
       line={line}
       {...(isAll && { typed: form.typed })}
       reach={[
-        [form.reachBlobs, isAll ? form.all : whole(blobs)],
-        [form.reachNodes, nodes.data ? whole(nodes.data.items.length) : form.everyNode],
+        [form.reachBlobs, isAll ? form.all : formatInteger(blobs)],
+        [form.reachNodes, nodes.data ? formatInteger(nodes.data.items.length) : form.everyNode],
       ]}
     >
       {isAll ? form.allNote : form.consequence}

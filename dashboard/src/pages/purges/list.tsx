@@ -1,27 +1,27 @@
-/** Purges, the latest first, each with how far it is. */
+/** Purge history, newest first, with each purge's progress. */
 
 import type { AuditEntry } from "@wcdn/client";
 import { Eraser } from "lucide-react";
-import type { Problem } from "@/api/calls";
-import { micros, whole } from "@/format/numbers";
+import type { RequestError } from "@/api/calls";
+import { formatInteger, micros } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { Id } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Time, Value } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel } from "@/ui/panel";
-import { Blank, Skeleton, StateView } from "@/ui/state-view";
-import type { Asked } from "./asked";
-import { missing, slowestUs, useReceipt } from "./receipt";
+import { EmptyState, Skeleton, StateView } from "@/ui/state-view";
+import type { PurgeSummary } from "./asked";
+import { slowestUs, unappliedNodes, useReceipt } from "./receipt";
 import { words } from "./words";
 
-export type Purge = AuditEntry & { asked: Asked };
+export type Purge = AuditEntry & { asked: PurgeSummary };
 
 const COLUMNS: readonly Column<Purge>[] = [
   {
     id: "what",
     head: words.what,
-    cell: ({ asked }) => <Foreign fit="lines" of={asked.what} none="–" />,
+    cell: ({ asked }) => <UntrustedText fit="lines" of={asked.what} none="–" />,
   },
   {
     id: "id",
@@ -34,27 +34,27 @@ const COLUMNS: readonly Column<Purge>[] = [
     head: words.by,
     width: "9rem",
     rank: 2,
-    cell: ({ keyName }) => <Foreign fit="lines" of={keyName} none="–" />,
+    cell: ({ keyName }) => <UntrustedText fit="lines" of={keyName} none="–" />,
   },
   { id: "when", head: words.when, cell: ({ at }) => <Time at={at} /> },
   {
     id: "nodes",
     head: words.nodes,
     isFigure: true,
-    cell: ({ asked }) => <Reached id={asked.change} />,
+    cell: ({ asked }) => <AppliedCount id={asked.change} />,
   },
   {
     id: "took",
     head: words.took,
     isFigure: true,
     rank: 2,
-    cell: ({ asked }) => <Took id={asked.change} />,
+    cell: ({ asked }) => <PurgeDuration id={asked.change} />,
   },
 ];
 
 interface Props {
   log: {
-    error: Problem | null;
+    error: RequestError | null;
     refetch: () => unknown;
     hasNextPage: boolean;
     isFetchingNextPage: boolean;
@@ -70,7 +70,11 @@ export function PurgeList({ log, purges, open, openId }: Props) {
   const query = { data: purges, error: log.error, refetch: log.refetch };
   return (
     <Panel title={words.purges}>
-      <StateView query={query} what={words.thePurges} empty={(all) => all.length === 0 && <None />}>
+      <StateView
+        query={query}
+        what={words.thePurges}
+        empty={(all) => all.length === 0 && <NoPurges />}
+      >
         {(purges) => (
           <DataTable
             label={words.purges}
@@ -87,15 +91,15 @@ export function PurgeList({ log, purges, open, openId }: Props) {
   );
 }
 
-function None() {
+function NoPurges() {
   return (
-    <Blank icon={Eraser} title={words.none} line="wcdn purge ID --wait">
+    <EmptyState icon={Eraser} title={words.none} line="wcdn purge ID --wait">
       {words.noneDetail}
-    </Blank>
+    </EmptyState>
   );
 }
 
-function Reached({ id }: { id: string | undefined }) {
+function AppliedCount({ id }: { id: string | undefined }) {
   const { data, error } = useReceipt(id);
   if (!id || error) return <span className="text-muted-foreground">{words.unknown}</span>;
   if (!data) return <Skeleton className="w-10" />;
@@ -103,12 +107,12 @@ function Reached({ id }: { id: string | undefined }) {
   const isLate = data.settled && !data.complete;
   return (
     <Badge tone={isLate ? "warn" : "ok"}>
-      {whole(all - missing(data).length)}/{whole(all)}
+      {formatInteger(all - unappliedNodes(data).length)}/{formatInteger(all)}
     </Badge>
   );
 }
 
-function Took({ id }: { id: string | undefined }) {
+function PurgeDuration({ id }: { id: string | undefined }) {
   const { data } = useReceipt(id);
   if (!data) return null;
   if (!data.complete) return <span className="text-muted-foreground">{words.open}</span>;

@@ -1,6 +1,6 @@
 import type { NodeReceipt, Receipt } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { reached } from "./sentence";
+import { receiptStatus } from "./sentence";
 
 function receipt(states: string[], kind = "purge", ids = 3): Receipt {
   const nodes = states.map((state, at): NodeReceipt => {
@@ -17,18 +17,18 @@ function receipt(states: string[], kind = "purge", ids = 3): Receipt {
 
 describe("the sentence of a receipt", () => {
   it("says how long the slowest node took", () => {
-    expect(reached(receipt(["applied", "applied"]))).toEqual({
+    expect(receiptStatus(receipt(["applied", "applied"]))).toEqual({
       tone: "ok",
       sentence: "3 blobs purged on 2 of 2 nodes in 62 ms",
       detail: "A purge does not clear browser caches.",
     });
-    expect(reached(receipt(["applied"], "purge", 0)).sentence).toMatch(
+    expect(receiptStatus(receipt(["applied"], "purge", 0)).sentence).toMatch(
       /^Everything purged on 1 of 1 node/,
     );
   });
 
   it("does not warn of nodes that may still answer", () => {
-    const said = reached(receipt(["applied", "pending"]));
+    const said = receiptStatus(receipt(["applied", "pending"]));
     expect(said).toMatchObject({
       tone: "ok",
       sentence: "3 blobs purged on 1 of 2 nodes, waiting for 1 node",
@@ -36,29 +36,29 @@ describe("the sentence of a receipt", () => {
   });
 
   it("names who has not answered, and what that means to viewers", () => {
-    const said = reached(receipt(["applied", "unconfirmed"], "purge", 1));
+    const said = receiptStatus(receipt(["applied", "unconfirmed"], "purge", 1));
     expect(said).toEqual({
       tone: "warn",
       sentence: "1 blob purged on 1 of 2 nodes, no response from eu-west-2",
       detail: "Nodes that have not responded may still serve the purged content.",
     });
-    expect(reached(receipt(["lost", "lost", "lost", "applied"])).sentence).toContain(
+    expect(receiptStatus(receipt(["lost", "lost", "lost", "applied"])).sentence).toContain(
       "no response from eu-west-1, eu-west-2 and 1 other",
     );
-    expect(reached(receipt(["applied", "fenced"])).detail).toContain(
+    expect(receiptStatus(receipt(["applied", "fenced"])).detail).toContain(
       "cannot return outdated copies",
     );
   });
 
   it("is never complete where nobody was", () => {
-    expect(reached(receipt([])).tone).toBe("warn");
+    expect(receiptStatus(receipt([])).tone).toBe("warn");
   });
 
   it("is about any change", () => {
-    expect(reached(receipt(["applied", "applied"], "block", 1)).sentence).toMatch(
+    expect(receiptStatus(receipt(["applied", "applied"], "block", 1)).sentence).toMatch(
       /^1 blob blocked on/,
     );
-    expect(reached(receipt(["applied", "applied"], "origins", 0)).sentence).toMatch(
+    expect(receiptStatus(receipt(["applied", "applied"], "origins", 0)).sentence).toMatch(
       /^Change applied on/,
     );
   });

@@ -1,26 +1,26 @@
-/** The sentence of a receipt: what is gone, from how many nodes, and who has not answered. */
+/** Status line for a receipt: what changed, on how many nodes, and which nodes have not responded. */
 
 import type { NodeReceipt, Receipt } from "@wcdn/client";
-import { micros, text } from "@/format/numbers";
-import type { Said } from "@/ui/page-header";
-import { missing, slowestUs } from "./receipt";
+import { formatQuantity, micros } from "@/format/numbers";
+import type { PageStatus } from "@/ui/page-header";
+import { slowestUs, unappliedNodes } from "./receipt";
 import { words } from "./words";
 
-/** So many are called by their names; the table has all of them. */
-const NAMED = 2;
+/** Maximum number of nodes named in the status line. The table lists all of them. */
+const MAX_NAMED_NODES = 2;
 
 const { say } = words;
 
-export function reached(receipt: Receipt): Said {
+export function receiptStatus(receipt: Receipt): PageStatus {
   const { change, nodes, settled } = receipt;
   const kind = change?.kind ?? "";
-  const left = missing(receipt);
+  const left = unappliedNodes(receipt);
   const done = nodes.length - left.length;
   if (nodes.length === 0) return { tone: "warn", sentence: say.nobody };
   const begin = `${say.subject(kind, change?.ids ?? 0)} ${say.done(kind)}`;
   if (left.length === 0) {
     const slowest = slowestUs(receipt);
-    const within = slowest === null ? "" : say.within(text(micros(slowest)));
+    const within = slowest === null ? "" : say.within(formatQuantity(micros(slowest)));
     const detail = kind === "purge" ? { detail: say.detail.browsers } : {};
     return { tone: "ok", sentence: `${begin} ${say.allOf(done)}${within}`, ...detail };
   }
@@ -28,13 +28,13 @@ export function reached(receipt: Receipt): Said {
   if (!settled) return { tone: "ok", sentence: sentence + say.waiting(left.length) };
   return {
     tone: "warn",
-    sentence: sentence + say.silent(names(left)),
+    sentence: sentence + say.silent(formatNodeNames(left)),
     detail: consequence(kind, left),
   };
 }
 
-function names(nodes: readonly NodeReceipt[]): string {
-  const some = nodes.slice(0, NAMED).map(({ node }) => node);
+function formatNodeNames(nodes: readonly NodeReceipt[]): string {
+  const some = nodes.slice(0, MAX_NAMED_NODES).map(({ node }) => node);
   const others = nodes.length - some.length;
   if (others > 0) return some.join(", ") + say.and + say.others(others);
   return some.join(say.and);

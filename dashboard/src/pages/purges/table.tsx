@@ -1,10 +1,10 @@
-/** A receipt: each node with when it answered, and what the change did there. */
+/** Receipt table: when each node applied the change, and the result on that node. */
 
 import { Link } from "@tanstack/react-router";
 import type { NodeReceipt, Receipt } from "@wcdn/client";
 import { CircleDashed } from "lucide-react";
 import { useMemo } from "react";
-import { micros, text, whole } from "@/format/numbers";
+import { formatInteger, formatQuantity, micros } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Value } from "@/ui/figure";
@@ -13,7 +13,7 @@ import { hasApplied, slowestUs } from "./receipt";
 import { words } from "./words";
 
 export function ReceiptTable({ receipt }: { receipt: Receipt }) {
-  const most = scale(slowestUs(receipt) ?? 0);
+  const most = axisMaximum(slowestUs(receipt) ?? 0);
   const hasOutcome = receipt.nodes.some(({ outcome }) => outcome);
   const columns = useMemo(() => columnsFor(most, hasOutcome), [most, hasOutcome]);
   return (
@@ -23,21 +23,21 @@ export function ReceiptTable({ receipt }: { receipt: Receipt }) {
         items={receipt.nodes}
         columns={columns}
         idOf={({ node }) => node}
-        isUrgent={isLate}
+        isUrgent={isUnresponsive}
       />
       {hasOutcome && <PanelFoot>{words.filesMarked}</PanelFoot>}
     </>
   );
 }
 
-/** The round number above it, in microseconds: 203 ms are shown on a track of 250 ms. */
-export function scale(us: number): number {
+/** Rounds microseconds up to an axis maximum. For example, 203 ms is shown on a 250 ms axis. */
+export function axisMaximum(us: number): number {
   const power = 10 ** Math.floor(Math.log10(Math.max(1, us)));
   const step = [1, 1.5, 2, 2.5, 3, 4, 5, 6, 8, 10].find((it) => it * power >= us) ?? 10;
   return step * power;
 }
 
-function isLate(node: NodeReceipt): boolean {
+function isUnresponsive(node: NodeReceipt): boolean {
   return !hasApplied(node) && node.state !== "pending";
 }
 
@@ -55,17 +55,17 @@ function columnsFor(most: number, hasOutcome: boolean): readonly Column<NodeRece
     },
     {
       id: "track",
-      head: words.until(text(micros(most))),
+      head: words.until(formatQuantity(micros(most))),
       rank: 2,
       width: "32%",
-      cell: (node) => <Track of={node} most={most} />,
+      cell: (node) => <LatencyTrack of={node} most={most} />,
     },
     {
       id: "after",
       head: words.after,
       isFigure: true,
       sort: ({ appliedAfterUs }) => appliedAfterUs ?? Number.MAX_SAFE_INTEGER,
-      cell: (node) => <After of={node} />,
+      cell: (node) => <AppliedAfter of={node} />,
     },
   ];
   if (!hasOutcome) return columns;
@@ -76,7 +76,7 @@ function columnsFor(most: number, hasOutcome: boolean): readonly Column<NodeRece
       head: words.memory,
       isFigure: true,
       rank: 3,
-      cell: ({ outcome }) => (outcome ? whole(outcome.memoryRemoved) : "–"),
+      cell: ({ outcome }) => (outcome ? formatInteger(outcome.memoryRemoved) : "–"),
     },
     {
       id: "redis",
@@ -85,16 +85,16 @@ function columnsFor(most: number, hasOutcome: boolean): readonly Column<NodeRece
       rank: 3,
       cell: ({ outcome }) => {
         if (outcome?.redis === "unreachable") return <Badge tone="warn">{words.unreachable}</Badge>;
-        return outcome ? whole(outcome.redisRemoved) : "–";
+        return outcome ? formatInteger(outcome.redisRemoved) : "–";
       },
     },
     { id: "again", head: words.again, cell: ReadBack },
   ];
 }
 
-/** When it answered, as a place on a line that all nodes share. */
-function Track({ of: node, most }: { of: NodeReceipt; most: number }) {
-  if (isLate(node)) {
+/** Plots a node's response time on an axis that all nodes share. */
+function LatencyTrack({ of: node, most }: { of: NodeReceipt; most: number }) {
+  if (isUnresponsive(node)) {
     return (
       <span className="hatched flex h-5 items-center overflow-hidden border-l-2 border-warn-line pl-2 text-xs whitespace-nowrap text-warn">
         {words.stateNotes[node.state]}
@@ -115,9 +115,9 @@ function Track({ of: node, most }: { of: NodeReceipt; most: number }) {
   );
 }
 
-function After({ of: node }: { of: NodeReceipt }) {
+function AppliedAfter({ of: node }: { of: NodeReceipt }) {
   const name = words.states[node.state] ?? node.state;
-  if (isLate(node)) return <Badge tone="warn">{name}</Badge>;
+  if (isUnresponsive(node)) return <Badge tone="warn">{name}</Badge>;
   if (!hasApplied(node)) return <Badge icon={CircleDashed}>{name}</Badge>;
   if (typeof node.appliedAfterUs !== "number") return name;
   return <Value of={micros(node.appliedAfterUs)} />;

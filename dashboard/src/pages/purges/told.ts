@@ -1,11 +1,11 @@
-/** Says that a change was made, with a way to its receipt. */
+/** Shows a toast for a submitted change, with a link to its receipt. */
 
 import { useNavigate } from "@tanstack/react-router";
 import type { Change } from "@wcdn/client";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
-export function useTold() {
+export function useReceiptToast() {
   const navigate = useNavigate();
   return (title: string, { id }: Pick<Change, "id">) =>
     toast.done(title, {

@@ -1,9 +1,9 @@
-/** What was typed into the form of a purge, and what the API makes of it. */
+/** State of the purge form, and its conversion to an API request. */
 
 import type { Invalidation } from "@wcdn/client";
-import { wcdn, wcdnOf } from "@/format/shell";
+import { wcdn, wcdnWithIds } from "@/format/shell";
 
-export interface Typed {
+export interface PurgeForm {
   of: "ids" | "files" | "all";
   ids: string;
   vault: string;
@@ -12,40 +12,47 @@ export interface Typed {
   force: boolean;
 }
 
-export const EMPTY: Typed = { of: "ids", ids: "", vault: "", prefix: "", tag: "", force: false };
+export const EMPTY_FORM: PurgeForm = {
+  of: "ids",
+  ids: "",
+  vault: "",
+  prefix: "",
+  tag: "",
+  force: false,
+};
 
-/** One on each line, or with spaces or commas between. */
-export function idsOf(text: string): string[] {
+/** Parses unique IDs separated by newlines, spaces or commas. */
+export function parseIds(text: string): string[] {
   return [...new Set(text.split(/[\s,]+/).filter(Boolean))];
 }
 
-/** Only what belongs to the choice: what was typed for another one is not asked for. */
-export function wanted({ of, ids, vault, prefix, tag, force }: Typed): Invalidation {
+/** Builds the request from the selected purge type's fields, ignoring input for the other types. */
+export function toInvalidation({ of, ids, vault, prefix, tag, force }: PurgeForm): Invalidation {
   const forced = force ? { force } : {};
   if (of === "all") return { all: true, ...forced };
-  if (of === "ids") return { ids: idsOf(ids), ...forced };
+  if (of === "ids") return { ids: parseIds(ids), ...forced };
   return {
     ...(vault.trim() && { vault: vault.trim() }),
-    // Names may begin or end with spaces.
+    // The prefix is not trimmed, because names may begin or end with spaces.
     ...(prefix && { prefix }),
     ...(tag.trim() && { tag: tag.trim() }),
     ...forced,
   };
 }
 
-/** Whether it names anything: a purge of files of which nothing is said would be one of all files. */
-export function isFilled(typed: Typed): boolean {
+/** Returns whether the form selects anything. A file purge without filters would purge all files. */
+export function hasSelection(typed: PurgeForm): boolean {
   if (typed.of === "all") return true;
-  if (typed.of === "ids") return idsOf(typed.ids).length > 0;
+  if (typed.of === "ids") return parseIds(typed.ids).length > 0;
   return [typed.vault, typed.prefix, typed.tag].some((it) => it.trim() !== "");
 }
 
-/** The same in a shell. */
-export function lineOf(typed: Typed): string {
-  const { all, ids, vault, prefix, tag, force } = wanted(typed);
+/** Returns the equivalent CLI command. */
+export function toCliCommand(typed: PurgeForm): string {
+  const { all, ids, vault, prefix, tag, force } = toInvalidation(typed);
   const how = { force, wait: true };
-  if (ids) return wcdnOf("purge", ids, how);
+  if (ids) return wcdnWithIds("purge", ids, how);
   if (all) return wcdn("purge", [], { all, ...how });
-  const files = isFilled(typed) ? { vault, prefix, tag } : { vault: "VAULT" };
+  const files = hasSelection(typed) ? { vault, prefix, tag } : { vault: "VAULT" };
   return wcdn("purge", [], { ...files, ...how });
 }

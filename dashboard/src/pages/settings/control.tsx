@@ -1,12 +1,12 @@
-/** The control plane itself: its version, and how it is doing. */
+/** Panel with the control plane's version and status. */
 
 import type { Status } from "@wcdn/client";
 import type { ReactNode } from "react";
-import { useCall } from "@/api/calls";
-import { useMay } from "@/api/session";
-import { count, text, whole } from "@/format/numbers";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { count, formatInteger, formatQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
-import { Facts } from "@/ui/facts";
+import { DescriptionList } from "@/ui/facts";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { words } from "./words";
@@ -14,18 +14,18 @@ import { words } from "./words";
 const { control } = words;
 
 export function ControlPlane() {
-  const health = useCall("health", {}, { every: 10 });
-  const status = useCall("getStatus", {}, { every: 10, enabled: useMay("getStatus") });
+  const health = useApiQuery("health", {}, { every: 10 });
+  const status = useApiQuery("getStatus", {}, { every: 10, enabled: useCanCall("getStatus") });
   return (
     <Panel title={control.title}>
       <PanelBody>
         <StateView query={health} what={control.theState}>
           {({ version, status: state }) => (
-            <Facts
+            <DescriptionList
               of={[
                 [control.version, version],
                 [control.state, badge(state)],
-                ...(status.data ? more(status.data) : []),
+                ...(status.data ? statusRows(status.data) : []),
               ]}
             />
           )}
@@ -45,14 +45,17 @@ function badge(state: string): ReactNode {
   return <Badge tone={state === "serving" ? "ok" : "warn"}>{told}</Badge>;
 }
 
-/** What only a key that may see nodes is told. */
-function more(status: Status): [string, ReactNode][] {
+/** Returns the rows that only a key with permission to read nodes can see. */
+function statusRows(status: Status): [string, ReactNode][] {
   const { nodesLive, head, floorSeq, checksByProof, checksById } = status;
-  const checks = control.ofChecks(text(count(checksByProof)), text(count(checksById)));
+  const checks = control.ofChecks(
+    formatQuantity(count(checksByProof)),
+    formatQuantity(count(checksById)),
+  );
   return [
-    [control.nodes, whole(nodesLive)],
+    [control.nodes, formatInteger(nodesLive)],
     [control.head, head ?? undefined],
-    [control.floor, whole(floorSeq)],
+    [control.floor, formatInteger(floorSeq)],
     [control.committee, committee(status)],
     [control.checks, checks],
   ];

@@ -1,24 +1,24 @@
-/** Examples for programs. The caller's key is in them only if that is asked for. */
+/** Panel of API code examples. They include the user's API key only on request. */
 
 import { useState } from "react";
-import { keptKey, useMay } from "@/api/session";
+import { storedKey, useCanCall } from "@/api/session";
 import { Button } from "@/ui/button";
 import { CopyButton } from "@/ui/copy";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
+import { SegmentedControl } from "@/ui/segments";
 import { example, LANGUAGES, type Language, type Task } from "./examples";
 import { words } from "./words";
 
 const { developers } = words;
 
-export function Developers() {
+export function ApiExamples() {
   const [language, setLanguage] = useState<Language>("curl");
   const [chosen, setTask] = useState<Task>();
   const [key, setKey] = useState<string>();
   const may = {
-    nodes: useMay("listNodes"),
-    purge: useMay("purgeOne"),
-    upload: useMay("uploadFiles"),
+    nodes: useCanCall("listNodes"),
+    purge: useCanCall("purgeOne"),
+    upload: useCanCall("uploadFiles"),
   };
   const tasks = (Object.entries(developers.tasks) as [Task, string][]).filter(([it]) => may[it]);
   const task = chosen ?? tasks[0]?.[0];
@@ -28,7 +28,7 @@ export function Developers() {
     <Panel
       title={developers.title}
       aside={
-        <Segments
+        <SegmentedControl
           label={developers.language}
           value={language}
           change={setLanguage}
@@ -38,14 +38,14 @@ export function Developers() {
     >
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <div className="flex flex-wrap items-center justify-between gap-2">
-          <Segments label={developers.task} value={task} change={setTask} of={tasks} />
-          <Button onClick={() => setKey(key ? undefined : keptKey())}>
+          <SegmentedControl label={developers.task} value={task} change={setTask} of={tasks} />
+          <Button onClick={() => setKey(key ? undefined : storedKey())}>
             {key ? developers.hide : developers.fill}
           </Button>
         </div>
         <div className="relative rounded-sm bg-muted">
           <pre
-            // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls has to be reached by keyboard
+            // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable regions must be reachable by keyboard
             tabIndex={0}
             className="overflow-x-auto py-2 pr-9 pl-3 text-xs leading-5"
           >

@@ -1,4 +1,4 @@
-/** Programs that call the API, as texts to take along. */
+/** Copyable code examples that call the API. */
 
 export type Language = "curl" | "typescript" | "python";
 export type Task = "nodes" | "purge" | "upload";
@@ -11,7 +11,7 @@ export const LANGUAGES = [
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
-/** With the key itself if it is given, and else with the variable that has it. */
+/** Returns an example that contains `key` if given, and otherwise reads the key from the environment. */
 export function example(language: Language, task: Task, url: string, key?: string): string {
   return { curl, typescript, python }[language](task, url, key);
 }

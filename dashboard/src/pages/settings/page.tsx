@@ -1,23 +1,23 @@
-/** As whom you are here, how pages are shown, and how programs ask for the same. */
+/** The Settings page: the signed-in key, display preferences and API examples. */
 
 import { Link } from "@tanstack/react-router";
-import { signOutAllTabs, useMay, useSession } from "@/api/session";
-import { AboutKey } from "@/pages/keys/about";
+import { signOutAllTabs, useCanCall, useSession } from "@/api/session";
+import { KeyProperties } from "@/pages/keys/about";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { ControlPlane } from "./control";
-import { Developers } from "./developers";
-import { settingsSaid } from "./sentence";
-import { Shown } from "./shown";
+import { ApiExamples } from "./developers";
+import { settingsStatus } from "./sentence";
+import { Preferences } from "./shown";
 import { words } from "./words";
 
 export function Settings() {
   const key = useSession((session) => session.key);
-  const seesKeys = useMay("getKey");
+  const seesKeys = useCanCall("getKey");
   if (!key) return null;
-  const { tone, sentence, detail } = settingsSaid(key);
+  const { tone, sentence, detail } = settingsStatus(key);
   return (
     <>
       <PageHeader
@@ -30,14 +30,14 @@ export function Settings() {
       <Columns
         aside={
           <>
-            <Shown />
+            <Preferences />
             <ControlPlane />
           </>
         }
       >
         <Panel title={words.key.title}>
           <PanelBody>
-            <AboutKey of={key} />
+            <KeyProperties of={key} />
           </PanelBody>
           {seesKeys && (
             <PanelFoot>
@@ -47,7 +47,7 @@ export function Settings() {
             </PanelFoot>
           )}
         </Panel>
-        <Developers />
+        <ApiExamples />
       </Columns>
     </>
   );

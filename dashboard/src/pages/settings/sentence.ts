@@ -1,27 +1,27 @@
-/** The sentence of settings: as whom you are here, and for how long. */
+/** Status line of the Settings page: the signed-in key and when it expires. */
 
 import type { Key } from "@wcdn/client";
-import { span } from "@/format/times";
-import { named } from "@/format/visible";
-import { rights } from "@/pages/keys/scopes";
+import { formatDuration } from "@/format/times";
+import { inlineName } from "@/format/visible";
+import { minimalScopes } from "@/pages/keys/scopes";
 import type { Tone } from "@/ui/badge";
 import { words } from "./words";
 
-/** Further ends are no news. */
-const SOON = 14 * 86_400_000;
+/** How long before expiry or rotation the status line mentions it, in milliseconds. */
+const EXPIRY_WARNING_MS = 14 * 86_400_000;
 
 const { say } = words;
 
-export function settingsSaid(key: Key, now = Date.now()) {
-  const name = named(key.name);
+export function settingsStatus(key: Key, now = Date.now()) {
+  const name = inlineName(key.name);
   const sentence = key.scopes.includes("*")
     ? say.all(name)
-    : say.some(name, rights(key.scopes).length);
+    : say.some(name, minimalScopes(key.scopes).length);
   const ends = Date.parse(key.expiresAt ?? "") - now;
   const due = Date.parse(key.rotateAt ?? "") - now;
   const said = (tone: Tone, detail?: string) => ({ tone, sentence, detail });
-  if (ends < SOON) return said("warn", say.ends(span(ends)));
-  if (due <= 0) return said("warn", say.late(span(-due)));
-  if (due < SOON) return said("ok", say.rotate(span(due)));
+  if (ends < EXPIRY_WARNING_MS) return said("warn", say.ends(formatDuration(ends)));
+  if (due <= 0) return said("warn", say.late(formatDuration(-due)));
+  if (due < EXPIRY_WARNING_MS) return said("ok", say.rotate(formatDuration(due)));
   return said("ok");
 }

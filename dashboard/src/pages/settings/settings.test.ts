@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { example, LANGUAGES, type Task } from "./examples";
-import { settingsSaid } from "./sentence";
+import { settingsStatus } from "./sentence";
 
 const NOW = Date.parse("2026-12-22T03:12:00Z");
 const key = {
@@ -17,16 +17,18 @@ const key = {
 
 describe("the sentence of settings", () => {
   it("says as whom you are here, and what ends soon", () => {
-    expect(settingsSaid(key, NOW)).toMatchObject({
+    expect(settingsStatus(key, NOW)).toMatchObject({
       tone: "ok",
       sentence: "Signed in as ops with full access",
     });
     const scopes = ["pins:read", "pins:write"];
-    expect(settingsSaid({ ...key, scopes }, NOW).sentence).toBe("Signed in as ops with 1 scope");
+    expect(settingsStatus({ ...key, scopes }, NOW).sentence).toBe("Signed in as ops with 1 scope");
     const expiresAt = "2026-12-24T03:12:00Z";
-    expect(settingsSaid({ ...key, expiresAt }, NOW).detail).toBe("Your API key expires in 2 days.");
+    expect(settingsStatus({ ...key, expiresAt }, NOW).detail).toBe(
+      "Your API key expires in 2 days.",
+    );
     const rotateAt = "2026-12-19T03:12:00Z";
-    expect(settingsSaid({ ...key, rotateAt }, NOW).detail).toBe(
+    expect(settingsStatus({ ...key, rotateAt }, NOW).detail).toBe(
       "Your API key was due for rotation 3 days ago.",
     );
   });

@@ -1,18 +1,18 @@
-/** Colours and the zone of times, which this browser keeps. */
+/** Theme and time zone preferences, stored in this browser. */
 
 import { useState } from "react";
-import { moment, showTimesIn, useZone, zoneName } from "@/format/times";
+import { formatTimestamp, setTimeZone, useZone, zoneName } from "@/format/times";
 import { chooseTheme, chosenTheme } from "@/shell/theme";
-import { Facts } from "@/ui/facts";
+import { DescriptionList } from "@/ui/facts";
 import { Panel, PanelBody } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
+import { SegmentedControl } from "@/ui/segments";
 import { words } from "./words";
 
 const { shown } = words;
 
 type Theme = keyof typeof shown.themes;
 
-export function Shown() {
+export function Preferences() {
   const [theme, setTheme] = useState<Theme>(chosenTheme() ?? "system");
   const { zone } = useZone();
   const choose = (next: Theme) => {
@@ -22,11 +22,11 @@ export function Shown() {
   return (
     <Panel title={shown.title} note={shown.note}>
       <PanelBody>
-        <Facts
+        <DescriptionList
           of={[
             [
               shown.theme,
-              <Segments
+              <SegmentedControl
                 key="theme"
                 label={shown.theme}
                 value={theme}
@@ -36,18 +36,18 @@ export function Shown() {
             ],
             [
               shown.zone,
-              <Segments
+              <SegmentedControl
                 key="zone"
                 label={shown.zone}
                 value={zone}
-                change={showTimesIn}
+                change={setTimeZone}
                 of={[
                   ["utc", shown.zones.utc],
                   ["local", `${shown.zones.local} (${zoneName("local")})`],
                 ]}
               />,
             ],
-            ["", <Now key={zone} />],
+            ["", <CurrentTime key={zone} />],
           ]}
         />
       </PanelBody>
@@ -55,10 +55,10 @@ export function Shown() {
   );
 }
 
-function Now() {
+function CurrentTime() {
   return (
     <span className="text-muted-foreground">
-      {shown.now(`${moment(new Date())} ${zoneName()}`)}
+      {shown.now(`${formatTimestamp(new Date())} ${zoneName()}`)}
     </span>
   );
 }

@@ -1,13 +1,13 @@
-/** Buttons by which files and folders are chosen. */
+/** Button that opens the browser's file or folder picker. */
 
 import { type ReactNode, useRef } from "react";
 import { Button } from "@/ui/button";
-import { ofInput } from "./dropped";
-import type { Chosen } from "./queue";
+import { filesFromInput } from "./dropped";
+import type { SelectedFile } from "./queue";
 
 interface Props {
-  choose: (files: Chosen[]) => void;
-  /** A folder with all that is in it, several files, or one. */
+  choose: (files: SelectedFile[]) => void;
+  /** Whether to pick a whole folder, several files or one file. */
   what: "folder" | "files" | "file";
   kind?: "main" | "plain";
   disabled?: boolean;
@@ -29,8 +29,8 @@ export function ChooseButton({ choose, what, kind = "plain", disabled, children 
         multiple={what !== "file"}
         {...(what === "folder" && { webkitdirectory: "" })}
         onChange={({ target }) => {
-          choose(ofInput(target.files));
-          // The same file can be chosen once more.
+          choose(filesFromInput(target.files));
+          // Reset the input, so that the same file can be chosen again.
           target.value = "";
         }}
       />

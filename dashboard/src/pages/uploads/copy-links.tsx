@@ -3,12 +3,12 @@
 import type { File as Stored } from "@wcdn/client";
 import { Link as LinkIcon } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { useMay } from "@/api/session";
+import { useCanCall } from "@/api/session";
 import { useView } from "@/api/view";
 import { LinkDialog, targetOf } from "@/pages/files/link-dialog";
 import { Button } from "@/ui/button";
 import { Menu, MenuItem } from "@/ui/menu";
-import { copyLinks, linkIn, useIsPublic } from "./links";
+import { copyLinks, urlForRegion, useIsPublic } from "./links";
 import { words } from "./words";
 
 interface Props {
@@ -23,9 +23,9 @@ export function CopyLinks({ files, isBare = false, children }: Props) {
   const { region } = useView();
   const isPublic = files.every(useIsPublic());
   const named = files.filter(({ trashedAt }) => !trashedAt);
-  const maySign = useMay("createLink") && named.length > 0;
-  const byName = named.flatMap(({ urlsByName }) => linkIn(urlsByName, region) ?? []);
-  const byId = files.flatMap(({ urls }) => linkIn(urls, region) ?? []);
+  const maySign = useCanCall("createLink") && named.length > 0;
+  const byName = named.flatMap(({ urlsByName }) => urlForRegion(urlsByName, region) ?? []);
+  const byId = files.flatMap(({ urls }) => urlForRegion(urls, region) ?? []);
   if (byName.length === 0 && byId.length === 0) return null;
   const trigger = (
     <Button {...(isBare && { kind: "bare" as const })}>

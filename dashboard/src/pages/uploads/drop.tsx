@@ -1,15 +1,15 @@
-/** The whole page takes files that are dropped on it. */
+/** Makes the whole page a drop zone for files. */
 
 import { useEffect, useRef, useState } from "react";
 import { toast } from "@/ui/toast";
-import { ofDrop } from "./dropped";
-import type { Chosen } from "./queue";
+import { filesFromDrop } from "./dropped";
+import type { SelectedFile } from "./queue";
 import { words } from "./words";
 
 interface Props {
-  /** Where they will go; undefined if that has to be chosen first. */
+  /** The destination vault, or undefined if none is selected yet. */
   vault: string | undefined;
-  take: (files: Chosen[]) => void;
+  take: (files: SelectedFile[]) => void;
 }
 
 export function DropAnywhere({ vault, take }: Props) {
@@ -25,14 +25,14 @@ export function DropAnywhere({ vault, take }: Props) {
       event.preventDefault();
       setOver(true);
     });
-    // Out of the window there is nothing that it goes to.
+    // `relatedTarget` is null when the drag leaves the window.
     listen("dragleave", (event) => event.relatedTarget === null && setOver(false));
     listen("drop", (event) => {
       if (!event.dataTransfer?.types.includes("Files")) return;
       event.preventDefault();
       setOver(false);
       if (latest.current.vault === undefined) return;
-      ofDrop(event.dataTransfer).then(latest.current.take, (error) =>
+      filesFromDrop(event.dataTransfer).then(latest.current.take, (error) =>
         toast.failed(words.unread, error),
       );
     });

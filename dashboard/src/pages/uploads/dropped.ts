@@ -1,23 +1,24 @@
-/** Files out of what was dropped or chosen, with the folders that they are in. */
+/** Collects dropped or selected files with their relative paths. */
 
-import type { Chosen } from "./queue";
+import type { SelectedFile } from "./queue";
 
-/** Of an `<input type="file">`, with `webkitdirectory` or without. */
-export function ofInput(files: FileList | null): Chosen[] {
+/** Returns the files of an `<input type="file">`, with or without `webkitdirectory`. */
+export function filesFromInput(files: FileList | null): SelectedFile[] {
   return [...(files ?? [])].map((file) => ({ file, name: file.webkitRelativePath || file.name }));
 }
 
-/** Of a drop: folders are gone through to their ends. */
-export async function ofDrop({ items, files }: DataTransfer): Promise<Chosen[]> {
-  // All entries have to be taken before anything is waited for: afterwards the list is empty.
+/** Returns the dropped files, descending into folders recursively. */
+export async function filesFromDrop({ items, files }: DataTransfer): Promise<SelectedFile[]> {
+  // Read all entries before the first `await`, because the browser then empties the list.
   const entries = [...items].map((item) => item.webkitGetAsEntry?.()).filter((it) => it != null);
-  if (entries.length === 0) return ofInput(files);
-  const found: Chosen[] = [];
+  if (entries.length === 0) return filesFromInput(files);
+  const found: SelectedFile[] = [];
   const waiting = entries;
   for (let entry = waiting.pop(); entry; entry = waiting.pop()) {
-    if (entry.isDirectory) waiting.push(...(await within(entry as FileSystemDirectoryEntry)));
+    if (entry.isDirectory)
+      waiting.push(...(await readDirectory(entry as FileSystemDirectoryEntry)));
     else {
-      const file = await opened(entry as FileSystemFileEntry);
+      const file = await readFileEntry(entry as FileSystemFileEntry);
       found.push({ file, name: entry.fullPath.replace(/^\//, "") });
     }
   }
@@ -25,14 +26,14 @@ export async function ofDrop({ items, files }: DataTransfer): Promise<Chosen[]> 
 }
 
 /** Removes the folder's name if all files come from one folder. Any other selection is unchanged. */
-export function withoutTopFolder(files: Chosen[]): Chosen[] {
+export function withoutTopFolder(files: SelectedFile[]): SelectedFile[] {
   const top = files[0]?.name.match(/^[^/]+\//)?.[0];
   if (!top || !files.every(({ name }) => name.startsWith(top))) return files;
   return files.map(({ file, name }) => ({ file, name: name.slice(top.length) }));
 }
 
-/** Browsers tell a hundred at a time, and none at the end. */
-async function within(folder: FileSystemDirectoryEntry): Promise<FileSystemEntry[]> {
+/** Lists a folder. Browsers return entries in batches of 100, followed by an empty batch. */
+async function readDirectory(folder: FileSystemDirectoryEntry): Promise<FileSystemEntry[]> {
   const reader = folder.createReader();
   const all: FileSystemEntry[] = [];
   for (;;) {
@@ -44,6 +45,6 @@ async function within(folder: FileSystemDirectoryEntry): Promise<FileSystemEntry
   }
 }
 
-function opened(entry: FileSystemFileEntry): Promise<File> {
+function readFileEntry(entry: FileSystemFileEntry): Promise<File> {
   return new Promise((resolve, reject) => entry.file(resolve, reject));
 }

@@ -2,7 +2,7 @@
 
 import type { Vault } from "@wcdn/client";
 import { useView } from "@/api/view";
-import { named } from "@/format/visible";
+import { inlineName } from "@/format/visible";
 import { siteUrl, VisitSite } from "@/pages/files/site";
 import { Notice } from "@/ui/notice";
 import { stageOf, type Upload } from "./upload";
@@ -24,7 +24,9 @@ export function FinishedSites({ vaults, uploads }: Props) {
     if (!url || stored.length + failed < own.length) return null;
     return (
       <Notice key={id} tone={failed > 0 ? "warn" : "ok"} action={<VisitSite url={url} />}>
-        {failed > 0 ? words.siteIncomplete(named(name), failed) : words.siteUploaded(named(name))}
+        {failed > 0
+          ? words.siteIncomplete(inlineName(name), failed)
+          : words.siteUploaded(inlineName(name))}
       </Notice>
     );
   });

@@ -1,52 +1,52 @@
-/** Asks what became of files that were sent, until each is served everywhere. */
+/** Polls the status of uploaded files until each is served in every region. */
 
 import { ApiError } from "@wcdn/client";
 import { useEffect } from "react";
 import { request } from "@/api/calls";
-import { change, remove, useUploads } from "./queue";
-import { hasEnded, isPutOff, stageOf, type Upload } from "./upload";
+import { remove, updateUploads, useUploads } from "./queue";
+import { isDelayed, isFailedOrExpired, stageOf, type Upload } from "./upload";
 
-/** So many in a second: a key has a limit for each minute. */
-const AT_ONCE = 4;
-const PAUSE_MS = 1_000;
+/** Maximum status requests per second, to stay within the key's per-minute rate limit. */
+const POLL_BATCH_SIZE = 4;
+const POLL_INTERVAL_MS = 1_000;
 
-/** Between two questions about one that no publisher takes: that may go on for a day. */
-const PUT_OFF_MS = 10_000;
+/** Poll interval for a file that no publisher has accepted, which can last a day. */
+const DELAYED_POLL_INTERVAL_MS = 10_000;
 
-export function useFollowed(): void {
-  const isOpen = useUploads(({ uploads }) => uploads.some(isExpected));
+export function useUploadPolling(): void {
+  const isOpen = useUploads(({ uploads }) => uploads.some(needsPolling));
   useEffect(() => {
     if (!isOpen) return;
     const stop = new AbortController();
-    void follow(stop.signal);
+    void pollUploads(stop.signal);
     return () => stop.abort();
   }, [isOpen]);
 }
 
-function isExpected(upload: Upload): boolean {
+function needsPolling(upload: Upload): boolean {
   const { state, url, file } = upload;
   if (state !== "sent" || url === undefined) return false;
-  return !file || (!hasEnded(file) && stageOf(upload) !== "served");
+  return !file || (!isFailedOrExpired(file) && stageOf(upload) !== "served");
 }
 
-/** By turns, those first that were not asked about for longest. */
-async function follow(signal: AbortSignal): Promise<void> {
+/** Polls uploads in rotation, least recently polled first. */
+async function pollUploads(signal: AbortSignal): Promise<void> {
   const askedAt = new Map<string, number>();
   while (!signal.aborted) {
     const age = ({ id }: Upload) => askedAt.get(id) ?? 0;
     const isDue = ({ id, file }: Upload) =>
-      !file || !isPutOff(file) || Date.now() - (askedAt.get(id) ?? 0) >= PUT_OFF_MS;
-    const open = useUploads.getState().uploads.filter((it) => isExpected(it) && isDue(it));
-    const some = open.sort((a, b) => age(a) - age(b)).slice(0, AT_ONCE);
+      !file || !isDelayed(file) || Date.now() - (askedAt.get(id) ?? 0) >= DELAYED_POLL_INTERVAL_MS;
+    const open = useUploads.getState().uploads.filter((it) => needsPolling(it) && isDue(it));
+    const some = open.sort((a, b) => age(a) - age(b)).slice(0, POLL_BATCH_SIZE);
     for (const { id } of some) askedAt.set(id, Date.now());
-    const answers = await Promise.all(some.map((upload) => became(upload, signal)));
+    const answers = await Promise.all(some.map((upload) => fetchFileStatus(upload, signal)));
     if (signal.aborted) return;
-    change(new Map(answers.flat()));
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    updateUploads(new Map(answers.flat()));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
 }
 
-async function became(
+async function fetchFileStatus(
   { id, url = "" }: Upload,
   signal: AbortSignal,
 ): Promise<[string, Partial<Upload>][]> {
@@ -55,7 +55,7 @@ async function became(
     const { file } = await request("getUpload", { id: upload }, signal);
     return file ? [[id, { file }]] : [];
   } catch (error) {
-    // It was so long ago that only the file itself is known, which is another page's.
+    // The upload record has expired. Only the file remains, and the Files page shows it.
     if (error instanceof ApiError && error.status === 404) remove([id]);
     return [];
   }

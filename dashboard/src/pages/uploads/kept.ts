@@ -1,32 +1,34 @@
-/** What the tab remembers of its uploads when it is loaded anew: all but their bytes. */
+/** Persists the tab's upload list across reloads, without the file contents. */
 
 import type { Upload } from "./upload";
 
-export interface Kept {
-  /** The id of the key that uploads. */
+export interface SavedUploads {
+  /** The ID of the API key that owns the uploads. */
   owner: string;
   uploads: readonly Upload[];
 }
 
-const NAME = "wcdn-uploads";
+const STORAGE_KEY = "wcdn-uploads";
 
-/** A tab may keep some megabytes. */
-const MOST = 2_000;
+/** Maximum number of uploads saved. Session storage holds only a few megabytes. */
+const MAX_SAVED_UPLOADS = 2_000;
 
-const WAIT_MS = 500;
+const SAVE_DELAY_MS = 500;
 
-let waiting: Kept | undefined;
+let waiting: SavedUploads | undefined;
 
-/** Keeps them a little later, together with what changes until then. */
-export function keep(uploads: Kept): void {
-  if (!waiting) setTimeout(write, WAIT_MS);
+/** Saves the uploads after a short delay, batching any changes made in the meantime. */
+export function saveUploads(uploads: SavedUploads): void {
+  if (!waiting) setTimeout(write, SAVE_DELAY_MS);
   waiting = uploads;
 }
 
-/** What was kept of a key's uploads. Those that were not sent have to be chosen again. */
-export function kept(owner: string): Upload[] {
+/** Loads a key's saved uploads. The files of unfinished uploads must be chosen again. */
+export function loadUploads(owner: string): Upload[] {
   try {
-    const { owner: whose, uploads } = JSON.parse(sessionStorage.getItem(NAME) ?? "{}") as Kept;
+    const { owner: whose, uploads } = JSON.parse(
+      sessionStorage.getItem(STORAGE_KEY) ?? "{}",
+    ) as SavedUploads;
     if (whose !== owner) return [];
     return uploads.map((upload) => {
       const isLost = upload.state !== "sent" && upload.state !== "refused";
@@ -41,12 +43,12 @@ function write(): void {
   if (!waiting) return;
   const { owner, uploads } = waiting;
   waiting = undefined;
-  // What became of a file is asked for again.
-  const shortened = uploads.slice(-MOST).map(({ file: _, ...upload }) => upload);
+  // Omit each file's status, which is fetched again after a reload.
+  const shortened = uploads.slice(-MAX_SAVED_UPLOADS).map(({ file: _, ...upload }) => upload);
   try {
-    sessionStorage.setItem(NAME, JSON.stringify({ owner, uploads: shortened }));
+    sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ owner, uploads: shortened }));
   } catch {
-    // It is full: a page that is loaded anew knows less.
+    // Storage is full, so a reload restores an incomplete list.
   }
 }
 

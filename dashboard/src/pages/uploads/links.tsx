@@ -1,13 +1,13 @@
-/** Links to what was uploaded, to copy: by name, which follows the file, and by id, which never changes. */
+/** Copyable URLs of uploaded files: by name, which serves the current version, and by ID, which never changes. */
 
 import type { File as Stored } from "@wcdn/client";
-import { useList } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiList } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
-/** Of the region that is shown, or of the first. */
-export function linkIn(urls: Record<string, string>, region?: string): string | undefined {
+/** Returns the URL for the selected region, or else for the first region. */
+export function urlForRegion(urls: Record<string, string>, region?: string): string | undefined {
   return (region && urls[region]) || urls[Object.keys(urls).sort()[0] ?? ""];
 }
 
@@ -20,6 +20,10 @@ export function copyLinks(links: readonly string[]): void {
 
 /** Returns a test for whether a file's vault is public. A vault that is not known counts as not public. */
 export function useIsPublic(): (file: Stored) => boolean {
-  const { items } = useList("listVaults", { limit: 1_000 }, { enabled: useMay("listVaults") });
+  const { items } = useApiList(
+    "listVaults",
+    { limit: 1_000 },
+    { enabled: useCanCall("listVaults") },
+  );
   return ({ vaultId }) => items?.find(({ id }) => id === vaultId)?.access === "public";
 }

@@ -1,12 +1,12 @@
 import { fireEvent, screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { stored } from "@/demo/holdings";
+import { mockFile } from "@/demo/holdings";
 import { visit } from "@/demo/visit";
 import { withoutTopFolder } from "./dropped";
-import { kept } from "./kept";
+import { loadUploads } from "./kept";
 import { remove, useUploads } from "./queue";
-import { type Listener, sendInstead, type Target } from "./send";
+import { type Listener, setTransport, type Target } from "./send";
 
 /** What is being sent, for tests to decide how it ends. */
 const sending = new Map<string, Listener & { to: Target }>();
@@ -19,7 +19,7 @@ const states = () => useUploads.getState().uploads.map(({ state }) => state);
 beforeEach(() => {
   remove(useUploads.getState().uploads.map(({ id }) => id));
   sending.clear();
-  sendInstead({
+  setTransport({
     send(_, to, listener) {
       sending.set(to.name, { ...listener, to });
       return () => void sending.delete(to.name);
@@ -32,7 +32,7 @@ describe("the page of uploads", () => {
   it("sends four files at once, and follows each until every region has it", async () => {
     const hostile = '<b onclick="x">"\u202egnp.exe';
     await visit("/uploads?vault=releases", {
-      getUpload: ({ id }) => ({ id, received: 4, file: stored(1, hostile, 4) }),
+      getUpload: ({ id }) => ({ id, received: 4, file: mockFile(1, hostile, 4) }),
     });
     await waitFor(() => expect(input("files")).toBeTruthy());
     await userEvent.upload(input("files"), [
@@ -54,7 +54,7 @@ describe("the page of uploads", () => {
       getUpload: ({ id }) => {
         const refused = { status: "received", served: [], problem, needsOperator: true };
         const more = isRaised ? {} : refused;
-        return { id, received: 4, file: stored(1, "film", 4, more) };
+        return { id, received: 4, file: mockFile(1, "film", 4, more) };
       },
     });
     await waitFor(() => expect(input("files")).toBeTruthy());
@@ -71,7 +71,7 @@ describe("the page of uploads", () => {
   });
 
   it("retries a failed file, and then offers a signed URL first if its vault is not public", async () => {
-    const talk = stored(1, "talk", 4, { vault: "talks" });
+    const talk = mockFile(1, "talk", 4, { vault: "talks" });
     let now = { ...talk, status: "failed" };
     await visit("/uploads?vault=talks", {
       getUpload: ({ id }) => ({ id, received: 4, file: now }),
@@ -112,9 +112,9 @@ describe("the page of uploads", () => {
     expect(sending.get("film")?.to.url).toBe("/api/v1/uploads/upl_9");
 
     window.dispatchEvent(new Event("pagehide"));
-    const uploads = kept("4f8k2m9q1r");
+    const uploads = loadUploads("4f8k2m9q1r");
     expect(uploads.map(({ state }) => state)).toEqual(["lost"]);
-    expect(kept("another")).toEqual([]);
+    expect(loadUploads("another")).toEqual([]);
     useUploads.setState({ uploads: uploads.map((it) => ({ ...it, id: "after" })) });
     sending.clear();
     await screen.findByText("Choose the file again");
@@ -144,7 +144,7 @@ describe("the page of uploads", () => {
 
   it("uploads a folder to the root of a website, then links to the site", async () => {
     await visit("/uploads?vault=docs", {
-      getUpload: ({ id }) => ({ id, received: 4, file: stored(1, id, 4, { vault: "docs" }) }),
+      getUpload: ({ id }) => ({ id, received: 4, file: mockFile(1, id, 4, { vault: "docs" }) }),
     });
     await screen.findByText(/Retention: 364 days \(26 epochs\)/);
     await userEvent.upload(input("folder"), ["dist/index.html", "dist/js/app.js"].map(inFolder));

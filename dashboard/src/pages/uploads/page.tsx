@@ -1,37 +1,37 @@
-/** Uploads: whether the tab can be closed, what needs somebody, and where the links are. */
+/** The Uploads page: progress, uploads that need attention, and the URLs of finished files. */
 
 import { useNavigate } from "@tanstack/react-router";
 import { Pause, Play, Upload as UploadIcon } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useList } from "@/api/calls";
-import { useMay, useSession } from "@/api/session";
-import { bytes, text } from "@/format/numbers";
+import { useApiList } from "@/api/calls";
+import { useCanCall, useSession } from "@/api/session";
+import { bytes, formatQuantity } from "@/format/numbers";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { Meter } from "@/ui/facts";
 import { PageHeader } from "@/ui/page-header";
 import { Panel, PanelBody } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
-import { Blank } from "@/ui/state-view";
+import { SegmentedControl } from "@/ui/segments";
+import { EmptyState } from "@/ui/state-view";
 import { CopyLinks } from "./copy-links";
 import { FinishedSites } from "./finished-sites";
-import { useFollowed } from "./follow";
+import { useUploadPolling } from "./follow";
 import { pause, remove, resume, useUploads } from "./queue";
-import { progress } from "./sentence";
+import { uploadsStatus } from "./sentence";
 import { Uploads } from "./table";
-import { Target } from "./target";
+import { UploadDestination } from "./target";
 import { type Stage, stageOf, type Upload } from "./upload";
 import { words } from "./words";
 
 export function UploadsPage({ vault }: { vault?: string | undefined }) {
   const navigate = useNavigate();
-  const mayList = useMay("listVaults");
+  const mayList = useCanCall("listVaults");
   const own = useSession(({ key }) => key?.vaults[0]);
-  const vaults = useList("listVaults", { limit: 1_000 }, { enabled: mayList });
+  const vaults = useApiList("listVaults", { limit: 1_000 }, { enabled: mayList });
   const uploads = useUploads((state) => state.uploads);
-  useFollowed();
+  useUploadPolling();
   const first = vaults.items?.find(({ encrypted }) => !encrypted) ?? vaults.items?.[0];
-  const { tone, sentence, detail } = progress(uploads);
+  const { tone, sentence, detail } = uploadsStatus(uploads);
   const choose = (vault: string) =>
     void navigate({ to: "/uploads", search: (known) => ({ ...known, vault }), replace: true });
   return (
@@ -44,7 +44,7 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
         actions={<Actions uploads={uploads} />}
       />
       {(!mayList || vaults.items) && (
-        <Target
+        <UploadDestination
           vaults={mayList ? vaults.items : undefined}
           chosen={vault ?? (mayList ? first?.id : own)}
           choose={choose}
@@ -90,9 +90,9 @@ function List({ uploads }: { uploads: readonly Upload[] }) {
   if (uploads.length === 0) {
     return (
       <Panel>
-        <Blank icon={UploadIcon} title={words.empty} line="wcdn upload PATHS… --vault VAULT">
+        <EmptyState icon={UploadIcon} title={words.empty} line="wcdn upload PATHS… --vault VAULT">
           {words.emptyDetail}
-        </Blank>
+        </EmptyState>
       </Panel>
     );
   }
@@ -103,7 +103,7 @@ function List({ uploads }: { uploads: readonly Upload[] }) {
     <Panel
       title={words.fileCount(uploads.length)}
       aside={
-        <Segments
+        <SegmentedControl
           label={words.state}
           value={stage}
           change={setStage}
@@ -114,7 +114,7 @@ function List({ uploads }: { uploads: readonly Upload[] }) {
         />
       }
     >
-      <Sent uploads={uploads} />
+      <TotalProgress uploads={uploads} />
       {shown.length > 0 ? (
         <Uploads uploads={shown} />
       ) : (
@@ -131,14 +131,14 @@ function List({ uploads }: { uploads: readonly Upload[] }) {
   );
 }
 
-function Sent({ uploads }: { uploads: readonly Upload[] }) {
+function TotalProgress({ uploads }: { uploads: readonly Upload[] }) {
   const sum = (of: (upload: Upload) => number) => uploads.reduce((all, it) => all + of(it), 0);
   const [sent, size, perSecond] = [
     sum((it) => it.sent),
     sum((it) => it.size),
     sum((it) => it.perSecond),
   ];
-  const [there, ofAll] = words.sentOf(text(bytes(sent)), text(bytes(size)));
+  const [there, ofAll] = words.sentOf(formatQuantity(bytes(sent)), formatQuantity(bytes(size)));
   return (
     <div className="border-b px-4 py-3 max-sm:px-3">
       <p className="mb-1.5 flex justify-between">
@@ -146,7 +146,9 @@ function Sent({ uploads }: { uploads: readonly Upload[] }) {
           <b>{there}</b>
           {ofAll}
         </span>
-        {perSecond > 0 && <span className="text-muted-foreground">{text(bytes(perSecond))}/s</span>}
+        {perSecond > 0 && (
+          <span className="text-muted-foreground">{formatQuantity(bytes(perSecond))}/s</span>
+        )}
       </p>
       <Meter label={words.progress} value={sent} most={size} />
     </div>

@@ -1,43 +1,43 @@
-/** What this tab uploads: four files at once, on every page of the dashboard, and still known when it is loaded anew. */
+/** The tab's upload queue. It sends four files at a time, runs on every page and is restored after a reload. */
 
 import { create } from "zustand";
 import { useSession } from "@/api/session";
-import { type Kept, keep, kept } from "./kept";
+import { loadUploads, type SavedUploads, saveUploads } from "./kept";
 import { transport } from "./send";
-import { type Sample, sampled, speed, type Upload } from "./upload";
+import { addSample, type Sample, speed, type Upload } from "./upload";
 
-const AT_ONCE = 4;
+const MAX_CONCURRENT_UPLOADS = 4;
 
-/** The page is not drawn more often for progress. */
-const GATHER_MS = 250;
+/** Minimum interval between re-renders for progress. */
+const PROGRESS_THROTTLE_MS = 250;
 
 export const useUploads = create<{ uploads: readonly Upload[] }>(() => ({ uploads: [] }));
 
-/** The bytes of those that are not sent: a page may read them until it is loaded anew. */
+/** Files of unfinished uploads, by upload ID. They stay readable only until the page reloads. */
 const contents = new Map<string, File>();
-/** What stops those that are being sent. */
-const stops = new Map<string, () => void>();
+/** Abort functions of the active uploads, by upload ID. */
+const aborters = new Map<string, () => void>();
 const samples = new Map<string, Sample[]>();
-/** Whose uploads they are. */
+/** The ID of the API key that owns the queue. */
 let owner: string | undefined;
 
-/** A file that was chosen, with its folders. */
-export interface Chosen {
+/** A selected file with its relative path. */
+export interface SelectedFile {
   file: File;
   name: string;
 }
 
-/** Takes files in. Those that were lost when the page was loaded anew go on where they were. */
-export function add(chosen: readonly Chosen[], vault: { id: string; name: string }): void {
+/** Adds files to the queue. A file that matches an upload interrupted by a reload resumes that upload. */
+export function add(chosen: readonly SelectedFile[], vault: { id: string; name: string }): void {
   const { uploads } = useUploads.getState();
   const lost = new Map(
-    uploads.filter(({ state }) => state === "lost").map((upload) => [sameAs(upload), upload]),
+    uploads.filter(({ state }) => state === "lost").map((upload) => [fingerprint(upload), upload]),
   );
   const found = new Map<string, Partial<Upload>>();
   const begun: Upload[] = [];
   for (const { file, name } of chosen) {
     const { size, lastModified: modified } = file;
-    const known = lost.get(sameAs({ vaultId: vault.id, name, size, modified }));
+    const known = lost.get(fingerprint({ vaultId: vault.id, name, size, modified }));
     const id = known?.id ?? crypto.randomUUID();
     contents.set(id, file);
     if (known) found.set(id, { state: "waiting" });
@@ -46,13 +46,13 @@ export function add(chosen: readonly Chosen[], vault: { id: string; name: string
       begun.push({ ...target, state: "waiting", sent: 0, perSecond: 0 });
     }
   }
-  change(found);
+  updateUploads(found);
   useUploads.setState(({ uploads }) => ({ uploads: [...uploads, ...begun] }));
-  next();
+  startQueued();
 }
 
-/** Goes on with a file that was chosen again; false if it is another one. */
-export function goOn({ id, size, modified }: Upload, file: File): boolean {
+/** Resumes an upload with a file that was chosen again. Returns false if it is a different file. */
+export function resumeWithFile({ id, size, modified }: Upload, file: File): boolean {
   if (file.size !== size || file.lastModified !== modified) return false;
   contents.set(id, file);
   resume([id]);
@@ -61,25 +61,25 @@ export function goOn({ id, size, modified }: Upload, file: File): boolean {
 
 export function pause(ids: readonly string[]): void {
   for (const id of ids) stop(id);
-  change(new Map(ids.map((id) => [id, { state: "paused", perSecond: 0 }])));
-  next();
+  updateUploads(new Map(ids.map((id) => [id, { state: "paused", perSecond: 0 }])));
+  startQueued();
 }
 
-/** Goes on after a pause, or tries again. */
+/** Resumes paused uploads and retries failed ones. */
 export function resume(ids: readonly string[]): void {
   const chosen = new Set(ids);
   const parts = useUploads.getState().uploads.flatMap((upload): [string, Partial<Upload>][] => {
     if (!chosen.has(upload.id)) return [];
     const state = contents.has(upload.id) ? "waiting" : "lost";
-    // What was sent, and not stored in the end, has to be sent anew.
+    // A file that was uploaded but never stored must be sent again from the start.
     const anew = upload.state === "sent" && { url: undefined, file: undefined, sent: 0 };
     return [[upload.id, { state, problem: undefined, ...anew }]];
   });
-  change(new Map(parts));
-  next();
+  updateUploads(new Map(parts));
+  startQueued();
 }
 
-/** Takes uploads off the list. What was sent of others is forgotten; files that are there stay. */
+/** Removes uploads from the list. Partial uploads are deleted on the server, and finished files are kept. */
 export function remove(ids: readonly string[]): void {
   const gone = new Set(ids);
   const { uploads } = useUploads.getState();
@@ -87,98 +87,98 @@ export function remove(ids: readonly string[]): void {
     if (!gone.has(id)) continue;
     stop(id);
     contents.delete(id);
-    // If nobody hears it, it ends by itself after a day.
+    // If this request fails, the partial upload expires after a day.
     if (url && state !== "sent") transport.forget(url).catch(() => undefined);
   }
   useUploads.setState({ uploads: uploads.filter(({ id }) => !gone.has(id)) });
-  next();
+  startQueued();
 }
 
-/** Changes what is known of some uploads. */
-export function change(parts: ReadonlyMap<string, Partial<Upload>>): void {
+/** Merges partial updates into uploads, by upload ID. */
+export function updateUploads(parts: ReadonlyMap<string, Partial<Upload>>): void {
   if (parts.size === 0) return;
   useUploads.setState(({ uploads }) => ({
     uploads: uploads.map((it) => (parts.has(it.id) ? { ...it, ...parts.get(it.id) } : it)),
   }));
 }
 
-/** Begins with those that wait, as many as may be sent at once. */
-function next(): void {
+/** Starts queued uploads, up to the concurrency limit. */
+function startQueued(): void {
   for (const upload of useUploads.getState().uploads) {
-    if (stops.size >= AT_ONCE) return;
-    if (upload.state === "waiting") begin(upload);
+    if (aborters.size >= MAX_CONCURRENT_UPLOADS) return;
+    if (upload.state === "waiting") startUpload(upload);
   }
 }
 
-function begin(upload: Upload): void {
+function startUpload(upload: Upload): void {
   const { id, size } = upload;
   const file = contents.get(id);
   if (!file) {
-    change(new Map([[id, { state: "lost" }]]));
+    updateUploads(new Map([[id, { state: "lost" }]]));
     return;
   }
   const ended = (part: Partial<Upload>) => {
     stop(id);
-    change(new Map([[id, { perSecond: 0, ...part }]]));
-    next();
+    updateUploads(new Map([[id, { perSecond: 0, ...part }]]));
+    startQueued();
   };
-  change(new Map([[id, { state: "sending" }]]));
-  // Until there is something to stop: a refusal may come at once.
-  stops.set(id, () => {});
+  updateUploads(new Map([[id, { state: "sending" }]]));
+  // Register a placeholder first, because `send` may report a rejection before it returns.
+  aborters.set(id, () => {});
   const stopIt = transport.send(file, upload, {
-    began: (url) => change(new Map([[id, { url }]])),
-    progress: (sent) => progress(id, sent),
+    began: (url) => updateUploads(new Map([[id, { url }]])),
+    progress: (sent) => recordProgress(id, sent),
     done: () => {
       contents.delete(id);
       ended({ state: "sent", sent: size });
     },
     ended: (state, problem) => ended({ state, problem }),
   });
-  if (stops.has(id)) stops.set(id, stopIt);
+  if (aborters.has(id)) aborters.set(id, stopIt);
 }
 
 function stop(id: string): void {
-  stops.get(id)?.();
-  stops.delete(id);
+  aborters.get(id)?.();
+  aborters.delete(id);
   samples.delete(id);
 }
 
-const gathered = new Map<string, Partial<Upload>>();
+const pendingProgress = new Map<string, Partial<Upload>>();
 
-function progress(id: string, sent: number): void {
-  const known = sampled(samples.get(id) ?? [], { at: Date.now(), sent });
+function recordProgress(id: string, sent: number): void {
+  const known = addSample(samples.get(id) ?? [], { at: Date.now(), sent });
   samples.set(id, known);
-  if (gathered.size === 0) {
+  if (pendingProgress.size === 0) {
     setTimeout(() => {
-      // Those that have ended meanwhile are further than this.
-      const parts = [...gathered].filter(([id]) => stops.has(id));
-      gathered.clear();
-      change(new Map(parts));
-    }, GATHER_MS);
+      // Discard stale progress of uploads that have ended in the meantime.
+      const parts = [...pendingProgress].filter(([id]) => aborters.has(id));
+      pendingProgress.clear();
+      updateUploads(new Map(parts));
+    }, PROGRESS_THROTTLE_MS);
   }
-  gathered.set(id, { sent, perSecond: speed(known) });
+  pendingProgress.set(id, { sent, perSecond: speed(known) });
 }
 
-function sameAs(of: Pick<Upload, "vaultId" | "name" | "size" | "modified">): string {
+function fingerprint(of: Pick<Upload, "vaultId" | "name" | "size" | "modified">): string {
   return JSON.stringify([of.vaultId, of.size, of.modified, of.name]);
 }
 
-/** Another key neither sees nor pays for what this one began. */
-function belongTo(key: string | undefined): void {
+/** Switches the queue to another API key, which must neither see nor pay for the previous key's uploads. */
+function setOwner(key: string | undefined): void {
   if (key === owner) return;
-  for (const id of stops.keys()) stop(id);
+  for (const id of aborters.keys()) stop(id);
   contents.clear();
   owner = key;
-  useUploads.setState({ uploads: key ? kept(key) : [] });
+  useUploads.setState({ uploads: key ? loadUploads(key) : [] });
 }
 
-belongTo(useSession.getState().key?.id);
-useSession.subscribe(({ key }) => belongTo(key?.id));
+setOwner(useSession.getState().key?.id);
+useSession.subscribe(({ key }) => setOwner(key?.id));
 
 useUploads.subscribe(({ uploads }) => {
-  if (owner) keep({ owner, uploads } satisfies Kept);
+  if (owner) saveUploads({ owner, uploads } satisfies SavedUploads);
 });
 
 window.addEventListener("beforeunload", (event) => {
-  if (stops.size > 0) event.preventDefault();
+  if (aborters.size > 0) event.preventDefault();
 });

@@ -1,15 +1,15 @@
-/** Sends a file to the control plane by tus: it goes on where it broke off. */
+/** Uploads a file to the control plane with the resumable tus protocol. */
 
 import { DetailedError, Upload as Tus } from "tus-js-client";
-import { keptKey } from "@/api/session";
+import { storedKey } from "@/api/session";
 
-/** What is heard of a file that is being sent. */
+/** Callbacks for the events of one upload. */
 export interface Listener {
-  /** Where it goes on if it breaks off. */
+  /** Called with the URL at which the upload can be resumed. */
   began: (url: string) => void;
   progress: (sent: number) => void;
   done: () => void;
-  /** Refused by the control plane, or broken off because nobody answered. */
+  /** Called on failure: "refused" if the control plane rejected the upload, or "broken" if it did not respond. */
   ended: (state: "refused" | "broken", problem: string) => void;
 }
 
@@ -20,17 +20,17 @@ export interface Target {
 }
 
 export interface Transport {
-  /** Begins or goes on, and returns what stops it. */
+  /** Starts or resumes an upload, and returns a function that aborts it. */
   send: (file: File, to: Target, listener: Listener) => () => void;
-  /** Has the control plane forget what it has of an upload. */
+  /** Deletes a partial upload from the control plane. */
   forget: (url: string) => Promise<void>;
 }
 
-/** What a proxy in between lets pass, and what is sent again at most. */
+/** Chunk size: small enough to pass through proxies, and the most that a retry sends again. */
 const PART_BYTES = 48 * 1024 * 1024;
 
-/** A minute in all: longer than a control plane takes to begin anew. */
-const RETRY_MS = [500, 1_000, 3_000, 5_000, 10_000, 20_000, 20_000];
+/** Retry delays. They total one minute, which is longer than a control plane restart. */
+const RETRY_DELAYS_MS = [500, 1_000, 3_000, 5_000, 10_000, 20_000, 20_000];
 
 const tus: Transport = {
   send(file, { vaultId, name, url }, listener) {
@@ -40,15 +40,16 @@ const tus: Transport = {
       metadata: { vault: vaultId, filename: name },
       headers: headers(),
       chunkSize: PART_BYTES,
-      retryDelays: RETRY_MS,
-      // The page remembers by itself which file goes on where.
+      retryDelays: RETRY_DELAYS_MS,
+      // The dashboard stores each file's resume URL itself.
       storeFingerprintForResuming: false,
       onUploadUrlAvailable: () => upload.url && listener.began(upload.url),
       onProgress: (sent) => listener.progress(sent),
       onSuccess: () => listener.done(),
       onError: (error) => {
         const response = error instanceof DetailedError ? error.originalResponse : null;
-        if (response) listener.ended("refused", told(response.getBody()) ?? error.message);
+        if (response)
+          listener.ended("refused", parseErrorDetail(response.getBody()) ?? error.message);
         else listener.ended("broken", "");
       },
     });
@@ -58,19 +59,19 @@ const tus: Transport = {
   forget: (url) => Tus.terminate(url, { headers: headers(), retryDelays: null }),
 };
 
-/** By what files are sent: a stand-in in demos and tests. */
+/** The active upload transport. Demos and tests replace it with a simulator. */
 export let transport = tus;
 
-export function sendInstead(instead: Transport): void {
+export function setTransport(instead: Transport): void {
   transport = instead;
 }
 
 function headers(): Record<string, string> {
-  return { "X-API-Key": keptKey() ?? "" };
+  return { "X-API-Key": storedKey() ?? "" };
 }
 
-/** What a refusal says. */
-function told(body: string): string | undefined {
+/** Extracts the `detail` message from an error response. */
+function parseErrorDetail(body: string): string | undefined {
   try {
     const { detail } = JSON.parse(body) as { detail?: unknown };
     return typeof detail === "string" ? detail : undefined;

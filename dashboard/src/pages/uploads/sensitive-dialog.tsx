@@ -1,18 +1,18 @@
 /** Lists the sensitive files of a selection before anything is uploaded. */
 
 import { useState } from "react";
-import { visible } from "@/format/visible";
+import { escapeInvisible } from "@/format/visible";
 import { Button } from "@/ui/button";
 import { Dialog } from "@/ui/dialog";
-import { Tick } from "@/ui/tick";
-import { add, type Chosen } from "./queue";
+import { LabeledCheckbox } from "@/ui/tick";
+import { add, type SelectedFile } from "./queue";
 import type { Finding } from "./sensitive";
 import { words } from "./words";
 
 export interface Selection {
   id: string;
   vault: { id: string; name: string };
-  files: (Chosen & { finding: Finding | undefined })[];
+  files: (SelectedFile & { finding: Finding | undefined })[];
 }
 
 interface Props {
@@ -43,19 +43,19 @@ export function SensitiveDialog({ selection: { vault, files }, close }: Props) {
   );
   return (
     <Dialog isOpen wide close={close} title={words.sensitive.title} actions={actions}>
-      <p>{words.sensitive.detail(visible(vault.name))}</p>
+      <p>{words.sensitive.detail(escapeInvisible(vault.name))}</p>
       <div>
         {[...reasons].map(([path, reason]) => (
-          <Tick
+          <LabeledCheckbox
             key={path}
             checked={included.includes(path)}
             change={(isOn) =>
               setIncluded(isOn ? [...included, path] : included.filter((it) => it !== path))
             }
           >
-            <span className="wrap-anywhere">{visible(path)}</span>{" "}
+            <span className="wrap-anywhere">{escapeInvisible(path)}</span>{" "}
             <span className="text-muted-foreground">({words.sensitive.reasons[reason]})</span>
-          </Tick>
+          </LabeledCheckbox>
         ))}
       </div>
     </Dialog>

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { stored } from "@/demo/holdings";
-import { progress } from "./sentence";
-import { reasonOf, tell } from "./told";
-import { sampled, speed, type Upload } from "./upload";
+import { mockFile } from "@/demo/holdings";
+import { uploadsStatus } from "./sentence";
+import { describeStoreProblem, describeUpload } from "./told";
+import { addSample, speed, type Upload } from "./upload";
 
 const upload = (part: Partial<Upload>): Upload => ({
   id: crypto.randomUUID(),
@@ -16,13 +16,15 @@ const upload = (part: Partial<Upload>): Upload => ({
   perSecond: 0,
   ...part,
 });
-const served = upload({ state: "sent", sent: 1_000, file: stored(1, "a.png", 1_000) });
+const served = upload({ state: "sent", sent: 1_000, file: mockFile(1, "a.png", 1_000) });
 
 describe("the sentence of uploads", () => {
   it("says for how long the tab has to be there", () => {
     const two = [upload({ perSecond: 80 }), upload({ state: "waiting" })];
-    expect(progress([...two, served]).sentence).toBe("2 files uploading, about 25 seconds left");
-    expect(progress([upload({})])).toEqual({
+    expect(uploadsStatus([...two, served]).sentence).toBe(
+      "2 files uploading, about 25 seconds left",
+    );
+    expect(uploadsStatus([upload({})])).toEqual({
       tone: "ok",
       sentence: "1 file uploading",
       detail: "Keep this tab open until the uploads finish.",
@@ -31,31 +33,31 @@ describe("the sentence of uploads", () => {
 
   it("names what waits for somebody", () => {
     const refused = upload({ state: "refused", problem: "too large" });
-    expect(progress([refused, served])).toEqual({
+    expect(uploadsStatus([refused, served])).toEqual({
       tone: "warn",
       sentence: "1 file needs attention",
     });
-    expect(progress([refused, upload({})]).sentence).toContain("1 file needs attention");
+    expect(uploadsStatus([refused, upload({})]).sentence).toContain("1 file needs attention");
   });
 
   it("says when the tab can be closed", () => {
     const stored = { ...served.file, status: "storing" } as never;
     const going = upload({ state: "sent", file: stored });
-    expect(progress([going, served]).detail).toMatch(/^You can close this tab/);
-    expect(progress([served]).sentence).toBe("1 file uploaded and served in every region");
-    expect(progress([]).sentence).toBe("No uploads in progress");
+    expect(uploadsStatus([going, served]).detail).toMatch(/^You can close this tab/);
+    expect(uploadsStatus([served]).sentence).toBe("1 file uploaded and served in every region");
+    expect(uploadsStatus([]).sentence).toBe("No uploads in progress");
   });
 });
 
 describe("an upload", () => {
   it("is served once every region has it", () => {
-    const file = stored(1, "a.png", 1_000, { served: ["eu-west"] });
-    expect(tell(upload({ state: "sent", file }))).toMatchObject({
+    const file = mockFile(1, "a.png", 1_000, { served: ["eu-west"] });
+    expect(describeUpload(upload({ state: "sent", file }))).toMatchObject({
       title: "Served in 1 of 4 regions",
       detail: "Waiting for asia-pacific, sa-east, us-west",
       way: [1, 1, 0.25],
     });
-    expect(tell(served).title).toBe("Served in 4 regions");
+    expect(describeUpload(served).title).toBe("Served in 4 regions");
   });
 
   it("says why no publisher takes it, and when it is tried again", () => {
@@ -63,14 +65,14 @@ describe("an upload", () => {
     const now = new Date("2026-12-22T03:12:00Z");
     const nextTryAt = "2026-12-22T03:12:40Z";
     const refused = { status: "received", problem, nextTryAt, needsOperator: true };
-    const file = stored(1, "film.mp4", 2e7, refused);
-    expect(reasonOf(file, now)).toBe(`${problem}. Next retry in 40 seconds.`);
-    expect(reasonOf(file, new Date(nextTryAt))).toBe(`${problem}. Retrying now.`);
+    const file = mockFile(1, "film.mp4", 2e7, refused);
+    expect(describeStoreProblem(file, now)).toBe(`${problem}. Next retry in 40 seconds.`);
+    expect(describeStoreProblem(file, new Date(nextTryAt))).toBe(`${problem}. Retrying now.`);
     const heldUp = upload({ state: "sent", file });
-    expect(tell(heldUp)).toMatchObject({ tone: "warn", title: "Stalled" });
-    expect(progress([heldUp]).sentence).toBe("1 file needs attention");
+    expect(describeUpload(heldUp)).toMatchObject({ tone: "warn", title: "Stalled" });
+    expect(uploadsStatus([heldUp]).sentence).toBe("1 file needs attention");
     const failed = { ...file, status: "failed", nextTryAt: null };
-    expect(tell(upload({ state: "sent", file: failed }))).toMatchObject({
+    expect(describeUpload(upload({ state: "sent", file: failed }))).toMatchObject({
       tone: "bad",
       detail: `${problem}. Automatic retries have stopped. Fix the error shown, then retry the upload.`,
     });
@@ -79,22 +81,25 @@ describe("an upload", () => {
   it("needs nobody as long as that passes by itself, whatever the words are", () => {
     const problem = "main is asleep";
     const nextTryAt = "2026-12-22T03:12:40Z";
-    const file = stored(1, "a.png", 1_000, { status: "received", problem, nextTryAt });
+    const file = mockFile(1, "a.png", 1_000, { status: "received", problem, nextTryAt });
     const going = upload({ state: "sent", file });
-    expect(progress([going])).toEqual({
+    expect(uploadsStatus([going])).toEqual({
       tone: "ok",
       sentence: "1 file processing",
       detail: expect.stringMatching(/^You can close this tab/),
     });
-    expect(tell(going)).toMatchObject({ tone: "ok", title: "Uploaded" });
-    expect(tell(going).detail).toContain(problem);
+    expect(describeUpload(going)).toMatchObject({ tone: "ok", title: "Uploaded" });
+    expect(describeUpload(going).detail).toContain(problem);
     const heldUp = upload({ state: "sent", file: { ...file, needsOperator: true } });
-    expect(progress([heldUp]).sentence).toBe("1 file needs attention");
+    expect(uploadsStatus([heldUp]).sentence).toBe("1 file needs attention");
   });
 
   it("has the speed of the last seconds, not that of the whole time", () => {
-    const early = sampled([], { at: 0, sent: 0 });
-    const late = sampled(sampled(early, { at: 20_000, sent: 100 }), { at: 22_000, sent: 1_100 });
+    const early = addSample([], { at: 0, sent: 0 });
+    const late = addSample(addSample(early, { at: 20_000, sent: 100 }), {
+      at: 22_000,
+      sent: 1_100,
+    });
     expect(speed(late)).toBe(500);
     expect(speed(early)).toBe(0);
   });

@@ -1,13 +1,13 @@
-/** The sentence of uploads: whether the tab can be closed, and what waits for somebody. */
+/** Status line of the Uploads page: whether the tab can be closed, and how many uploads need attention. */
 
-import { span } from "@/format/times";
-import type { Said } from "@/ui/page-header";
+import { formatDuration } from "@/format/times";
+import type { PageStatus } from "@/ui/page-header";
 import { secondsLeft, stageOf, type Upload } from "./upload";
 import { words } from "./words";
 
 const { say } = words;
 
-export function progress(uploads: readonly Upload[]): Said {
+export function uploadsStatus(uploads: readonly Upload[]): PageStatus {
   const number = (is: (upload: Upload) => boolean) => uploads.filter(is).length;
   const needing = number((it) => stageOf(it) === "needs you");
   const sending = number(({ state }) => state === "sending" || state === "waiting");
@@ -17,7 +17,7 @@ export function progress(uploads: readonly Upload[]): Said {
   const left = secondsLeft(uploads);
   const parts = [
     sending > 0 && say.uploading(sending),
-    left !== undefined && say.left(span(left * 1_000)),
+    left !== undefined && say.left(formatDuration(left * 1_000)),
     paused > 0 && say.paused(paused),
     going > 0 && say.goesOn(going),
     needing > 0 && say.need(needing),

@@ -1,29 +1,29 @@
-/** Uploads, those that need somebody first. */
+/** Table of uploads, with those that need attention first. */
 
 import { CircleDashed, FileUp, Pause, Play, RotateCw, X } from "lucide-react";
 import { useMemo } from "react";
-import { bytes, text } from "@/format/numbers";
-import { visible } from "@/format/visible";
-import { parted } from "@/pages/files/parted";
+import { bytes, formatQuantity } from "@/format/numbers";
+import { escapeInvisible } from "@/format/visible";
+import { splitPath } from "@/pages/files/parted";
 import { RetryButton } from "@/pages/files/retry";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { toast } from "@/ui/toast";
 import { ChooseButton } from "./choose";
 import { CopyLinks } from "./copy-links";
-import { change, goOn, pause, remove, resume } from "./queue";
-import { tell } from "./told";
-import { hasEnded, stageOf, type Upload } from "./upload";
+import { pause, remove, resume, resumeWithFile, updateUploads } from "./queue";
+import { describeUpload } from "./told";
+import { isFailedOrExpired, stageOf, type Upload } from "./upload";
 import { words } from "./words";
 
-/** Where there is no room, a button has its shape only. */
-const LABEL = "@max-[480px]:sr-only";
+/** Class that hides a button's label in narrow panels, leaving only its icon. */
+const LABEL_CLASS = "@max-[480px]:sr-only";
 
 const idOf = ({ id }: Upload) => id;
-const needsYou = (upload: Upload) => stageOf(upload) === "needs you";
+const needsAttention = (upload: Upload) => stageOf(upload) === "needs you";
 
 export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
   const columns = useMemo(
@@ -34,12 +34,12 @@ export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
         width: "40%",
         sort: ({ name }) => name,
         cell: ({ name, vault }) => {
-          const [folder, last] = parted(name);
+          const [folder, last] = splitPath(name);
           return (
             <div className="min-w-28">
               <div className="w-0 min-w-full">
-                <Foreign fit="line" of={last} />
-                <Foreign
+                <UntrustedText fit="line" of={last} />
+                <UntrustedText
                   fit="line"
                   of={`${vault}/${folder}`}
                   className="text-xs text-muted-foreground"
@@ -55,9 +55,9 @@ export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
         isFigure: true,
         rank: 2,
         sort: ({ size }) => size,
-        cell: ({ size }) => text(bytes(size)),
+        cell: ({ size }) => formatQuantity(bytes(size)),
       },
-      { id: "way", head: words.way, rank: 4, cell: (upload) => <Way of={upload} /> },
+      { id: "way", head: words.way, rank: 4, cell: (upload) => <StageProgress of={upload} /> },
       { id: "state", head: words.state, width: "34%", cell: (upload) => <State of={upload} /> },
       {
         id: "actions",
@@ -74,18 +74,18 @@ export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
       items={uploads}
       columns={columns}
       idOf={idOf}
-      isUrgent={needsYou}
+      isUrgent={needsAttention}
     />
   );
 }
 
-function Way({ of }: { of: Upload }) {
-  const { way, tone } = tell(of);
+function StageProgress({ of }: { of: Upload }) {
+  const { way, tone } = describeUpload(of);
   const fill = { ok: "bg-chart-1", warn: "bg-warn-line", bad: "bg-destructive-line" }[tone];
   return (
     <div aria-hidden className="grid w-48 grid-cols-3 gap-[3px]">
       {way.map((part, at) => (
-        // biome-ignore lint/suspicious/noArrayIndexKey: there are always these three
+        // biome-ignore lint/suspicious/noArrayIndexKey: the three stages are fixed
         <span key={at} className="h-1.5 overflow-hidden rounded-[1px] bg-muted">
           <span
             className={cn("block h-full", of.state === "paused" ? "bg-chart-past" : fill)}
@@ -98,7 +98,7 @@ function Way({ of }: { of: Upload }) {
 }
 
 function State({ of }: { of: Upload }) {
-  const { tone, title, detail, isBusy } = tell(of);
+  const { tone, title, detail, isBusy } = describeUpload(of);
   const icon =
     of.state === "paused" ? Pause : isBusy || of.state === "waiting" ? CircleDashed : undefined;
   return (
@@ -107,7 +107,9 @@ function State({ of }: { of: Upload }) {
         {title}
       </Badge>
       {detail && (
-        <small className="block text-xs break-words text-muted-foreground">{visible(detail)}</small>
+        <small className="block text-xs break-words text-muted-foreground">
+          {escapeInvisible(detail)}
+        </small>
       )}
     </div>
   );
@@ -116,38 +118,40 @@ function State({ of }: { of: Upload }) {
 function Actions({ of }: { of: Upload }) {
   const { id, state, file, name } = of;
   const chosen = (file: File | undefined) => {
-    if (file && !goOn(of, file)) toast.failed(words.another(visible(name)));
+    if (file && !resumeWithFile(of, file)) toast.failed(words.another(escapeInvisible(name)));
   };
-  const isNotStored = file !== undefined && hasEnded(file);
+  const isNotStored = file !== undefined && isFailedOrExpired(file);
   return (
     <div className="flex items-center justify-end gap-1">
       {(state === "sending" || state === "waiting") && (
         <Button kind="bare" onClick={() => pause([id])}>
-          <Pause /> <span className={LABEL}>{words.pause}</span>
+          <Pause /> <span className={LABEL_CLASS}>{words.pause}</span>
         </Button>
       )}
       {state === "paused" && (
         <Button onClick={() => resume([id])}>
-          <Play /> <span className={LABEL}>{words.resume}</span>
+          <Play /> <span className={LABEL_CLASS}>{words.resume}</span>
         </Button>
       )}
-      {file && <RetryButton file={file} done={(file) => change(new Map([[id, { file }]]))} />}
+      {file && (
+        <RetryButton file={file} done={(file) => updateUploads(new Map([[id, { file }]]))} />
+      )}
       {(state === "lost" || isNotStored) && (
         <ChooseButton what="file" choose={([first]) => chosen(first?.file)}>
-          <FileUp /> <span className={LABEL}>{words.chooseFile}</span>
+          <FileUp /> <span className={LABEL_CLASS}>{words.chooseFile}</span>
         </ChooseButton>
       )}
       {(state === "refused" || state === "broken") && (
         <Button onClick={() => resume([id])}>
-          <RotateCw /> <span className={LABEL}>{words.tryAgain}</span>
+          <RotateCw /> <span className={LABEL_CLASS}>{words.tryAgain}</span>
         </Button>
       )}
       {file?.status === "certified" && (
         <CopyLinks files={[file]} isBare>
-          <span className={LABEL}>{words.copyLink}</span>
+          <span className={LABEL_CLASS}>{words.copyLink}</span>
         </CopyLinks>
       )}
-      {(needsYou(of) || state === "paused") && (
+      {(needsAttention(of) || state === "paused") && (
         <Button kind="bare" size="icon" aria-label={words.remove} onClick={() => remove([id])}>
           <X />
         </Button>

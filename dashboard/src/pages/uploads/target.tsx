@@ -1,34 +1,34 @@
-/** Where files go, and how they are chosen. */
+/** Controls for choosing the destination vault and folder, and the files to upload. */
 
 import { Link } from "@tanstack/react-router";
 import type { Vault } from "@wcdn/client";
 import { FileUp } from "lucide-react";
 import { useState } from "react";
-import { quoted } from "@/format/shell";
-import { visible } from "@/format/visible";
+import { shellQuote } from "@/format/shell";
+import { escapeInvisible } from "@/format/visible";
 import { Retention } from "@/pages/files/retention";
 import { button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Input, Select } from "@/ui/field";
 import { Notice } from "@/ui/notice";
-import { Tick } from "@/ui/tick";
+import { LabeledCheckbox } from "@/ui/tick";
 import { ChooseButton } from "./choose";
 import { DropAnywhere } from "./drop";
 import { withoutTopFolder } from "./dropped";
-import { add, type Chosen } from "./queue";
+import { add, type SelectedFile } from "./queue";
 import { findSensitive } from "./sensitive";
 import { type Selection, SensitiveDialog } from "./sensitive-dialog";
 import { words } from "./words";
 
 interface Props {
-  /** Undefined if the key may not list them: then its name is typed. */
+  /** Undefined if the key may not list vaults. The user then types the vault's name. */
   vaults: readonly Vault[] | undefined;
-  /** Its id or its name. */
+  /** The selected vault's ID or name. */
   chosen: string | undefined;
   choose: (vault: string) => void;
 }
 
-export function Target({ vaults, chosen, choose }: Props) {
+export function UploadDestination({ vaults, chosen, choose }: Props) {
   const [folder, setFolder] = useState("");
   const known = vaults?.find(({ id, name }) => id === chosen || name === chosen);
   const typed = vaults === undefined && chosen ? { id: chosen, name: chosen } : undefined;
@@ -39,7 +39,7 @@ export function Target({ vaults, chosen, choose }: Props) {
   const isContentsOnly = choices.get(vault?.id) ?? known?.site ?? false;
   const inFolder = (name: string) => (path ? `${path}/${name}` : name);
   const [unconfirmed, setUnconfirmed] = useState<readonly Selection[]>([]);
-  const take = (picked: Chosen[]) => {
+  const take = (picked: SelectedFile[]) => {
     if (!vault) return;
     // The local path is checked, because the top folder may itself be sensitive.
     const findings = picked.map(({ name }) => findSensitive(name));
@@ -53,7 +53,7 @@ export function Target({ vaults, chosen, choose }: Props) {
   if (vaults?.length === 0) return <NoVaults />;
   return (
     <>
-      <DropAnywhere vault={vault && visible(vault.name)} take={take} />
+      <DropAnywhere vault={vault && escapeInvisible(vault.name)} take={take} />
       {unconfirmed[0] && (
         <SensitiveDialog
           key={unconfirmed[0].id}
@@ -73,7 +73,7 @@ export function Target({ vaults, chosen, choose }: Props) {
             {!known && <option value="">{words.chooseVault}</option>}
             {vaults.map(({ id, name }) => (
               <option key={id} value={id}>
-                {visible(name)}
+                {escapeInvisible(name)}
               </option>
             ))}
           </Select>
@@ -108,7 +108,7 @@ export function Target({ vaults, chosen, choose }: Props) {
           </ChooseButton>
         </span>
         {vault && (
-          <Tick
+          <LabeledCheckbox
             className="basis-full"
             checked={isContentsOnly}
             change={(isOn) => setChoices(new Map(choices).set(vault.id, isOn))}
@@ -116,18 +116,18 @@ export function Target({ vaults, chosen, choose }: Props) {
             {words.contentsOnly}{" "}
             <small className="block text-xs wrap-anywhere text-muted-foreground">
               {words.contentsExample(
-                visible(inFolder(isContentsOnly ? "index.html" : "dist/index.html")),
+                escapeInvisible(inFolder(isContentsOnly ? "index.html" : "dist/index.html")),
               )}
             </small>
-          </Tick>
+          </LabeledCheckbox>
         )}
         {known && !known.encrypted && <StorageTerms of={known} />}
       </section>
       {known?.encrypted && (
         <Notice>
-          {words.encrypted(visible(known.name))}
+          {words.encrypted(escapeInvisible(known.name))}
           <div className="mt-1">
-            <CopyLine>{`wcdn upload --encrypt --vault=${quoted(known.name)} PATHS…`}</CopyLine>
+            <CopyLine>{`wcdn upload --encrypt --vault=${shellQuote(known.name)} PATHS…`}</CopyLine>
           </div>
         </Notice>
       )}

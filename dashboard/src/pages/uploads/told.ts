@@ -1,26 +1,26 @@
-/** What is said of one upload: its state in a word or two, and what is to be known of it. */
+/** Status text for one upload: a short title and a detail line. */
 
 import type { File as Stored } from "@wcdn/client";
-import { bytes, text } from "@/format/numbers";
-import { relative, span } from "@/format/times";
+import { bytes, formatQuantity } from "@/format/numbers";
+import { formatDuration, formatRelative } from "@/format/times";
 import type { Tone } from "@/ui/badge";
-import { isHeldUp, regionsOf, secondsLeft, type Upload } from "./upload";
+import { isStalled, regionsOf, secondsLeft, type Upload } from "./upload";
 import { words } from "./words";
 
-export interface Told {
+export interface UploadDescription {
   tone: Tone;
   title: string;
   detail?: string | undefined;
-  /** How much is done of sending, storing and serving: from 0 to 1 each. */
+  /** Progress of the upload, store and serve stages, each from 0 to 1. */
   way: readonly [sent: number, stored: number, served: number];
   isBusy?: boolean;
 }
 
 const { told } = words;
 
-export function tell(upload: Upload): Told {
+export function describeUpload(upload: Upload): UploadDescription {
   const { state, size, sent, problem } = upload;
-  if (state === "sent") return afterwards(upload);
+  if (state === "sent") return describeSentUpload(upload);
   const part = size > 0 ? sent / size : 0;
   const way = [part, 0, 0] as const;
   const share = `${Math.floor(part * 100)} %`;
@@ -29,7 +29,8 @@ export function tell(upload: Upload): Told {
       return { tone: "ok", title: told.waiting, way };
     case "sending": {
       const left = secondsLeft([upload]);
-      const pace = left && told.pace(text(bytes(upload.perSecond)), span(left * 1_000));
+      const pace =
+        left && told.pace(formatQuantity(bytes(upload.perSecond)), formatDuration(left * 1_000));
       return {
         tone: "ok",
         title: told.sending(share),
@@ -49,13 +50,13 @@ export function tell(upload: Upload): Told {
   }
 }
 
-/** Once all of it was sent, the control plane knows the rest. */
-function afterwards({ file }: Upload): Told {
-  if (file && isHeldUp(file)) {
-    return { tone: "warn", title: told.heldUp, detail: reasonOf(file), way: [1, 0, 0] };
+/** Describes a fully sent upload, from the file status that the control plane reports. */
+function describeSentUpload({ file }: Upload): UploadDescription {
+  if (file && isStalled(file)) {
+    return { tone: "warn", title: told.heldUp, detail: describeStoreProblem(file), way: [1, 0, 0] };
   }
   if (!file || file.status === "received") {
-    const detail = (file && reasonOf(file)) || told.receivedDetail;
+    const detail = (file && describeStoreProblem(file)) || told.receivedDetail;
     return { tone: "ok", title: told.received, detail, way: [1, 0, 0], isBusy: true };
   }
   const detail = file.problem ?? undefined;
@@ -63,7 +64,7 @@ function afterwards({ file }: Upload): Told {
     return { tone: "ok", title: told.storing, detail, way: [1, 0.5, 0], isBusy: true };
   }
   if (file.status === "failed") {
-    return { tone: "bad", title: told.failed, detail: reasonOf(file), way: [1, 0, 0] };
+    return { tone: "bad", title: told.failed, detail: describeStoreProblem(file), way: [1, 0, 0] };
   }
   if (file.status === "expired") {
     return { tone: "bad", title: told.expired, detail: told.expiredDetail, way: [1, 0, 0] };
@@ -83,11 +84,14 @@ function afterwards({ file }: Upload): Told {
   };
 }
 
-/** Why a file is not stored, and what becomes of it. */
-export function reasonOf({ status, problem, nextTryAt }: Stored, now = new Date()): string {
+/** Explains why a file is not stored, and whether it will be retried. */
+export function describeStoreProblem(
+  { status, problem, nextTryAt }: Stored,
+  now = new Date(),
+): string {
   if (!problem) return "";
   if (status === "failed") return told.reason(problem, told.givenUp);
   if (!nextTryAt) return problem;
   const at = new Date(nextTryAt);
-  return told.reason(problem, at > now ? told.again(relative(at, now)) : told.againNow);
+  return told.reason(problem, at > now ? told.again(formatRelative(at, now)) : told.againNow);
 }

@@ -1,60 +1,60 @@
-/** A file on its way: from this tab to the control plane, to Walrus, and to every region. */
+/** An upload's lifecycle: from this tab to the control plane, to Walrus, and to every region. */
 
 import type { File as Stored } from "@wcdn/client";
 
 export interface Upload {
-  /** In this tab. */
+  /** An ID that is local to this tab. */
   id: string;
   vaultId: string;
   vault: string;
-  /** In the vault, with its folders. */
+  /** The file's full path in the vault. */
   name: string;
   size: number;
-  /** When it was last changed, in milliseconds since 1970: by this and its size the same file is known again. */
+  /** Modification time in Unix milliseconds. Together with the size, it identifies the file when chosen again. */
   modified: number;
   /**
-   * How far this tab is with it.
+   * The state of the transfer from this tab.
    *
-   * "lost" has to be chosen again, since a page that was loaded anew may not read it; "refused" was told no, and
-   * "broken" heard nothing for too long.
+   * "lost" means that the page was reloaded and the file must be chosen again. "refused" means that the server
+   * rejected the upload, and "broken" that it did not respond for too long.
    */
   state: "waiting" | "sending" | "paused" | "lost" | "refused" | "broken" | "sent";
-  /** Bytes that are there. */
+  /** Bytes uploaded so far. */
   sent: number;
   perSecond: number;
-  /** Where it goes on. */
+  /** The URL at which the upload can be resumed. */
   url?: string | undefined;
-  /** Why it was refused, or broke off. */
+  /** Why the upload was rejected or interrupted. */
   problem?: string | undefined;
-  /** What became of it, once all of it was sent. */
+  /** The file's status on the server, once the transfer is complete. */
   file?: Stored | undefined;
 }
 
-/** What somebody who waits for it has to know: whether it goes on by itself. */
+/** An upload's overall stage, which shows whether it will finish without the user's help. */
 export type Stage = "under way" | "needs you" | "served";
 
 export function stageOf({ state, file }: Upload): Stage {
   if (state === "lost" || state === "refused" || state === "broken") return "needs you";
-  if (file && (isHeldUp(file) || hasEnded(file))) return "needs you";
+  if (file && (isStalled(file) || isFailedOrExpired(file))) return "needs you";
   return state === "sent" && file && isServed(file) ? "served" : "under way";
 }
 
-/** No publisher has taken it yet. It is tried again. */
-export function isPutOff({ status, problem }: Stored): boolean {
+/** Returns whether no publisher has accepted the file yet, so that it awaits a retry. */
+export function isDelayed({ status, problem }: Stored): boolean {
   return status === "received" && Boolean(problem);
 }
 
-/** The same, where it is of no use to try again until somebody has changed something. */
-export function isHeldUp(file: Stored): boolean {
-  return isPutOff(file) && Boolean(file.needsOperator);
+/** Returns whether the file is delayed by a problem that retries cannot fix until an operator acts. */
+export function isStalled(file: Stored): boolean {
+  return isDelayed(file) && Boolean(file.needsOperator);
 }
 
-/** Nothing more becomes of it by itself. */
-export function hasEnded({ status }: Stored): boolean {
+/** Returns whether the file has failed or expired, and will make no further progress by itself. */
+export function isFailedOrExpired({ status }: Stored): boolean {
   return status === "failed" || status === "expired";
 }
 
-/** Regions that are to serve it, and those that have fetched it. */
+/** Returns the regions that should serve the file, and those that have fetched it. */
 export function regionsOf({ urls, served }: Stored): { all: string[]; there: string[] } {
   const all = Object.keys(urls).sort();
   return { all, there: all.filter((region) => served.includes(region)) };
@@ -65,7 +65,7 @@ function isServed(file: Stored): boolean {
   return file.status === "certified" && there.length === all.length;
 }
 
-/** How many seconds it takes to send what is left; undefined if that cannot be said. */
+/** Estimates the seconds needed to send the remaining bytes, or returns undefined if the speed is unknown. */
 export function secondsLeft(uploads: readonly Upload[]): number | undefined {
   const going = uploads.filter(({ state }) => state === "waiting" || state === "sending");
   const left = going.reduce((sum, { size, sent }) => sum + size - sent, 0);
@@ -73,20 +73,20 @@ export function secondsLeft(uploads: readonly Upload[]): number | undefined {
   return perSecond > 0 ? Math.max(1, Math.ceil(left / perSecond)) : undefined;
 }
 
-/** How much was there when. */
+/** The number of bytes sent at a point in time. */
 export interface Sample {
   at: number;
   sent: number;
 }
 
-const REMEMBERED_MS = 8_000;
+const SPEED_WINDOW_MS = 8_000;
 
-/** The samples that still count, with a new one. */
-export function sampled(samples: readonly Sample[], sample: Sample): Sample[] {
-  return [...samples.filter(({ at }) => sample.at - at < REMEMBERED_MS), sample];
+/** Appends a sample, and drops those outside the averaging window. */
+export function addSample(samples: readonly Sample[], sample: Sample): Sample[] {
+  return [...samples.filter(({ at }) => sample.at - at < SPEED_WINDOW_MS), sample];
 }
 
-/** Bytes in a second. */
+/** Returns the average speed in bytes per second. */
 export function speed(samples: readonly Sample[]): number {
   const [first, last] = [samples[0], samples.at(-1)];
   if (!first || !last || last.at <= first.at) return 0;

@@ -1,4 +1,4 @@
-/** How a webhook and its deliveries are doing, as a shape and a word. */
+/** Status badges for webhooks and their deliveries. */
 
 import { Send } from "lucide-react";
 import { Badge } from "@/ui/badge";
@@ -10,7 +10,7 @@ export function StateBadge({ of }: { of: State }) {
   return <Badge tone={of === "on" ? "ok" : "warn"}>{words.states[of]}</Badge>;
 }
 
-/** A state that a later control plane has is told as it is written. */
+/** Shows a delivery's state. An unknown state from a newer control plane is shown verbatim. */
 export function ProgressBadge({ of }: { of: string }) {
   const icon = of === "waiting" ? Send : undefined;
   return (

@@ -1,9 +1,9 @@
-/** Ends a webhook, with what waits for it. */
+/** Dialog that deletes a webhook and its pending deliveries. */
 
 import type { Webhook } from "@wcdn/client";
-import { useChange } from "@/api/calls";
-import { whole } from "@/format/numbers";
-import { named } from "@/format/visible";
+import { useApiMutation } from "@/api/calls";
+import { formatInteger } from "@/format/numbers";
+import { inlineName } from "@/format/visible";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { words } from "./words";
 
@@ -16,21 +16,21 @@ interface Props {
 const { end } = words;
 
 export function DeleteWebhook({ of: { id, name, waiting }, close, deleted }: Props) {
-  const change = useChange("deleteWebhook", {
+  const change = useApiMutation("deleteWebhook", {
     outdates: ["listWebhooks"],
-    done: () => end.done(named(name)),
+    done: () => end.done(inlineName(name)),
     failed: end.failed,
   });
   return (
     <ConfirmDialog
       isOpen
       close={close}
-      title={end.title(named(name))}
+      title={end.title(inlineName(name))}
       action={end.action}
       run={() => change.mutate({ id }, { onSuccess: deleted })}
       isRunning={change.isPending}
       harms
-      reach={[[end.waiting, whole(waiting)]]}
+      reach={[[end.waiting, formatInteger(waiting)]]}
       line={`wcdn webhooks delete ${id}`}
     >
       {end.detail}

@@ -1,17 +1,17 @@
-/** What a webhook was sent, and whether it was taken. */
+/** A webhook's delivery history, with the result of each delivery. */
 
 import type { Delivery } from "@wcdn/client";
 import { Send } from "lucide-react";
 import { useState } from "react";
-import { useList } from "@/api/calls";
+import { useApiList } from "@/api/calls";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelFoot } from "@/ui/panel";
-import { Segments } from "@/ui/segments";
-import { Blank, StateView } from "@/ui/state-view";
+import { SegmentedControl } from "@/ui/segments";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { ProgressBadge } from "./badges";
-import { OneDelivery } from "./delivery";
+import { DeliveryDialog } from "./delivery";
 import { words } from "./words";
 
 const { deliveries } = words;
@@ -20,7 +20,11 @@ const { columns } = deliveries;
 type Progress = Exclude<keyof typeof deliveries.of, "all">;
 
 const COLUMNS: readonly Column<Delivery>[] = [
-  { id: "event", head: columns.event, cell: ({ event }) => <Foreign fit="lines" of={event} /> },
+  {
+    id: "event",
+    head: columns.event,
+    cell: ({ event }) => <UntrustedText fit="lines" of={event} />,
+  },
   { id: "state", head: columns.state, cell: ({ state }) => <ProgressBadge of={state} /> },
   {
     id: "status",
@@ -49,13 +53,13 @@ interface Props {
 export function Deliveries({ webhook, openId, open }: Props) {
   const [shown, setShown] = useState<Progress | "all">("all");
   const progress = shown === "all" ? {} : { progress: shown };
-  const list = useList("listDeliveries", { id: webhook, ...progress }, { every: 10 });
+  const list = useApiList("listDeliveries", { id: webhook, ...progress }, { every: 10 });
   const opened = list.items?.find(({ id }) => id === openId);
   return (
     <Panel
       title={deliveries.title}
       aside={
-        <Segments
+        <SegmentedControl
           label={deliveries.progress}
           value={shown}
           change={setShown}
@@ -68,9 +72,9 @@ export function Deliveries({ webhook, openId, open }: Props) {
         what={deliveries.theDeliveries}
         empty={(items) =>
           items.length === 0 && (
-            <Blank icon={Send} title={shown === "all" ? deliveries.none : deliveries.noneSuch}>
+            <EmptyState icon={Send} title={shown === "all" ? deliveries.none : deliveries.noneSuch}>
               {shown === "all" && deliveries.noneDetail}
-            </Blank>
+            </EmptyState>
           )
         }
       >
@@ -87,7 +91,7 @@ export function Deliveries({ webhook, openId, open }: Props) {
         )}
       </StateView>
       <PanelFoot>{deliveries.kept}</PanelFoot>
-      {opened && <OneDelivery of={opened} close={() => open(undefined)} />}
+      {opened && <DeliveryDialog of={opened} close={() => open(undefined)} />}
     </Panel>
   );
 }

@@ -1,25 +1,25 @@
-/** One message: what was sent, and what came back. */
+/** Dialog with the request and response of one delivery. */
 
 import type { Delivery } from "@wcdn/client";
 import type { ReactNode } from "react";
-import { useChange } from "@/api/calls";
-import { named, visible } from "@/format/visible";
+import { useApiMutation } from "@/api/calls";
+import { escapeInvisible, inlineName } from "@/format/visible";
 import { Button } from "@/ui/button";
 import { CopyButton, Id } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
-import { Facts } from "@/ui/facts";
+import { DescriptionList } from "@/ui/facts";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { ProgressBadge } from "./badges";
 import { words } from "./words";
 
 const { deliveries } = words;
 
-export function OneDelivery({ of: delivery, close }: { of: Delivery; close: () => void }) {
+export function DeliveryDialog({ of: delivery, close }: { of: Delivery; close: () => void }) {
   const { id, event, body, state, status, answer, problem } = delivery;
-  const again = useChange("resendDelivery", {
+  const again = useApiMutation("resendDelivery", {
     outdates: ["listDeliveries", "listWebhooks"],
-    done: () => deliveries.resent(named(event)),
+    done: () => deliveries.resent(inlineName(event)),
     failed: deliveries.notResent,
   });
   const sent = JSON.stringify(body, null, 2);
@@ -38,8 +38,8 @@ export function OneDelivery({ of: delivery, close }: { of: Delivery; close: () =
     </>
   );
   return (
-    <Dialog isOpen wide close={close} title={named(event)} actions={actions}>
-      <Facts
+    <Dialog isOpen wide close={close} title={inlineName(event)} actions={actions}>
+      <DescriptionList
         of={[
           ["webhook-id", <Id key="id" of={id} whole />],
           [words.columns.state, badge(state)],
@@ -48,17 +48,17 @@ export function OneDelivery({ of: delivery, close }: { of: Delivery; close: () =
           [deliveries.next, time(delivery.nextTryAt)],
         ]}
       />
-      <Part title={deliveries.request} copied={sent}>
+      <BodySection title={deliveries.request} copied={sent}>
         {sent}
-      </Part>
-      <Part
+      </BodySection>
+      <BodySection
         title={deliveries.answer}
         note={status ? `${status}, ${delivery.tookMs.toLocaleString("en")} ms` : ""}
         copied={answer ?? ""}
       >
         {answer || (status ? deliveries.empty : deliveries.nobody)}
-      </Part>
-      {problem && <Foreign of={problem} className="text-warn" />}
+      </BodySection>
+      {problem && <UntrustedText of={problem} className="text-warn" />}
     </Dialog>
   );
 }
@@ -71,15 +71,15 @@ function time(at: string | null | undefined): ReactNode {
   return at ? <Time at={at} /> : undefined;
 }
 
-interface PartProps {
+interface BodySectionProps {
   title: string;
   note?: string;
   copied: string;
   children: string;
 }
 
-/** Text of others, as it came: it is shown, never read as anything else. */
-function Part({ title, note, copied, children }: PartProps) {
+/** Shows an untrusted body as plain text, without interpreting it. */
+function BodySection({ title, note, copied, children }: BodySectionProps) {
   return (
     <section className="grid grid-cols-[minmax(0,1fr)] gap-1">
       <h3 className="flex min-h-6 items-center gap-2">
@@ -88,11 +88,11 @@ function Part({ title, note, copied, children }: PartProps) {
         {copied && <CopyButton text={copied} className="ml-auto" />}
       </h3>
       <pre
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls has to be reached by keyboard
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable regions must be reachable by keyboard
         tabIndex={0}
         className="max-h-64 overflow-auto rounded-sm bg-muted px-2 py-1.5 text-xs wrap-anywhere whitespace-pre-wrap"
       >
-        {children.split("\n").map(visible).join("\n")}
+        {children.split("\n").map(escapeInvisible).join("\n")}
       </pre>
     </section>
   );

@@ -1,25 +1,29 @@
-/** Hooks: doors by which other systems purge. */
+/** Panel of purge hooks: URLs that other systems call to purge the cache. */
 
 import type { Hook } from "@wcdn/client";
 import { Plus, Trash2, Webhook as WebhookIcon } from "lucide-react";
 import { useState } from "react";
-import { useCall, useChange } from "@/api/calls";
+import { useApiMutation, useApiQuery } from "@/api/calls";
 import { wcdn } from "@/format/shell";
-import { named } from "@/format/visible";
+import { inlineName } from "@/format/visible";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelFoot } from "@/ui/panel";
-import { Blank, StateView } from "@/ui/state-view";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
-import { MakeHook } from "./make-hook";
+import { CreateHookDialog } from "./make-hook";
 import { words } from "./words";
 
 const { hooks } = words;
 
 const columnsFor = (end: (hook: Hook) => void): readonly Column<Hook>[] => [
-  { id: "name", head: hooks.columns.name, cell: ({ name }) => <Foreign fit="lines" of={name} /> },
+  {
+    id: "name",
+    head: hooks.columns.name,
+    cell: ({ name }) => <UntrustedText fit="lines" of={name} />,
+  },
   {
     id: "may",
     head: hooks.columns.may,
@@ -30,7 +34,7 @@ const columnsFor = (end: (hook: Hook) => void): readonly Column<Hook>[] => [
     id: "by",
     head: hooks.columns.by,
     rank: 3,
-    cell: ({ createdBy }) => <Foreign fit="lines" of={createdBy} />,
+    cell: ({ createdBy }) => <UntrustedText fit="lines" of={createdBy} />,
   },
   {
     id: "used",
@@ -61,10 +65,10 @@ const columnsFor = (end: (hook: Hook) => void): readonly Column<Hook>[] => [
   },
 ];
 
-export function Hooks() {
+export function PurgeHooks() {
   const [isMaking, setMaking] = useState(false);
   const [ending, setEnding] = useState<Hook>();
-  const list = useCall("listHooks", {}, { every: 30 });
+  const list = useApiQuery("listHooks", {}, { every: 30 });
   const make = (
     <Button onClick={() => setMaking(true)}>
       <Plus /> {hooks.make}
@@ -77,7 +81,7 @@ export function Hooks() {
         what={hooks.theHooks}
         empty={({ items }) =>
           items.length === 0 && (
-            <Blank icon={WebhookIcon} title={hooks.none} line="wcdn hooks create cms" />
+            <EmptyState icon={WebhookIcon} title={hooks.none} line="wcdn hooks create cms" />
           )
         }
       >
@@ -91,23 +95,23 @@ export function Hooks() {
         )}
       </StateView>
       <PanelFoot>{hooks.explanation}</PanelFoot>
-      {isMaking && <MakeHook close={() => setMaking(false)} />}
+      {isMaking && <CreateHookDialog close={() => setMaking(false)} />}
       {ending && <DeleteHook of={ending} close={() => setEnding(undefined)} />}
     </Panel>
   );
 }
 
 function DeleteHook({ of: { id, name }, close }: { of: Hook; close: () => void }) {
-  const change = useChange("deleteHook", {
+  const change = useApiMutation("deleteHook", {
     outdates: ["listHooks"],
-    done: () => hooks.done(named(name)),
+    done: () => hooks.done(inlineName(name)),
     failed: hooks.failed,
   });
   return (
     <ConfirmDialog
       isOpen
       close={close}
-      title={hooks.question(named(name))}
+      title={hooks.question(inlineName(name))}
       action={hooks.action}
       run={() => change.mutate({ id }, { onSuccess: close })}
       isRunning={change.isPending}

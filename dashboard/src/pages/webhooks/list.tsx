@@ -3,7 +3,7 @@
 import type { Webhook } from "@wcdn/client";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { StateBadge } from "./badges";
 import { stateOf } from "./sentence";
 import { words } from "./words";
@@ -18,8 +18,12 @@ const COLUMNS: readonly Column<Webhook>[] = [
     sort: ({ name }) => name,
     cell: ({ name, url }) => (
       <>
-        <Foreign fit="lines" of={name} className="font-medium" />
-        <Foreign fit="lines" of={url} className="line-clamp-1 text-xs text-muted-foreground" />
+        <UntrustedText fit="lines" of={name} className="font-medium" />
+        <UntrustedText
+          fit="lines"
+          of={url}
+          className="line-clamp-1 text-xs text-muted-foreground"
+        />
       </>
     ),
   },
@@ -33,7 +37,7 @@ const COLUMNS: readonly Column<Webhook>[] = [
     id: "events",
     head: columns.events,
     rank: 3,
-    cell: ({ events }) => <Foreign fit="lines" of={events.join(", ") || words.all} />,
+    cell: ({ events }) => <UntrustedText fit="lines" of={events.join(", ") || words.all} />,
   },
   {
     id: "success",

@@ -1,31 +1,31 @@
-/** A form for a new hook, whose path and secret are shown once. */
+/** Form that creates a purge hook, then shows its path and secret once. */
 
 import { useState } from "react";
-import { useChange } from "@/api/calls";
+import { useApiMutation } from "@/api/calls";
 import { wcdn } from "@/format/shell";
-import { named } from "@/format/visible";
-import { told } from "@/pages/keys/draft";
+import { inlineName } from "@/format/visible";
+import { fieldErrors } from "@/pages/keys/draft";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { ShownOnce } from "@/ui/shown-once";
-import { Tick } from "@/ui/tick";
+import { OneTimeSecretDialog } from "@/ui/shown-once";
+import { LabeledCheckbox } from "@/ui/tick";
 import { words } from "./words";
 
 const { hooks, once } = words;
 const { form } = hooks;
 
-export function MakeHook({ close }: { close: () => void }) {
+export function CreateHookDialog({ close }: { close: () => void }) {
   const [name, setName] = useState("");
   const [all, setAll] = useState(false);
   const [force, setForce] = useState(false);
-  const make = useChange("createHook", { outdates: ["listHooks"] });
+  const make = useApiMutation("createHook", { outdates: ["listHooks"] });
   if (make.data) {
     const { path, secret } = make.data;
     const secrets = [[once.path, path] as const, [once.secret, secret] as const];
     return (
-      <ShownOnce title={hooks.once(named(name))} secrets={secrets} stored={close}>
+      <OneTimeSecretDialog title={hooks.once(inlineName(name))} secrets={secrets} stored={close}>
         {once.hookWhy}
-      </ShownOnce>
+      </OneTimeSecretDialog>
     );
   }
   const submit = () => {
@@ -43,7 +43,7 @@ export function MakeHook({ close }: { close: () => void }) {
       line={wcdn("hooks create", [name.trim() || "NAME"], { all, force })}
     >
       <p>{hooks.explanation}</p>
-      <Field label={form.name} hint={form.nameHint} problem={told(make.error).name}>
+      <Field label={form.name} hint={form.nameHint} problem={fieldErrors(make.error).name}>
         {(control) => (
           <Input
             {...control}
@@ -54,12 +54,12 @@ export function MakeHook({ close }: { close: () => void }) {
           />
         )}
       </Field>
-      <Tick checked={all} change={setAll}>
+      <LabeledCheckbox checked={all} change={setAll}>
         {form.all}
-      </Tick>
-      <Tick checked={force} change={setForce}>
+      </LabeledCheckbox>
+      <LabeledCheckbox checked={force} change={setForce}>
         {form.force}
-      </Tick>
+      </LabeledCheckbox>
     </FormDialog>
   );
 }

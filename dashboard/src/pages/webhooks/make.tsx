@@ -1,22 +1,22 @@
-/** A form for a webhook, new or not: where events go, and which. */
+/** Form that creates or edits a webhook: its endpoint and event filters. */
 
 import type { MadeWebhook, Webhook } from "@wcdn/client";
 import { useState } from "react";
-import { useCall, useChange } from "@/api/calls";
-import { useMay } from "@/api/session";
+import { useApiMutation, useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { wcdn } from "@/format/shell";
-import { named } from "@/format/visible";
-import { told } from "@/pages/keys/draft";
+import { inlineName } from "@/format/visible";
+import { fieldErrors } from "@/pages/keys/draft";
 import { ScopeLabel } from "@/pages/keys/scope-label";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { Segments } from "@/ui/segments";
-import { Several } from "@/ui/several";
-import { Tick } from "@/ui/tick";
+import { SegmentedControl } from "@/ui/segments";
+import { MultiValueInput } from "@/ui/several";
+import { LabeledCheckbox } from "@/ui/tick";
 import { words } from "./words";
 
 interface Props {
-  /** The one that is changed; a new one if it is left out. */
+  /** The webhook to edit. Omit it to create a new one. */
   of?: Webhook;
   close: () => void;
   made?: (webhook: MadeWebhook) => void;
@@ -30,14 +30,14 @@ export function WebhookForm({ of: known, close, made }: Props) {
   const [isAll, setAll] = useState(!known?.events.length);
   const [events, setEvents] = useState(known?.events ?? []);
   const [vaults, setVaults] = useState(known?.vaults ?? []);
-  const make = useChange("createWebhook", { outdates: ["listWebhooks"] });
-  const all = useCall("listVaults", { limit: 1_000 }, { enabled: useMay("listVaults") });
-  const change = useChange("updateWebhook", {
+  const make = useApiMutation("createWebhook", { outdates: ["listWebhooks"] });
+  const all = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
+  const change = useApiMutation("updateWebhook", {
     outdates: ["listWebhooks"],
-    done: ({ name }) => words.changed(named(name)),
+    done: ({ name }) => words.changed(inlineName(name)),
   });
   const asked = known ? change : make;
-  const problems = told(asked.error);
+  const problems = fieldErrors(asked.error);
   const submit = () => {
     const body = { name: name.trim(), url: url.trim(), events: isAll ? [] : events, vaults };
     if (known) change.mutate({ id: known.id, body }, { onSuccess: close });
@@ -58,7 +58,7 @@ export function WebhookForm({ of: known, close, made }: Props) {
     <FormDialog
       isBinding
       wide
-      title={known ? form.changeTitle(named(known.name)) : form.title}
+      title={known ? form.changeTitle(inlineName(known.name)) : form.title}
       action={known ? form.changeAction : form.action}
       close={close}
       submit={submit}
@@ -90,9 +90,9 @@ export function WebhookForm({ of: known, close, made }: Props) {
           />
         )}
       </Field>
-      <Wanted isAll={isAll} setAll={setAll} events={events} change={setEvents} />
+      <EventFilter isAll={isAll} setAll={setAll} events={events} change={setEvents} />
       {problems.events && <p className="text-xs text-destructive">{problems.events}</p>}
-      <Several
+      <MultiValueInput
         label={form.vaults}
         hint={form.vaultsHint}
         problem={problems.vaults}
@@ -104,19 +104,19 @@ export function WebhookForm({ of: known, close, made }: Props) {
   );
 }
 
-interface WantedProps {
+interface EventFilterProps {
   isAll: boolean;
   setAll: (isAll: boolean) => void;
   events: string[];
   change: (events: string[]) => void;
 }
 
-function Wanted({ isAll, setAll, events, change }: WantedProps) {
+function EventFilter({ isAll, setAll, events, change }: EventFilterProps) {
   const isClass = (event: string) => event in words.classes;
   return (
     <fieldset className="grid gap-2">
       <legend className="mb-1 font-medium">{form.events}</legend>
-      <Segments
+      <SegmentedControl
         label={form.events}
         value={isAll ? "all" : "some"}
         change={(choice) => setAll(choice === "all")}
@@ -129,7 +129,7 @@ function Wanted({ isAll, setAll, events, change }: WantedProps) {
         <>
           <div className="grid gap-x-4 sm:grid-cols-2">
             {Object.entries(words.classes).map(([name, what]) => (
-              <Tick
+              <LabeledCheckbox
                 key={name}
                 checked={events.includes(name)}
                 change={(isOn) =>
@@ -137,10 +137,10 @@ function Wanted({ isAll, setAll, events, change }: WantedProps) {
                 }
               >
                 <ScopeLabel name={name}>{what}</ScopeLabel>
-              </Tick>
+              </LabeledCheckbox>
             ))}
           </div>
-          <Several
+          <MultiValueInput
             label={form.types}
             hint={form.typesHint}
             value={events.filter((it) => !isClass(it))}

@@ -1,14 +1,14 @@
-/** The webhook that is open: what it wants, why it gets nothing, and what can be done with it. */
+/** Detail panel for the selected webhook: its filters, why it is disabled, and its actions. */
 
 import type { Webhook } from "@wcdn/client";
 import { type ReactNode, useState } from "react";
-import { useChange } from "@/api/calls";
-import { whole } from "@/format/numbers";
-import { named } from "@/format/visible";
+import { useApiMutation } from "@/api/calls";
+import { formatInteger } from "@/format/numbers";
+import { inlineName } from "@/format/visible";
 import { Button, CloseButton } from "@/ui/button";
-import { Facts } from "@/ui/facts";
+import { DescriptionList } from "@/ui/facts";
 import { Time } from "@/ui/figure";
-import { Foreign } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/foreign";
 import { Notice } from "@/ui/notice";
 import { Panel, PanelBody } from "@/ui/panel";
 import { toast } from "@/ui/toast";
@@ -22,23 +22,24 @@ import { words } from "./words";
 interface Props {
   of: Webhook;
   close: () => void;
-  /** Opens what a test came to. */
+  /** Opens the delivery of a test event. */
   openDelivery: (id: string) => void;
 }
 
 const { about, test } = words;
 
-export function OpenedWebhook({ of: webhook, close, openDelivery }: Props) {
+export function WebhookDetails({ of: webhook, close, openDelivery }: Props) {
   const [asked, setAsked] = useState<"change" | "rotate" | "delete">();
   const { id, name } = webhook;
   const leave = () => setAsked(undefined);
   const outdates = ["listWebhooks", "listDeliveries"] as const;
-  const change = useChange("updateWebhook", {
+  const change = useApiMutation("updateWebhook", {
     outdates: [...outdates],
-    done: ({ enabled }) => (enabled ? words.enabled(named(name)) : words.isOff(named(name))),
+    done: ({ enabled }) =>
+      enabled ? words.enabled(inlineName(name)) : words.isOff(inlineName(name)),
     failed: words.notChanged,
   });
-  const tries = useChange("testWebhook", { outdates: [...outdates], failed: test.failed });
+  const tries = useApiMutation("testWebhook", { outdates: [...outdates], failed: test.failed });
   const sendTest = () =>
     tries.mutate(
       { id },
@@ -52,12 +53,12 @@ export function OpenedWebhook({ of: webhook, close, openDelivery }: Props) {
     );
   return (
     <Panel
-      title={<Foreign fit="lines" of={name} />}
+      title={<UntrustedText fit="lines" of={name} />}
       note={<StateBadge of={stateOf(webhook)} />}
       aside={<CloseButton close={close} />}
     >
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-4">
-        <Why of={webhook} />
+        <DisabledNotice of={webhook} />
         <AboutWebhook of={webhook} />
         <div className="flex flex-wrap gap-2">
           <Button onClick={sendTest} disabled={tries.isPending}>
@@ -68,7 +69,7 @@ export function OpenedWebhook({ of: webhook, close, openDelivery }: Props) {
             disabled={change.isPending}
             onClick={() => change.mutate({ id, body: { enabled: !webhook.enabled } })}
           >
-            {turns(webhook)}
+            {toggleLabel(webhook)}
           </Button>
           <Button onClick={() => setAsked("change")}>{words.change}</Button>
           <Button onClick={() => setAsked("rotate")}>{words.rotate.open}</Button>
@@ -84,18 +85,18 @@ export function OpenedWebhook({ of: webhook, close, openDelivery }: Props) {
   );
 }
 
-function turns({ enabled, waiting }: Webhook): string {
+function toggleLabel({ enabled, waiting }: Webhook): string {
   if (enabled) return words.disable;
   return waiting > 0 ? words.enableWaiting(waiting) : words.enable;
 }
 
-function Why({ of: webhook }: { of: Webhook }) {
+function DisabledNotice({ of: webhook }: { of: Webhook }) {
   const state = stateOf(webhook);
   if (state === "off") return <Notice>{words.off}</Notice>;
   if (state !== "disabled") return null;
   return (
     <Notice tone="warn">
-      <b>{words.disabled}</b> <Foreign of={webhook.disabledReason ?? ""} />
+      <b>{words.disabled}</b> <UntrustedText of={webhook.disabledReason ?? ""} />
     </Notice>
   );
 }
@@ -103,30 +104,30 @@ function Why({ of: webhook }: { of: Webhook }) {
 function AboutWebhook({ of: webhook }: { of: Webhook }) {
   const { url, events, vaults, failures, waiting, createdBy } = webhook;
   return (
-    <Facts
+    <DescriptionList
       of={[
-        [about.url, all([url])],
-        [about.events, all(events, about.allEvents)],
-        [about.vaults, all(vaults, about.allVaults)],
+        [about.url, renderList([url])],
+        [about.events, renderList(events, about.allEvents)],
+        [about.vaults, renderList(vaults, about.allVaults)],
         [about.success, time(webhook.lastSuccessAt) ?? words.notYet],
-        [about.failures, failures > 0 ? whole(failures) : undefined],
-        [about.waiting, whole(waiting)],
+        [about.failures, failures > 0 ? formatInteger(failures) : undefined],
+        [about.waiting, formatInteger(waiting)],
         [about.created, time(webhook.createdAt, about.by(createdBy))],
       ]}
     />
   );
 }
 
-function all(of: readonly string[], none = ""): ReactNode {
+function renderList(of: readonly string[], none = ""): ReactNode {
   if (of.length === 0) return none;
-  return of.map((it) => <Foreign key={it} of={it} className="block" />);
+  return of.map((it) => <UntrustedText key={it} of={it} className="block" />);
 }
 
 function time(at: string | null | undefined, more = ""): ReactNode {
   if (!at) return undefined;
   return (
     <>
-      <Time at={at} /> <Foreign of={more} className="text-muted-foreground" />
+      <Time at={at} /> <UntrustedText of={more} className="text-muted-foreground" />
     </>
   );
 }

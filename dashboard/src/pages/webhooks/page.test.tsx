@@ -1,7 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { Refusal } from "@/demo/control-plane";
+import { MockApiError } from "@/demo/control-plane";
 import { visit } from "@/demo/visit";
 
 const press = async (name: string | RegExp) =>
@@ -19,7 +19,7 @@ describe("the page of webhooks", () => {
     await visit("/webhooks?id=pager", {
       updateWebhook: ({ body }) => {
         asked(body);
-        throw new Refusal(400, "INVALID_ARGUMENT", "url: nobody is there");
+        throw new MockApiError(400, "INVALID_ARGUMENT", "url: nobody is there");
       },
     });
     await press("Edit webhook…");

@@ -1,24 +1,24 @@
-/** Whether other systems hear of what happens, and which of them may purge. */
+/** The Webhooks page: outbound webhooks, their deliveries and inbound purge hooks. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { MadeWebhook } from "@wcdn/client";
 import { Plus, Webhook as WebhookIcon } from "lucide-react";
 import { useState } from "react";
-import { useCall } from "@/api/calls";
-import { named } from "@/format/visible";
+import { useApiQuery } from "@/api/calls";
+import { inlineName } from "@/format/visible";
 import { words as frame } from "@/shell/words";
-import { Beside } from "@/ui/beside";
+import { ListDetailLayout } from "@/ui/beside";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { ShownOnce } from "@/ui/shown-once";
-import { Blank, StateView } from "@/ui/state-view";
+import { OneTimeSecretDialog } from "@/ui/shown-once";
+import { EmptyState, StateView } from "@/ui/state-view";
 import { Deliveries } from "./deliveries";
-import { Hooks } from "./hooks";
+import { PurgeHooks } from "./hooks";
 import { WebhookList } from "./list";
 import { WebhookForm } from "./make";
-import { OpenedWebhook } from "./opened";
-import { webhooksSaid } from "./sentence";
+import { WebhookDetails } from "./opened";
+import { webhooksStatus } from "./sentence";
 import { words } from "./words";
 
 export function Webhooks() {
@@ -26,10 +26,10 @@ export function Webhooks() {
   const navigate = useNavigate({ from: "/webhooks" });
   const [isMaking, setMaking] = useState(false);
   const [made, setMade] = useState<MadeWebhook>();
-  const list = useCall("listWebhooks", {}, { every: 10 });
+  const list = useApiQuery("listWebhooks", {}, { every: 10 });
   const items = list.data?.items;
-  const said = items && webhooksSaid(items);
-  // Links may have its name in the place of its id.
+  const said = items && webhooksStatus(items);
+  // A link may identify the webhook by name instead of by ID.
   const opened = items?.find((it) => it.id === id || it.name === id);
   const open = (id?: string, delivery?: string) =>
     void navigate({ search: (search) => ({ ...search, id, delivery }), replace: true });
@@ -46,11 +46,11 @@ export function Webhooks() {
           </Button>
         }
       />
-      <Beside
+      <ListDetailLayout
         openId={opened?.id}
         one={
           opened && (
-            <OpenedWebhook
+            <WebhookDetails
               key={opened.id}
               of={opened}
               close={() => open()}
@@ -65,13 +65,13 @@ export function Webhooks() {
             what={words.theWebhooks}
             empty={({ items }) =>
               items.length === 0 && (
-                <Blank
+                <EmptyState
                   icon={WebhookIcon}
                   title={words.none}
                   line="wcdn webhooks create cms https://cms.example.com/wcdn"
                 >
                   {words.noneDetail}
-                </Blank>
+                </EmptyState>
               )
             }
           >
@@ -92,8 +92,8 @@ export function Webhooks() {
             open={(delivery) => open(opened.id, delivery)}
           />
         )}
-        <Hooks />
-      </Beside>
+        <PurgeHooks />
+      </ListDetailLayout>
       {isMaking && (
         <WebhookForm
           close={() => setMaking(false)}
@@ -105,13 +105,13 @@ export function Webhooks() {
         />
       )}
       {made && (
-        <ShownOnce
-          title={words.once.title(named(made.webhook?.name ?? ""))}
+        <OneTimeSecretDialog
+          title={words.once.title(inlineName(made.webhook?.name ?? ""))}
           secrets={[[words.once.secret, made.secret]]}
           stored={() => setMade(undefined)}
         >
           {words.once.why}
-        </ShownOnce>
+        </OneTimeSecretDialog>
       )}
     </>
   );

@@ -1,35 +1,35 @@
-/** Gives a webhook another secret, beside which the one before signs for a while. */
+/** Dialog that rotates a webhook's signing secret. The old secret also signs during a grace period. */
 
 import type { Webhook } from "@wcdn/client";
 import { useState } from "react";
-import { useChange } from "@/api/calls";
-import { named } from "@/format/visible";
+import { useApiMutation } from "@/api/calls";
+import { inlineName } from "@/format/visible";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
-import { ShownOnce } from "@/ui/shown-once";
+import { OneTimeSecretDialog } from "@/ui/shown-once";
 import { words } from "./words";
 
 const { rotate, once } = words;
 
 export function RotateSecret({ of: { id, name }, close }: { of: Webhook; close: () => void }) {
   const [grace, setGrace] = useState("");
-  const change = useChange("rotateWebhookSecret", { failed: rotate.failed });
+  const change = useApiMutation("rotateWebhookSecret", { failed: rotate.failed });
   if (change.data) {
     return (
-      <ShownOnce
-        title={once.title(named(name))}
+      <OneTimeSecretDialog
+        title={once.title(inlineName(name))}
         secrets={[[once.secret, change.data.secret]]}
         stored={close}
       >
         {once.why}
-      </ShownOnce>
+      </OneTimeSecretDialog>
     );
   }
   return (
     <ConfirmDialog
       isOpen
       close={close}
-      title={rotate.title(named(name))}
+      title={rotate.title(inlineName(name))}
       action={rotate.action}
       run={() => change.mutate({ id, body: grace === "" ? {} : { grace } })}
       isRunning={change.isPending}

@@ -1,14 +1,14 @@
-/** The sentence of the page of webhooks: whether receivers get what they want. */
+/** Status line of the Webhooks page: whether deliveries are succeeding. */
 
 import type { Webhook } from "@wcdn/client";
-import { span } from "@/format/times";
-import { named } from "@/format/visible";
-import type { Said } from "@/ui/page-header";
+import { formatDuration } from "@/format/times";
+import { inlineName } from "@/format/visible";
+import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
 export type State = "on" | "off" | "disabled" | "failing";
 
-/** Somebody switches one off; it is disabled by itself. */
+/** Returns a webhook's state: "off" if a user disabled it, and "disabled" if it was disabled automatically. */
 export function stateOf({ enabled, disabledReason, failures }: Webhook): State {
   if (!enabled) return disabledReason ? "disabled" : "off";
   return failures > 0 ? "failing" : "on";
@@ -16,7 +16,7 @@ export function stateOf({ enabled, disabledReason, failures }: Webhook): State {
 
 const { say } = words;
 
-export function webhooksSaid(webhooks: readonly Webhook[], now = Date.now()): Said {
+export function webhooksStatus(webhooks: readonly Webhook[], now = Date.now()): PageStatus {
   if (webhooks.length === 0) return { tone: "ok", sentence: say.none };
   const of = (state: State) => webhooks.filter((it) => stateOf(it) === state);
   const [disabled, failing] = [of("disabled"), of("failing")];
@@ -27,7 +27,7 @@ export function webhooksSaid(webhooks: readonly Webhook[], now = Date.now()): Sa
   const [ended] = disabled;
   if (ended) {
     const { name, lastSuccessAt: at } = ended;
-    const which = say.disabled(named(name), at ? span(now - Date.parse(at)) : "");
+    const which = say.disabled(inlineName(name), at ? formatDuration(now - Date.parse(at)) : "");
     const waiting = ended.waiting > 0 ? ` ${say.disabledWaiting(ended.waiting)}` : "";
     return { tone: "warn", sentence, detail: which + waiting };
   }
@@ -37,7 +37,7 @@ export function webhooksSaid(webhooks: readonly Webhook[], now = Date.now()): Sa
     return {
       tone: "warn",
       sentence,
-      detail: say.failing(named(first.name), first.failures) + waiting,
+      detail: say.failing(inlineName(first.name), first.failures) + waiting,
     };
   }
   return { tone: "ok", sentence: of("on").length > 0 ? `${sentence}, ${say.well}` : sentence };

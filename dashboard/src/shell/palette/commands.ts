@@ -1,4 +1,4 @@
-/** What the palette offers for what was typed: one place for each thing, by what the key may. */
+/** Command palette results for a query: one per item, limited to what the key may access. */
 
 import { useNavigate } from "@tanstack/react-router";
 import {
@@ -12,13 +12,13 @@ import {
   SunMoon,
 } from "lucide-react";
 import { useMemo } from "react";
-import { useCall } from "@/api/calls";
+import { useApiQuery } from "@/api/calls";
 import { pause, resume, useLive } from "@/api/live";
-import { signOutAllTabs, useMay, useSession } from "@/api/session";
+import { signOutAllTabs, useCanCall, useSession } from "@/api/session";
 import { recognise } from "../recognise";
 import { SECTIONS } from "../sections";
-import { offered } from "../sidebar";
-import { turnTheme } from "../theme";
+import { visibleSections } from "../sidebar";
+import { toggleTheme } from "../theme";
 import { words } from "../words";
 
 export interface Command {
@@ -35,17 +35,17 @@ export interface Group {
   items: Command[];
 }
 
-/** Of each kind of thing. */
-const MOST = 5;
+/** Maximum number of results of each kind. */
+const MAX_RESULTS_PER_GROUP = 5;
 
 export function useCommands(text: string): Group[] {
   const navigate = useNavigate();
   const found = recognise(text);
   const isName = text.length > 1 && !found;
-  const query = { q: text, limit: MOST };
-  const files = useCall("listFiles", query, { enabled: useMay("listFiles") && isName });
-  const vaults = useCall("listVaults", query, { enabled: useMay("listVaults") && isName });
-  const nodes = useCall("listNodes", {}, { enabled: useMay("listNodes") && isName });
+  const query = { q: text, limit: MAX_RESULTS_PER_GROUP };
+  const files = useApiQuery("listFiles", query, { enabled: useCanCall("listFiles") && isName });
+  const vaults = useApiQuery("listVaults", query, { enabled: useCanCall("listVaults") && isName });
+  const nodes = useApiQuery("listNodes", {}, { enabled: useCanCall("listNodes") && isName });
   const pages = usePages();
   const commands = useActions();
 
@@ -87,7 +87,10 @@ export function useCommands(text: string): Group[] {
       : { nodes: [], vaults: [], files: [] };
     const groups: Group[] = [
       { value: words.palette.pasted, items: pasted },
-      { value: words.palette.nodes, items: named.nodes.filter(fits).slice(0, MOST) },
+      {
+        value: words.palette.nodes,
+        items: named.nodes.filter(fits).slice(0, MAX_RESULTS_PER_GROUP),
+      },
       { value: words.palette.vaults, items: named.vaults },
       { value: words.palette.files, items: named.files },
       { value: words.palette.pages, items: found ? [] : pages.filter(fits) },
@@ -102,7 +105,7 @@ function usePages(): Command[] {
   const scopes = useSession(({ key }) => key?.scopes);
   return useMemo(
     () =>
-      offered(SECTIONS, scopes ?? []).map(({ to, name, icon, letter }) => ({
+      visibleSections(SECTIONS, scopes ?? []).map(({ to, name, icon, letter }) => ({
         id: to,
         name,
         icon,
@@ -117,7 +120,7 @@ function useActions(): Command[] {
   const isPaused = useLive((live) => live.state === "paused");
   return useMemo(
     () => [
-      { id: "theme", name: words.theme, icon: SunMoon, run: turnTheme },
+      { id: "theme", name: words.theme, icon: SunMoon, run: toggleTheme },
       {
         id: "live",
         name: isPaused ? words.live.resume : words.live.pause,

@@ -1,15 +1,15 @@
-/** Draws a chart, and tells where the cursor is. */
+/** Draws a chart with uPlot and reports the cursor position. */
 
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import { useEffect, useRef } from "react";
-import { text } from "@/format/numbers";
-import { clock, day, useZone } from "@/format/times";
+import { formatQuantity } from "@/format/numbers";
+import { formatClock, formatDate, useZone } from "@/format/times";
 import type { ChartProps } from "../chart";
 
 interface Props extends ChartProps {
   height: number;
-  /** With the index of a time, or nothing once the cursor has left. */
+  /** Called with the index of the hovered timestamp, or undefined when the cursor leaves. */
   hover: (at: number | undefined) => void;
 }
 
@@ -22,7 +22,7 @@ export default function Plot(props: Props) {
   const shape = series.map(({ name, kind }) => `${name} ${kind}`).join();
   const { zone } = useZone();
 
-  // biome-ignore lint/correctness/useExhaustiveDependencies: data comes by the effect below; only another shape is drawn anew
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the effect below updates the data; only a layout change recreates the plot
   useEffect(() => {
     const element = place.current;
     if (!element) return;
@@ -48,7 +48,7 @@ export default function Plot(props: Props) {
     };
   }, [shape, height, marks, zone]);
 
-  // biome-ignore lint/correctness/useExhaustiveDependencies: `latest` has them
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the values are read through `latest`
   useEffect(() => plot.current?.setData(data(latest.current)), [times, series]);
   return <div ref={place} />;
 }
@@ -85,8 +85,19 @@ function options(
     },
     scales: { y: { range: (_, least, most) => [Math.min(0, least), most * 1.08 || 1] } },
     axes: [
-      { ...axis, grid: { show: false }, size: 22, space: 80, values: (_, at) => at.map(named) },
-      { ...axis, size: 58, space: 32, values: (_, at) => at.map((value) => text(format(value))) },
+      {
+        ...axis,
+        grid: { show: false },
+        size: 22,
+        space: 80,
+        values: (_, at) => at.map(formatTimeTick),
+      },
+      {
+        ...axis,
+        size: 58,
+        space: 32,
+        values: (_, at) => at.map((value) => formatQuantity(format(value))),
+      },
     ],
     series: [
       {},
@@ -104,11 +115,11 @@ function options(
   };
 }
 
-/** "03:00", and the day at midnight. */
-function named(seconds: number): string {
+/** Formats an axis tick as a time such as "03:00", or as the date at midnight. */
+function formatTimeTick(seconds: number): string {
   const at = new Date(seconds * 1_000);
-  const time = clock(at);
-  return time === "00:00" ? day(at) : time;
+  const time = formatClock(at);
+  return time === "00:00" ? formatDate(at) : time;
 }
 
 function drawMarks(
@@ -137,7 +148,7 @@ function drawMarks(
   ctx.restore();
 }
 
-/** A token as a canvas understands it: `light-dark()` is none of its words. */
+/** Resolves a CSS colour variable for the canvas, which does not support `light-dark()`. */
 function colour(token: string): string {
   const probe = document.createElement("i");
   probe.style.color = `var(${token})`;

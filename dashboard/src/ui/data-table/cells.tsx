@@ -1,4 +1,4 @@
-/** Heads that sort, and boxes that select. */
+/** Sortable column headers and row selection checkboxes. */
 
 import { ArrowDown, ArrowUp } from "lucide-react";
 import { translated } from "@/format/words";
@@ -8,7 +8,7 @@ import { type Column, headClass } from "../table";
 
 const words = translated({ en: { select: "Select", selectAll: "Select all" } });
 
-/** What is used of a row of TanStack Table. */
+/** The subset of a TanStack Table row that is used here. */
 export interface Row<Item> {
   id: string;
   original: Item;
@@ -16,8 +16,8 @@ export interface Row<Item> {
   getToggleSelectedHandler: () => (event: unknown) => void;
 }
 
-/** What is used of the table. */
-interface Sorted {
+/** The subset of a TanStack table that is used here. */
+interface TableApi {
   getColumn: (id: string) =>
     | {
         getCanSort: () => boolean;
@@ -31,7 +31,7 @@ interface Sorted {
 }
 
 interface HeadProps<Item> {
-  table: Sorted;
+  table: TableApi;
   columns: readonly Column<Item>[];
   selectable: boolean;
 }
@@ -62,7 +62,7 @@ export function Head<Item>({ table, columns, selectable }: HeadProps<Item>) {
 
 const ORDERS = { asc: "ascending", desc: "descending" } as const;
 
-function HeadCell<Item>({ column, table }: { column: Column<Item>; table: Sorted }) {
+function HeadCell<Item>({ column, table }: { column: Column<Item>; table: TableApi }) {
   const state = table.getColumn(column.id);
   const order = state?.getIsSorted() || undefined;
   return (
@@ -96,7 +96,7 @@ export function SelectCell<Item>({ row }: { row: Row<Item> }) {
         aria-label={words.select}
         data-select=""
         checked={row.getIsSelected()}
-        // A click tells whether Shift is held, and selects all between; a change does not.
+        // Shift-click selects a range. Only the click event reports the Shift key; the change event does not.
         onClick={row.getToggleSelectedHandler()}
         onChange={() => {}}
       />

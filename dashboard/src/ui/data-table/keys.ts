@@ -1,4 +1,4 @@
-/** Rows by keyboard: `j` and `k` go, `x` selects, Enter opens. */
+/** Keyboard navigation for table rows: `j` and `k` move, `x` selects, and Enter opens. */
 
 import { type KeyboardEvent, type RefObject, useEffect, useRef } from "react";
 import { isTyping } from "@/shell/shortcuts";
@@ -7,11 +7,11 @@ import type { Row } from "./cells";
 interface Options<Item> {
   body: RefObject<HTMLElement | null>;
   open: ((item: Item) => void) | undefined;
-  /** Has a row be there that may be out of sight. */
+  /** Scrolls to a row, so that it is rendered even if it was off screen. */
   goTo: (index: number) => void;
 }
 
-/** Listens on the whole page for the first step, and returns what listens on the rows. */
+/** Listens for `j` and `k` on the whole page, and returns the key handler for the rows. */
 export function useRowKeys<Item>(rows: readonly Row<Item>[], { body, open, goTo }: Options<Item>) {
   const at = useRef(-1);
   const step = (by: number) => {

@@ -1,4 +1,4 @@
-/** The list of a picker. */
+/** The option list of a `Picker`. */
 
 import { Menu as Base } from "@base-ui/react/menu";
 import { Check } from "lucide-react";
@@ -7,17 +7,17 @@ import { ITEM, POPUP } from "../menu";
 
 interface Props {
   label: string;
-  /** The button that it stands below, and that has the focus again afterwards. */
+  /** The button that anchors the list, and that regains focus when it closes. */
   place: RefObject<HTMLButtonElement | null>;
   close: () => void;
-  /** Then the first one is ready to be taken. */
+  /** Whether the list was opened by keyboard, in which case the first option is focused. */
   isByKey: boolean;
   value: string;
   of: readonly { value: string; name: ReactNode; note?: ReactNode }[];
   change: (value: string) => void;
 }
 
-/** Not before the list knows its lines: else it would not know which of them has the focus. */
+/** Focuses an item after the list has registered its items. Any earlier, the list would not track the focus. */
 const focus = (item: HTMLElement | null) => queueMicrotask(() => item?.focus());
 
 export default function Choices({ label, place, close, isByKey, value, of, change }: Props) {
@@ -25,7 +25,7 @@ export default function Choices({ label, place, close, isByKey, value, of, chang
     <Base.Root
       open
       onOpenChange={(isOpen, { event }) => {
-        // Whoever presses the button again closes it by that.
+        // A press on the button closes the list through the button's own handler.
         if (!isOpen && !place.current?.contains(event.target as Node)) close();
       }}
     >

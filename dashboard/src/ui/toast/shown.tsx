@@ -1,4 +1,4 @@
-/** Shows what is said by toasts. */
+/** Renders the queued toasts. */
 
 import { Toast } from "@base-ui/react/toast";
 import { Check, CircleX, X } from "lucide-react";
@@ -6,27 +6,27 @@ import { useEffect } from "react";
 import { translated } from "@/format/words";
 import { Button } from "../button";
 import { cn } from "../classes";
-import { useSaid } from "../toast";
+import { useToastStore } from "../toast";
 
 const words = translated({ en: { close: "Close" } });
 
 const manager = Toast.createToastManager();
 
-/** Takes over what was said. */
-function take() {
-  const { said } = useSaid.getState();
+/** Moves queued messages to the toast manager. */
+function flushQueue() {
+  const { said } = useToastStore.getState();
   if (said.length === 0) return;
-  useSaid.setState({ said: [] });
+  useToastStore.setState({ said: [] });
   for (const { action, ...rest } of said) {
     const pressed = action && { actionProps: { children: action.label, onClick: action.run } };
     manager.add({ ...rest, ...pressed });
   }
 }
 
-export default function Shown() {
+export default function ToastViewport() {
   useEffect(() => {
-    take();
-    return useSaid.subscribe(take);
+    flushQueue();
+    return useToastStore.subscribe(flushQueue);
   }, []);
   return (
     <Toast.Provider toastManager={manager} limit={3}>

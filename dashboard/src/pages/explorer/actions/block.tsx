@@ -1,22 +1,22 @@
-/** Withholds it from every viewer, or no longer. */
+/** Action that blocks or unblocks a blob. */
 
 import { useState } from "react";
-import { useChange } from "@/api/calls";
+import { useApiMutation } from "@/api/calls";
 import { wcdn } from "@/format/shell";
-import { useTold } from "@/pages/purges/told";
+import { useReceiptToast } from "@/pages/purges/told";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Input } from "@/ui/field";
-import { ActionLine, type ActionProps } from "../actions";
+import { type ActionProps, ActionRow } from "../actions";
 import { words } from "../words";
 
 export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps) {
   const [isAsking, setAsking] = useState(false);
   const [reason, setReason] = useState("");
-  const told = useTold();
+  const told = useReceiptToast();
   const outdates = ["explain" as const, "listBlocks" as const];
-  const block = useChange("block", { outdates, failed: words.notBlocked });
-  const unblock = useChange("unblock", { outdates, failed: words.notUnblocked });
+  const block = useApiMutation("block", { outdates, failed: words.notBlocked });
+  const unblock = useApiMutation("unblock", { outdates, failed: words.notUnblocked });
   if (blocked) {
     const run = () =>
       unblock.mutate(
@@ -27,7 +27,7 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
         },
       );
     return (
-      <ActionLine
+      <ActionRow
         title={words.unblock}
         line={`wcdn unblock ${id} --wait`}
         button={<Button onClick={() => setAsking(true)}>{words.unblock}…</Button>}
@@ -44,7 +44,7 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
         >
           {words.unblockDetail}
         </ConfirmDialog>
-      </ActionLine>
+      </ActionRow>
     );
   }
   const run = () =>
@@ -56,7 +56,7 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
       },
     );
   return (
-    <ActionLine
+    <ActionRow
       title={words.block}
       line={`wcdn block ${id} --wait`}
       button={
@@ -91,6 +91,6 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
           </Field>
         </div>
       </ConfirmDialog>
-    </ActionLine>
+    </ActionRow>
   );
 }

@@ -1,15 +1,15 @@
-/** Keeps it ready everywhere, or no longer. Either can be taken back at once. */
+/** Action that pins or unpins a blob, with an Undo button. */
 
-import { useChange } from "@/api/calls";
+import { useApiMutation } from "@/api/calls";
 import { Button } from "@/ui/button";
 import { toast } from "@/ui/toast";
-import { ActionLine, type ActionProps } from "../actions";
+import { type ActionProps, ActionRow } from "../actions";
 import { words } from "../words";
 
 export function PinAction({ explanation: { id, pinned } }: ActionProps) {
   const outdates = ["explain" as const, "getPin" as const, "listPins" as const];
-  const pin = useChange("pin", { outdates, failed: words.notPinned });
-  const unpin = useChange("unpin", { outdates, failed: words.notUnpinned });
+  const pin = useApiMutation("pin", { outdates, failed: words.notPinned });
+  const unpin = useApiMutation("unpin", { outdates, failed: words.notUnpinned });
   const undo = (run: () => void) => ({ label: words.undo, run });
   const isPending = pin.isPending || unpin.isPending;
   if (pinned) {
@@ -25,7 +25,7 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
         },
       );
     return (
-      <ActionLine
+      <ActionRow
         title={words.unpin}
         line={`wcdn unpin ${id} --wait`}
         button={
@@ -35,7 +35,7 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
         }
       >
         {words.unpinDetail}
-      </ActionLine>
+      </ActionRow>
     );
   }
   const run = () =>
@@ -50,7 +50,7 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
       },
     );
   return (
-    <ActionLine
+    <ActionRow
       title={words.pin}
       line={`wcdn pin ${id} --wait`}
       button={
@@ -60,6 +60,6 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
       }
     >
       {words.pinDetail}
-    </ActionLine>
+    </ActionRow>
   );
 }

@@ -1,19 +1,19 @@
-/** Has it fetched where it is not. */
+/** Action that preloads a blob in the regions that have not cached it. */
 
 import { useState } from "react";
-import { useCall, useChange } from "@/api/calls";
+import { useApiMutation, useApiQuery } from "@/api/calls";
 import { Button } from "@/ui/button";
-import { ActionLine, type ActionProps } from "../actions";
-import { heldBy } from "../held";
+import { type ActionProps, ActionRow } from "../actions";
+import { summarizeCache } from "../held";
 import { words } from "../words";
 
 export function PreloadAction({ explanation }: ActionProps) {
   const { id } = explanation;
-  const { without } = heldBy(explanation);
-  const preload = useChange("preload", { outdates: ["explain"], failed: words.notPreloaded });
+  const { without } = summarizeCache(explanation);
+  const preload = useApiMutation("preload", { outdates: ["explain"], failed: words.notPreloaded });
   const job = preload.data?.id;
   return (
-    <ActionLine
+    <ActionRow
       title={words.preload}
       line={`wcdn preload ${id} --wait`}
       button={
@@ -27,13 +27,13 @@ export function PreloadAction({ explanation }: ActionProps) {
     >
       {without.length === 0 ? words.preloadAll : words.preloadSome(without.join(", "))}
       {job && <Progress job={job} />}
-    </ActionLine>
+    </ActionRow>
   );
 }
 
 function Progress({ job }: { job: string }) {
   const [isSettled, setSettled] = useState(false);
-  const { data } = useCall("getPreload", { id: job }, isSettled ? {} : { every: 1 });
+  const { data } = useApiQuery("getPreload", { id: job }, isSettled ? {} : { every: 1 });
   if (data?.settled && !isSettled) setSettled(true);
   if (!data) return null;
   const done = data.regions.filter((region) => region.done >= region.wanted).length;

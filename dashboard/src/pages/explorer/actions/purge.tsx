@@ -1,22 +1,22 @@
-/** Removes it from every edge. */
+/** Action that purges a blob from every edge. */
 
 import { useState } from "react";
-import { useChange } from "@/api/calls";
-import { bytes, text, whole } from "@/format/numbers";
-import { useTold } from "@/pages/purges/told";
+import { useApiMutation } from "@/api/calls";
+import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
+import { useReceiptToast } from "@/pages/purges/told";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { ActionLine, type ActionProps } from "../actions";
-import { heldBy } from "../held";
+import { type ActionProps, ActionRow } from "../actions";
+import { summarizeCache } from "../held";
 import { words } from "../words";
 
 export function PurgeAction({ explanation, isPatch }: ActionProps) {
   const { id, pinned } = explanation;
   const [isAsking, setAsking] = useState(false);
-  const told = useTold();
-  const purge = useChange("purgeOne", { outdates: ["explain"], failed: words.notPurged });
-  const { inMemory, length = 0, regions } = heldBy(explanation);
-  const size = text(bytes(inMemory * length));
+  const told = useReceiptToast();
+  const purge = useApiMutation("purgeOne", { outdates: ["explain"], failed: words.notPurged });
+  const { inMemory, length = 0, regions } = summarizeCache(explanation);
+  const size = formatQuantity(bytes(inMemory * length));
   const line = `wcdn purge ${id}${pinned ? " --force" : ""} --wait`;
   const also = [pinned && words.purgePinned, isPatch && words.purgePatch].filter(Boolean).join(" ");
   const run = () =>
@@ -28,7 +28,7 @@ export function PurgeAction({ explanation, isPatch }: ActionProps) {
       },
     );
   return (
-    <ActionLine
+    <ActionRow
       title={words.purge}
       line={line}
       button={
@@ -50,14 +50,14 @@ export function PurgeAction({ explanation, isPatch }: ActionProps) {
         isRunning={purge.isPending}
         harms
         reach={[
-          [words.reach.nodes, whole(inMemory)],
+          [words.reach.nodes, formatInteger(inMemory)],
           [words.reach.bytes, size],
-          [words.reach.regions, whole(regions.length)],
+          [words.reach.regions, formatInteger(regions.length)],
         ]}
         line={line}
       >
         {also} {words.purgeBrowsers}
       </ConfirmDialog>
-    </ActionLine>
+    </ActionRow>
   );
 }
