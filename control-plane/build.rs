@@ -1,4 +1,4 @@
-//! Takes the pages of the dashboard into the program, if they were built (`make dashboard`).
+//! Embeds the dashboard in the binary, if it has been built (`make dashboard`).
 
 use std::{
     env,
@@ -12,7 +12,7 @@ fn main() {
     let built = Path::new(&crate_folder).join("../dashboard/dist");
     println!("cargo:rerun-if-changed={}", built.display());
     let mut files = Vec::new();
-    // Without the folder there are no pages, and the program says so.
+    // Without the folder, nothing is embedded and the control plane reports that the dashboard is missing.
     if list(&built, &mut files).is_err() {
         files.clear();
     }
@@ -21,7 +21,7 @@ fn main() {
     fs::write(out.join("dashboard.rs"), table(&built, &files)).expect("the folder is writable");
 }
 
-/// All files in a folder and those below it, but hidden ones.
+/// Collects the files in a folder recursively, except for hidden files.
 fn list(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
@@ -36,7 +36,7 @@ fn list(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     Ok(())
 }
 
-/// The name of each file, its bytes, and those of the one beside it that is packed, as Rust.
+/// Generates a Rust array with each file's name, its bytes, and the bytes of its `.gz` sibling.
 fn table(built: &Path, files: &[PathBuf]) -> String {
     let mut table = "[".to_owned();
     for file in files.iter().filter(|file| file.extension().is_none_or(|it| it != "gz")) {

@@ -1,4 +1,4 @@
-//! Files as they were before they were uploaded: from an edge, and opened where their vault is encrypted.
+//! Downloads files from edges, and decrypts those in encrypted vaults.
 
 mod remote;
 mod signed;
@@ -29,30 +29,30 @@ use crate::{
     secrecy::{Opened, mine},
 };
 
-/// How long an edge may take to be connected to, before it counts as far away.
+/// Connect timeout when probing for the nearest edge.
 const NEAR: Duration = Duration::from_secs(2);
 
-/// Bytes that are read at once: a chunk of an encrypted file.
+/// Read buffer size: one chunk of an encrypted file.
 const PIECE: usize = 64 << 10;
 
-/// What of a file is wanted.
+/// The byte range to download.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Wanted {
     All,
-    /// From one of its bytes on, up to another, or to its end.
+    /// From `from` up to `to` (exclusive), or to the end of the file.
     Part {
         from: u64,
         to: Option<u64>,
     },
 }
 
-/// Fetches one file after the other.
+/// A downloader that fetches files one at a time.
 #[derive(Debug)]
 pub(crate) struct Fetcher {
     http: Http,
-    /// Of each vault that was met; none of those that are not encrypted.
+    /// Cached keys by vault ID; `None` for unencrypted vaults.
     keys: HashMap<String, Option<Vec<Opened>>>,
-    /// The region that was connected to first.
+    /// The region whose edge accepted a connection first.
     nearest: Option<String>,
     verifier: Verifier,
     signer: Signer,
@@ -138,7 +138,7 @@ impl Fetcher {
         self.needs_signing |= is_signed && done.is_ok();
         done.map(|()| into).map_err(|trouble| match trouble {
             Trouble::Unwritable(cause) => Failure::Output(cause),
-            // Edges say no more than that there is no such blob.
+            // For a file that is not stored yet, edges report only that the blob does not exist.
             Trouble::Broken(_) if is_to_come => {
                 FetchError::NotServed { file: name, problem }.into()
             }
@@ -164,13 +164,13 @@ impl Fetcher {
     }
 }
 
-/// What can go wrong between an edge and a file here.
+/// The failure of one download attempt.
 enum Trouble {
     Broken(io::Error),
     /// The bytes do not match the file's digest or blob ID.
     Mismatch,
     Locked(age::DecryptError),
-    /// Which is not the fault of what is fetched.
+    /// A local I/O error, unrelated to the downloaded content.
     Unwritable(io::Error),
 }
 
@@ -216,7 +216,7 @@ fn copied<W: Write>(
     Ok(into)
 }
 
-/// The region whose edge is connected to first.
+/// Connects to every region's edge, and returns the region that accepts first.
 async fn nearest(urls: &HashMap<String, String>) -> Option<String> {
     let connect = |(region, url): (&String, &String)| {
         let (region, uri) = (region.clone(), url.parse::<Uri>());

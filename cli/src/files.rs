@@ -1,4 +1,4 @@
-//! Files that people name, or standard input.
+//! Helpers for local files given on the command line, and for standard input.
 
 use std::{
     fs::File,
@@ -17,7 +17,7 @@ pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     Ok(Box::new(File::open(path)?))
 }
 
-/// A text, however it was saved; of one that is longer only the beginning.
+/// Reads at most `most` bytes of a text file, detecting its encoding.
 pub(crate) fn text(path: &Path, most: u64) -> io::Result<String> {
     let mut bytes = Vec::new();
     open(path)?.take(most).read_to_end(&mut bytes)?;
@@ -26,7 +26,7 @@ pub(crate) fn text(path: &Path, most: u64) -> io::Result<String> {
         .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
-/// Whether every user of the machine may read a file.
+/// Returns whether a file is world-readable.
 pub(crate) fn is_open_to_others(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|about| about.permissions().mode() & 0o004 != 0)
 }

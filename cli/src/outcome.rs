@@ -1,19 +1,19 @@
-//! What a command that was carried out means for scripts.
+//! Command outcomes and their exit codes.
 
 use std::process::ExitCode;
 
-/// What became of a command that was carried out.
+/// The outcome of a command that ran without an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Done,
-    /// Some node has not applied the change, or does not hold what it should.
+    /// A node has not applied the change, or does not have the expected content.
     Incomplete,
-    /// Somebody had no patience.
+    /// The user pressed Ctrl-C.
     Interrupted,
 }
 
 impl Outcome {
-    /// As `--help` documents it.
+    /// Returns the exit code that `--help` documents.
     pub(crate) fn exit_code(self) -> ExitCode {
         ExitCode::from(match self {
             Self::Done => 0,

@@ -1,10 +1,10 @@
-//! Files that nobody opens but the members of their vault: what is done about it before they leave this machine, and after
-//! they come back.
+//! Client-side encryption. Files are encrypted before upload and decrypted after download, so only vault members can
+//! read them.
 //!
-//! - `keys`: a pair of keys, and what is sealed to one
-//! - `identity`: who this user is to encrypted vaults
-//! - `sealing`: a file as it is uploaded
-//! - `vault`: the keys of a vault
+//! - `keys`: key pairs, and sealing one key to another
+//! - `identity`: the user's own key pair
+//! - `sealing`: resumable encryption of uploads
+//! - `vault`: a vault's keys
 
 mod identity;
 mod keys;

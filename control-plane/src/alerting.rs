@@ -1,16 +1,16 @@
-//! Somebody is told when something is wrong.
+//! Evaluates alert rules and sends notifications.
 //!
-//! One control plane at a time looks at all rules every few seconds. What it finds is in the store before anybody is told, so that another one
-//! goes on where it was.
+//! One control plane at a time evaluates all rules every few seconds. It stores the results before it notifies any
+//! channel, so that another control plane can take over.
 //!
-//! - `figures`, `readings`, `sources`: what rules may be on, what that is now, and who knows it
-//! - `rule`, `defaults`: when something is wrong, and the rules that come with the program
-//! - `standing`, `trend`, `usual`, `history`: whether an alert begins or ends, where a figure goes, and what is usual
-//! - `book`, `words`: all rules with all that they are on, and what people are told
-//! - `message`, `channels`: what leaves, in the form of each channel
+//! - `metrics`, `readings`, `sources`: the available metrics, their current values, and their data sources
+//! - `rule`, `defaults`: rule definitions, and the built-in rules
+//! - `state`, `trend`, `baseline`, `history`: the firing state machine, trend forecasts, and anomaly baselines
+//! - `evaluator`, `words`: evaluation of all rules, and alert summaries
+//! - `message`, `channels`: notifications, and their format for each channel
 //! - `outbox`: which recipient still needs which alert, and when to retry
-//! - `telling`: who hears of what, and what happens if that fails
-//! - `turn`: the work of whoever has the job
+//! - `notify`: notification delivery and failure handling
+//! - `job`: the singleton job that runs all of this
 
 pub(crate) mod book;
 pub(crate) mod channels;
@@ -54,7 +54,7 @@ use crate::{
     store::{StoreError, alerts::Channel, now_ms},
 };
 
-/// What alerting works with, and what calls ask of it. Clones share it.
+/// A handle to the alerting service, used by its job and by API calls. Clones share state.
 #[derive(Debug, Clone)]
 pub(crate) struct Alerting(Arc<Shared>);
 
@@ -64,15 +64,15 @@ struct Shared {
     sealer: Sealer,
     courier: Courier,
     relay: Relay,
-    /// Between two looks.
+    /// Interval between rule evaluations.
     interval: Duration,
-    /// How long an alert waits for others before it is told.
+    /// Delay before notifying, so that alerts can be grouped.
     gather: Duration,
-    /// How long alerts are kept that have ended.
+    /// Time for which resolved alerts are kept.
     retention: Duration,
 }
 
-/// What alerting needs.
+/// The dependencies of the alerting service.
 #[derive(Debug)]
 pub(crate) struct Parts {
     pub(crate) records: Records,
@@ -81,11 +81,11 @@ pub(crate) struct Parts {
     pub(crate) courier: Courier,
 }
 
-/// What a channel has that was tried.
+/// The result of a channel test: the provider's response, or a description of the failure.
 pub(crate) type Tried = Result<String, String>;
 
 impl Alerting {
-    /// Looks at all rules, whenever no other control plane does.
+    /// Starts the alerting job, which runs on one control plane at a time.
     pub(crate) fn start(config: &config::Alerts, parts: Parts, jobs: &Jobs) -> Self {
         let Parts { records, sources, sealer, courier } = parts;
         let relay = Relay::new(config.private_relay);
@@ -101,7 +101,7 @@ impl Alerting {
         alerting
     }
 
-    /// Every rule, by name, and whether it is as it came with the program.
+    /// Returns all rules by name, each with whether it is an unmodified built-in rule.
     pub(crate) async fn rules(&self) -> Result<BTreeMap<String, (Rule, bool)>, StoreError> {
         let store = &self.0.records.store;
         let built_in = defaults::rules().into_iter().map(|rule| (rule.name.clone(), (rule, true)));
@@ -110,7 +110,7 @@ impl Alerting {
             let name = stored.name.clone();
             match Rule::parse(stored) {
                 Ok(rule) => drop(rules.insert(name, (rule, false))),
-                // One of a later version, or on something that is no more.
+                // The rule was written by a newer version, or refers to something that no longer exists.
                 Err(_) => tracing::warn!(
                     rule = name,
                     "ignoring an alert rule that this version cannot parse"
@@ -120,21 +120,21 @@ impl Alerting {
         Ok(rules)
     }
 
-    /// Whether a rule of this name came with the program.
+    /// Returns whether a built-in rule has this name.
     pub(crate) fn is_built_in(name: &str) -> bool {
         defaults::rules().iter().any(|rule| rule.name == name)
     }
 
-    /// What was said of a channel, for whoever shows or changes it; none if its key is gone.
+    /// Decrypts a channel's settings; `None` if their encryption key is no longer available.
     pub(crate) fn settings(&self, channel: &Channel) -> Option<Settings> {
         let opened = self.0.sealer.open(&channel.name, &channel.settings)?;
         Settings::of_bytes(&opened.bytes)
     }
 
-    /// Seals what was said of a channel of this name, if it makes sense.
+    /// Validates and encrypts the settings of the channel `name`.
     ///
     /// # Errors
-    /// Everything that is wrong with it.
+    /// All validation failures.
     pub(crate) fn seal(
         &self,
         name: &str,
@@ -145,7 +145,7 @@ impl Alerting {
         Ok(self.0.sealer.seal(name, &settings.to_bytes()))
     }
 
-    /// Sends a word by a channel now. Gives what was answered, or why it did not arrive.
+    /// Sends a test notification now, and records the channel's status. Returns the provider's response or the failure.
     pub(crate) async fn test(&self, channel: &Channel, by: &str) -> Result<Tried, StoreError> {
         let now = now_ms();
         let alert = |ended_at_ms| Alert {
@@ -157,7 +157,7 @@ impl Alerting {
             ended_at_ms,
             ..Alert::default()
         };
-        // What opens an incident closes it, too.
+        // Resolve the incident that the test opens.
         let alerts = match channel.kind {
             ChannelKind::Pagerduty => vec![alert(0), alert(now)],
             _ => vec![alert(0)],
@@ -194,7 +194,7 @@ impl Alerting {
         Moment { now_ms, tell_ms: now_ms.saturating_add(gather.unwrap_or(u64::MAX)) }
     }
 
-    /// Tells the audit log that a channel failed for good.
+    /// Records a channel's permanent failure in the audit log.
     fn note_failure(&self, channel: &str, problem: &str) {
         let detail = json!({"problem": problem});
         self.0.records.audit.note(Draft::system("alert_channel.fail", channel, detail));

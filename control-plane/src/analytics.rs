@@ -1,8 +1,8 @@
-//! What edges do just now, and what is done with their figures from time to time.
+//! Live traffic metrics, and background maintenance of stored analytics.
 //!
-//! - `live`: the last minutes, in memory
-//! - `work`: what one control plane does for all
-//! - `daily`: a day in a few words, for the audit log
+//! - `live`: per-second metrics for the last few minutes, in memory
+//! - `work`: the maintenance job, which runs on one control plane
+//! - `daily`: the daily traffic summary in the audit log
 
 mod daily;
 mod live;

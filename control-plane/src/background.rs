@@ -1,4 +1,4 @@
-//! Background tasks: looking who is late, keeping receipts, forgetting old frames.
+//! Background tasks: detecting unresponsive nodes, saving receipts and pruning old log frames.
 
 use std::{error::Error, sync::Arc, time::Duration};
 
@@ -21,27 +21,27 @@ use crate::{
     store::{Store, StoreError, jobs::Fence, prune::Retention},
 };
 
-/// Between two looks at nodes and receipts: a receipt settles so much later than a lease ends.
+/// Interval between sweeps of nodes and receipts. A receipt settles up to this long after a lease expires.
 const SWEEP: Duration = Duration::from_millis(100);
 
-/// Between two looks at what is old.
+/// Interval between pruning passes.
 const PRUNE: Duration = Duration::from_secs(60);
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Receipts of one transaction: some milliseconds, in which changes wait.
+/// Maximum receipts per transaction. A batch blocks changes for a few milliseconds.
 const RECEIPTS: usize = 1_000;
 
-/// Between two writes of what the audit log is told.
+/// Interval between flushes of buffered audit entries.
 const AUDIT: Duration = Duration::from_secs(1);
 
-/// Between two notes of when keys were used.
+/// Interval between writes of the keys' last-used times.
 const USES: Duration = Duration::from_secs(5);
 
-/// Between two looks at the nodes that other control planes know.
+/// Interval between reads of the nodes that registered with other control planes.
 const OTHERS: Duration = Duration::from_secs(5);
 
-/// What background tasks read and write.
+/// State shared by the background tasks.
 #[derive(Debug, Clone)]
 pub(crate) struct Background {
     pub(crate) records: Records,
@@ -51,8 +51,8 @@ pub(crate) struct Background {
 }
 
 impl Background {
-    /// Looks who is late, until `shutdown`; what follows from it for the store is written beside that: one that
-    /// does not answer holds up no receipt.
+    /// Detects unresponsive nodes until `shutdown`. Database writes run concurrently, so a stalled database does not
+    /// delay receipts.
     pub(crate) async fn sweep(&self, shutdown: CancellationToken) {
         tokio::join!(self.sweep_nodes(&shutdown), self.save_regularly(&shutdown));
     }
@@ -92,14 +92,14 @@ impl Background {
                 _ = uses.tick() => self.note_uses().await,
                 _ = audit.tick() => {
                     self.report("audit", self.records.audit.write(false).await);
-                    // Whatever is there that should not be, it tells.
+                    // This call also reports anything unexpected that it finds in the audit log.
                     self.report("audit", self.records.audit.ends().await.map(drop));
                 }
                 _ = others.tick(), if self.records.store.is_shared() => self.learn_nodes().await,
                 () = shutdown.cancelled() => break,
             }
         }
-        // Whoever registered in the last moment is waited for after a restart, too.
+        // Save once more, so that nodes that just registered are still awaited after a restart.
         self.save_tracker().await;
         self.note_uses().await;
         self.records.audit.note(Draft::system("control_plane.stop", "", json!({})));
@@ -115,7 +115,7 @@ impl Background {
         }
     }
 
-    /// What cannot be noted now is not noted: the next use of the key will be.
+    /// Saves when keys were last used. A failed write is not retried: the key's next use records it again.
     async fn note_uses(&self) {
         let uses = self.access.keyring.uses.take();
         if !uses.is_empty() {
@@ -126,7 +126,7 @@ impl Background {
         }
     }
 
-    /// Knows the nodes that registered elsewhere.
+    /// Loads the nodes that registered with other control planes.
     async fn learn_nodes(&self) {
         match self.records.store.in_time(self.records.store.nodes()).await {
             Ok(nodes) => self.nodes.tracker.lock().learn(nodes, Instant::now()),
@@ -134,7 +134,7 @@ impl Background {
         }
     }
 
-    /// Finds out which changes the log lacks since another one goes on.
+    /// Determines which changes were lost when a new log epoch began.
     async fn find_doubtful(&self, doubtful: &[String]) {
         let epoch = self.nodes.tracker.lock().epoch();
         for ids in doubtful.chunks(RECEIPTS) {
@@ -161,7 +161,7 @@ impl Background {
 
     async fn save_receipts(&self, receipts: &[Receipt]) {
         let kept = self.records.store.in_time(self.records.store.keep_receipts(receipts)).await;
-        // What could not be kept stays in memory, and is tried again.
+        // Receipts that were not saved stay in memory and are retried.
         if kept.is_ok() {
             self.nodes.tracker.lock().kept(receipts);
         }
@@ -179,7 +179,7 @@ impl Background {
         }
     }
 
-    /// Who is lost holds nothing; whoever is not is expected to.
+    /// Updates pin status: lost nodes no longer hold pins, and all other nodes are expected to.
     fn follow_pins(&self, lost: &[(NodeId, u64)], nodes: &[NodeStatus]) {
         let there = nodes.iter().filter(|node| node.state != State::Lost);
         let counts = {
@@ -206,7 +206,7 @@ impl Background {
         }
     }
 
-    /// Forgets old frames, changes and audit entries, from time to time.
+    /// Periodically deletes old log frames, changes and audit entries.
     pub(crate) async fn prune(&self, log: config::Log, audit: config::Audit, fence: Fence) {
         let mut round = every(PRUNE);
         loop {
@@ -237,7 +237,7 @@ impl Background {
         }
     }
 
-    /// A few at a time, so that changes get their turn.
+    /// Prunes the log in small batches so that changes are not starved.
     async fn forget(&self, retention: Retention, fence: Fence) -> Result<(), LogError> {
         let log = &self.records.log;
         loop {
@@ -248,7 +248,7 @@ impl Background {
         }
     }
 
-    /// A few at a time, and whole days: each time is an entry.
+    /// Prunes the audit log in small batches, and by whole days, because each pruning adds an entry.
     async fn forget_audit(&self, before_ms: u64, fence: Fence) -> Result<(), StoreError> {
         let Records { store, log, .. } = &self.records;
         let before_ms = before_ms - before_ms % DAY_MS;
@@ -265,7 +265,7 @@ fn every(pause: Duration) -> Interval {
     round
 }
 
-/// A few at a time, so that others get their turn.
+/// Prunes changes in small batches so that other writers are not starved.
 async fn forget_changes(
     store: &Store,
     before_ms: u64,

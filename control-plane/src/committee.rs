@@ -1,12 +1,12 @@
-//! Who stores the blobs of the network, and which epoch it is: read from time to time. Edges are told of the former.
+//! Periodic refresh of the Walrus storage node committee and the current epoch. The committee is sent to edges.
 //!
-//! - `source`: from where it is read
-//! - `schedule`: when it is read again
+//! - `source`: the chain or file that it is read from
+//! - `schedule`: when to refresh
 //! - `blob_status`: queries to its storage nodes
 //!
-//! Each control plane reads for all edges, which public full nodes would not answer, and tells them by their
-//! sessions. Nothing proves what is read: a full node that lies, or whoever writes the file, sends edges to the wrong
-//! nodes, and so costs time. Hashes prove themselves against the id of their blob, so no wrong byte comes of it.
+//! Public full nodes would not serve every edge, so each control plane reads the committee and sends it over edge
+//! sessions. It is not verified: a dishonest full node or a tampered file sends edges to the wrong nodes, which costs
+//! time. Hashes are verified against the blob ID, so wrong bytes are never served.
 
 mod blob_status;
 mod schedule;
@@ -34,7 +34,7 @@ use crate::{
     store::now_ms,
 };
 
-/// What is known of storage nodes. Clones share it.
+/// Handle to the latest committee and epoch. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct Committees {
     shared: Arc<Shared>,
@@ -43,11 +43,11 @@ pub(crate) struct Committees {
 #[derive(Debug)]
 struct Shared {
     known: watch::Sender<Known>,
-    /// Why it could not be read the last time; empty if it was.
+    /// Error of the last refresh; empty if it succeeded.
     problem: Mutex<String>,
     allow_private: bool,
     network: Option<Network>,
-    /// Whether it is read at all.
+    /// Whether a committee source is configured.
     is_read: bool,
     /// Settings for [`Committees::test_source`].
     source: (config::Walrus, Headers),
@@ -55,21 +55,21 @@ struct Shared {
     metrics: CommitteeMetrics,
 }
 
-/// What was read last.
+/// The most recently read committee and epoch.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Known {
-    /// What edges are told; read at 0 if there is nothing to tell.
+    /// The committee sent to edges. Its `read_at_ms` is 0 if there is nothing to send.
     pub(crate) told: edge::Committee,
     left_out: usize,
     epoch: Epoch,
 }
 
-/// An epoch of the network: with one what is stored ends.
+/// A Walrus epoch, the unit in which storage expires.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Epoch {
-    /// 0 if it is not known.
+    /// Epoch number; 0 if unknown.
     number: u32,
-    /// When the next one begins, about: Unix time in milliseconds.
+    /// Approximate start of the next epoch, in Unix milliseconds.
     ends_at_ms: u64,
 }
 
@@ -81,12 +81,13 @@ struct CommitteeMetrics {
     failures: Counter,
 }
 
-/// How long an epoch lasts on mainnet, and on testnet; a network of one's own is taken for one to test with.
+/// Epoch length on mainnet and on testnet. A private network is assumed to match testnet.
 const MAINNET_EPOCH_MS: u64 = 14 * 86_400_000;
 const TESTNET_EPOCH_MS: u64 = 86_400_000;
 
 impl Committees {
-    /// Reads it on `jobs`: the epoch wherever somebody knows it, and the rest if edges are to be told.
+    /// Starts the refresh tasks on `jobs`: for the epoch if a full node is available, and for the committee if edges
+    /// need it.
     pub(crate) fn start(
         config: &Config,
         headers: Headers,
@@ -102,7 +103,7 @@ impl Committees {
         }
         let mut known = Known::default();
         if !config.walrus.proofs {
-            // That nobody is to be asked any more.
+            // An empty committee makes edges stop querying storage nodes.
             known.told.read_at_ms = now_ms();
         }
         let shared = Arc::new(Shared {
@@ -130,12 +131,12 @@ impl Committees {
         this
     }
 
-    /// What edges are told, now and from now on.
+    /// Subscribes to the committee that is sent to edges.
     pub(crate) fn watch(&self) -> watch::Receiver<Known> {
         self.shared.known.subscribe()
     }
 
-    /// For operators; none if it is not read.
+    /// Returns the committee status for operators, or `None` if no source is configured.
     pub(crate) fn status(&self) -> Option<admin::Committee> {
         let Known { told, left_out, .. } = &*self.shared.known.borrow();
         self.shared.is_read.then(|| admin::Committee {
@@ -154,12 +155,12 @@ impl Committees {
         read.err().map(|error| wcdn_daemon::with_causes(&error))
     }
 
-    /// The present epoch, if it is known.
+    /// Returns the current epoch, if known.
     pub(crate) fn epoch(&self) -> Option<u32> {
         Some(self.shared.known.borrow().epoch.number).filter(|epoch| *epoch > 0)
     }
 
-    /// When an epoch begins, or began, about: Unix time in milliseconds. None if the present one is not known.
+    /// Estimates the start of `epoch` in Unix milliseconds. Returns `None` if the current epoch is unknown.
     pub(crate) fn begins_at_ms(&self, epoch: u32) -> Option<u64> {
         let present = self.epoch().filter(|_| epoch > 0)?;
         let ends_at_ms = self.shared.known.borrow().epoch.ends_at_ms;
@@ -191,7 +192,7 @@ impl Committees {
         }
     }
 
-    /// Reads the epoch from the chain, where edges are told what a file says, or nothing.
+    /// Polls the chain for the epoch only. Used when the committee comes from a file or is not read.
     async fn follow_epochs(self, mut chain: Chain) {
         let mut schedule = Schedule::default();
         loop {
@@ -227,7 +228,7 @@ impl Committees {
         };
         metrics.took(&told);
         let (left_out, epoch) = (read.committee.left_out(), self.shared.epoch_of(read));
-        // Edges need not hear that all is as it was.
+        // Notify edges only if the committee changed.
         let is_new = known.send_if_modified(|known| {
             let at = std::mem::replace(&mut known.told.read_at_ms, told.read_at_ms);
             let is_new = at == 0 || known.told != told;
@@ -260,7 +261,7 @@ impl Committees {
 }
 
 impl Known {
-    /// Takes an epoch, unless whoever was asked does not know it. Whether it is another one than before.
+    /// Updates the epoch unless the source did not know it. Returns whether the number changed.
     fn enter(&mut self, epoch: Epoch) -> bool {
         let before = self.epoch;
         if epoch.number > 0 {
@@ -272,7 +273,7 @@ impl Known {
 
 impl Shared {
     fn epoch_of(&self, read: &source::Read) -> Epoch {
-        // While it changes, the present one has hardly begun.
+        // During an epoch change the end is unknown, but the epoch has only just begun.
         let ends_at_ms = read.ends_at_ms.unwrap_or(read.at_ms + self.epoch_ms());
         Epoch { number: read.epoch, ends_at_ms }
     }
@@ -289,7 +290,7 @@ fn epoch_seconds(network: Option<Network>) -> Option<u64> {
     })
 }
 
-/// When an epoch begins, if the present one ends then, and all last as long.
+/// Computes the start of `epoch` from the end of the current one, assuming equal lengths.
 fn begins_at_ms(epoch: u32, present: u32, ends_at_ms: u64, lasts_ms: u64) -> u64 {
     let whole = |from: u32, to: u32| u64::from(to.saturating_sub(from)).saturating_mul(lasts_ms);
     let next = present.saturating_add(1);

@@ -1,4 +1,4 @@
-//! The API keys that there are before anybody makes one: those of the configuration, or the first one.
+//! Bootstrap API keys: those from the configuration, or one generated at first start.
 
 use wcdn_proto::Scopes;
 
@@ -14,14 +14,14 @@ use crate::{
     store::{Store, StoreError, now_ms},
 };
 
-/// The name of the key that is made at the first start, and what those of the configuration begin with.
+/// Name of the key generated at first start, and name prefix of configured keys.
 const FIRST_KEY: &str = "first";
 const FIXED_KEY: &str = "fixed";
 
-/// By whom those of the configuration are made.
+/// Author recorded for configured keys.
 const CONFIGURATION: &str = "configuration";
 
-/// Makes sure that there is an API key. Returns it if it is new and was made here.
+/// Ensures that an API key exists. Returns the key if this call generated it.
 pub(crate) async fn make(store: &Store, secrets: &Secrets) -> Result<Option<ApiKey>, StoreError> {
     if let Some(keys) = &secrets.fixed_keys {
         let pepper = store.pepper().await?;
@@ -48,15 +48,15 @@ pub(crate) async fn make(store: &Store, secrets: &Secrets) -> Result<Option<ApiK
         return Ok(None);
     }
     let key = ApiKey::generate();
-    // Another control plane may have made the first one in this moment, and shown it.
+    // Another control plane may have just created and printed the first key.
     Ok(store
         .add_key(FIRST_KEY, &key, Scopes::ALL, &Author::program("first start"))
         .await?
         .then_some(key))
 }
 
-/// Ends the keys that stood in `keys.fixed_key_file` before, everywhere: who writes another one there means to
-/// replace it, since it may have leaked.
+/// Revokes keys that were removed from `keys.fixed_key_file`. An operator who writes a new key there means to replace
+/// the old one, which may have leaked.
 pub(crate) async fn end_former(
     store: &Store,
     log: &Log,
@@ -85,7 +85,7 @@ pub(crate) async fn end_former(
         present.push(known.key.id.clone());
     }
     for key in former.into_iter().filter(|key| !present.contains(&key.id)) {
-        // A file of before, on a control plane that was left behind, ends nothing.
+        // An outdated file on a control plane that was not updated must not revoke newer keys.
         if key.created_at_ms >= newest {
             tracing::warn!(
                 key = key.name,

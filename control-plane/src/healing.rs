@@ -1,9 +1,10 @@
-//! What can mend itself does: nodes that err take no viewers for a while, those that start are warm before they take any, and it is told how
-//! many a region should have. Origins are ejected and returned by [`health`](crate::health).
+//! Self-healing: cordons failing nodes for a while, warms new nodes before they receive traffic, and recommends a node
+//! count per region. Origins are ejected and restored by [`health`](crate::health).
 //!
-//! - `cordons`, `greeting`: who takes no viewers, and who is told; what a node is told first
-//! - `outliers`, `warming`, `scaling`: what follows from what is seen
-//! - `turn`: the work of whoever has the job; each step is in the audit log
+//! - `cordons`: the set of cordoned nodes, and its delivery to them
+//! - `outliers`, `warming`, `scaling`: pure decision logic
+//!
+//! One control plane at a time runs the controller, which records each action in the audit log.
 
 mod cordons;
 mod greeting;
@@ -32,10 +33,10 @@ use crate::{
     analytics::Live, config, jobs::Jobs, model::cordon::Cause, nodes::Nodes, records::Records,
 };
 
-/// Who does it, as the audit log says it.
+/// Author of self-healing actions in the audit log.
 const BY: &str = "healing";
 
-/// What healing works with.
+/// Dependencies of self-healing.
 #[derive(Debug)]
 pub(crate) struct Parts {
     pub(crate) records: Records,
@@ -54,7 +55,7 @@ struct Shared {
     metrics: Metrics,
 }
 
-/// What whoever adds nodes is told. Of several control planes one has something to tell.
+/// Metrics for an external autoscaler. Only the control plane that runs the job exports them.
 #[derive(Debug, Default)]
 struct Metrics {
     wanted: Family<ByRegion, Gauge>,
@@ -65,10 +66,10 @@ struct ByRegion {
     region: String,
 }
 
-/// As long as it is held, there is something to tell.
+/// Guard that clears the autoscaler metrics on drop.
 struct Shown<'a>(&'a Metrics);
 
-/// Heals, whenever no other control plane does.
+/// Starts the self-healing job. It runs here only while no other control plane runs it.
 pub(crate) fn start(config: &config::Healing, parts: Parts, registry: &mut Registry, jobs: &Jobs) {
     let Parts { records, nodes, live, cordons } = parts;
     let metrics = Metrics::default();
@@ -82,7 +83,8 @@ pub(crate) fn start(config: &config::Healing, parts: Parts, registry: &mut Regis
     });
 }
 
-/// What is done, if anything is. It runs all the same, so that no node stays without viewers for what is switched off.
+/// Applies the master switch to each feature. The job runs even when disabled, to lift cordons that a disabled feature
+/// left behind.
 fn in_force(config: &config::Healing) -> config::Healing {
     let is_on = config.enabled;
     config::Healing {
@@ -93,7 +95,7 @@ fn in_force(config: &config::Healing) -> config::Healing {
     }
 }
 
-/// Whether somebody ends a cordon of this cause in time.
+/// Returns whether an operator or an enabled feature is responsible for lifting cordons with this cause.
 fn looks_after(config: &config::Healing, cause: Cause) -> bool {
     match cause {
         Cause::Hand => true,

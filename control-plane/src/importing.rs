@@ -1,18 +1,18 @@
-//! How files come over from elsewhere: those of an account at Tusky, and what a list names that Walrus has.
+//! Imports of files from a Tusky account, or from a list of content already on Walrus.
 //!
 //! ```text
-//! reading: all that the account has ─► Store::plan_import ─► moving: a few at a time ─┬─► linked: Walrus has it
-//!                                                                                     └─► copied: Intake::take
+//! list the account ─► plan the import ─► transfer in batches ─┬─► linked: already on Walrus
+//!                                                             └─► copied: ingested as an upload
 //! ```
 //!
-//! - `reading`: what an account has
-//! - `names`: what that is called here
-//! - `moving`: file after file
-//! - `linking`: versions of what Walrus has
-//! - `presence`: whether Walrus has it
+//! - `reading`: listing the account
+//! - `names`: local names for its vaults and files
+//! - `moving`: transferring the files
+//! - `linking`: versions that refer to existing Walrus content
+//! - `presence`: checking that content is on Walrus
 //!
-//! One control plane at a time does it, one import after the other. What came is noted by its id in the account: whoever goes
-//! on after a crash, and whoever imports the same account again, brings nothing twice.
+//! One control plane at a time runs imports, one after another. Each imported file is recorded by its ID in the
+//! account, so resuming after a crash or importing the account again transfers nothing twice.
 
 mod linking;
 mod moving;
@@ -44,11 +44,11 @@ use crate::{
     storing::{Ends, TuskyAccount, TuskyEndpoints},
 };
 
-/// A handle. Clones share it.
+/// Handle to the import service. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct Importing(Arc<Shared>);
 
-/// What files are brought with.
+/// Dependencies of the import service.
 pub(crate) struct Parts {
     pub(crate) accounts: TuskyEndpoints,
     pub(crate) store: Store,
@@ -65,45 +65,45 @@ struct Shared {
     ends: Ends,
     committees: Committees,
     encoding: Encoding,
-    /// `storing.epochs`.
+    /// The value of `storing.epochs`.
     default_epochs: u32,
     sources: Sources,
     wake: Notify,
 }
 
-/// The turn of this control plane.
+/// Worker that runs imports while this control plane holds the job.
 struct Turn {
     shared: Arc<Shared>,
     fence: Fence,
 }
 
-/// Why no more of an account comes now.
+/// Reason for ending an import early.
 #[derive(Debug)]
 enum Halt {
-    /// It lets nobody in, or has not answered for long.
+    /// Tusky rejected the account, or has been unavailable for too long.
     Account(TuskyError),
-    /// Somebody stopped the import.
+    /// A user stopped the import.
     Stopped,
 }
 
-/// Between two looks whether there is an import, should nobody tell: other control planes take calls, too.
+/// Polling interval for new imports. One started through another control plane does not wake this one.
 const LOOK: Duration = Duration::from_secs(2);
 
-/// Between two tries to use the store.
+/// Delay between retries of a database operation.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// How long an account may take for the beginning of an answer.
+/// Timeout for Tusky to start a response.
 const ANSWER: Duration = Duration::from_secs(30);
 
-/// Between two tries of something that may succeed later: twice as long each time, up to the longest.
+/// Initial and maximum backoff after a transient error. The delay doubles each time.
 const FIRST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(60);
 
-/// How long an account may fail before its import does. A new one goes on where that was.
+/// How long Tusky may keep failing before the import fails. A new import resumes where it stopped.
 const PATIENCE: Duration = Duration::from_secs(3_600);
 
 impl Importing {
-    /// Imports whenever no other control plane does.
+    /// Starts the import job. It runs here only while no other control plane runs it.
     pub(crate) fn start(config: &Config, parts: Parts, jobs: &Jobs) -> Self {
         let Parts { accounts, store, intake, committees, nodes, health } = parts;
         let (ends, sources) = (Ends::new(committees.clone()), Sources::new(nodes, health));
@@ -128,12 +128,12 @@ impl Importing {
         importing
     }
 
-    /// Names of the accounts that can be imported.
+    /// Returns the names of the accounts that can be imported.
     pub(crate) fn accounts(&self) -> impl Iterator<Item = &str> {
         self.0.accounts.names()
     }
 
-    /// There is an import to begin with.
+    /// Wakes the worker because a new import is waiting.
     pub(crate) fn wake(&self) {
         self.0.wake.notify_one();
     }
@@ -149,7 +149,7 @@ impl Turn {
         }
     }
 
-    /// Brings what is left of an account, and says how that ended.
+    /// Runs or resumes an import, and records its outcome.
     async fn import(&self, import: &Import) {
         while self.surely(|| self.store().forget_imports(self.fence, import)).await {}
         let (state, problem) = match self.shared.accounts.get(&import.publisher) {
@@ -182,7 +182,7 @@ impl Turn {
         &self.shared.store
     }
 
-    /// Asks an account, and again as long as it may answer later. What it waits for is told meanwhile.
+    /// Sends a request to Tusky, retrying transient errors with backoff. The import's status shows the error meanwhile.
     async fn patiently<T, W>(
         &self,
         import: &Import,
@@ -217,13 +217,14 @@ impl Turn {
         }
     }
 
-    /// Tells how an import stands, unless somebody stopped it.
+    /// Records the import's state. Fails if the import was stopped.
     async fn note(&self, import: &Import, state: ImportState, problem: &str) -> Result<(), Halt> {
         let noting = || self.store().note_import(self.fence, &import.id, state, problem);
         if self.surely(noting).await { Ok(()) } else { Err(Halt::Stopped) }
     }
 
-    /// Does this with the store, and again until it answers. Whoever has no turn any more waits here for the end of this one.
+    /// Retries a database operation until it succeeds. If another control plane has taken over the job, waits here to
+    /// be cancelled.
     async fn surely<T, W>(&self, work: impl Fn() -> W) -> T
     where
         W: Future<Output = Result<T, StoreError>> + Send,
@@ -244,7 +245,7 @@ impl Turn {
     }
 }
 
-/// An error with what caused it, for people.
+/// Formats an error with its chain of causes.
 fn told(error: &TuskyError) -> String {
     let mut text = error.to_string();
     let mut cause = std::error::Error::source(error);

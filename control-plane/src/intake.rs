@@ -1,13 +1,13 @@
-//! How files come in, whichever way they are sent.
+//! Ingestion of uploaded files, shared by all upload protocols.
 //!
 //! ```text
-//! forms, gRPC ────────────────► take ──────────────┐
-//! tus, gRPC under a token ────► Writing, in parts ─┴─► admission: kind, scanner, identity ─► Store::add_version
+//! forms, gRPC ────────► single request ───┐
+//! tus, gRPC + token ──► resumable, parts ─┴─► admission: media type, virus scan, IDs ─► new file version
 //! ```
 //!
-//! Bytes go to the [`Spool`] as they come, in pieces: memory does not grow with the file. What is acknowledged is there
-//! for good before it is. Each file is taken in on a task of its own, so that what came is noted, or removed, though its
-//! client is gone.
+//! Bytes are written to the [`Spool`] in chunks as they arrive, so memory use does not grow with the file. Data is
+//! durable before it is acknowledged. Each upload runs in its own task, so its data is recorded or removed even if the
+//! client disconnects.
 
 mod admission;
 mod ahead;
@@ -55,20 +55,20 @@ use crate::{
     store::Store,
 };
 
-/// Takes files in. Clones share it.
+/// Handle to the upload pipeline. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct Intake(Arc<Shared>);
 
-/// Hears that there are bytes to be stored.
+/// Callback invoked when new bytes are ready to be published.
 pub(crate) type OnTaken = Box<dyn Fn() + Send + Sync>;
 
-/// What files are taken in with.
+/// Dependencies of the upload pipeline.
 pub(crate) struct Parts {
     pub(crate) store: Store,
     pub(crate) spool: Spool,
     pub(crate) lifecycle: Lifecycle,
     pub(crate) identifier: Identifier,
-    /// How long a client may send nothing.
+    /// How long a client may go without sending data.
     pub(crate) patience: Duration,
     pub(crate) on_taken: OnTaken,
 }
@@ -88,23 +88,23 @@ struct Shared {
     writers: Arc<Writers>,
 }
 
-/// What is said of a file before its bytes.
+/// The validated description of an upload, known before its bytes arrive.
 #[derive(Debug, Clone)]
 pub(crate) struct Head {
     pub(crate) vault: Vault,
     pub(crate) name: FileName,
     pub(crate) tags: Vec<String>,
     pub(crate) metadata: BTreeMap<String, String>,
-    /// For how many; 0 for what the vault has.
+    /// Storage term in epochs; 0 for the vault's default.
     pub(crate) epochs: u32,
-    /// Bytes of the largest file that the uploader may bring; 0 for what all may.
+    /// The uploader's maximum file size in bytes; 0 for the configured default.
     pub(crate) max_file: u64,
-    /// What the uploader takes it for.
+    /// Media type declared by the uploader.
     pub(crate) media_type: String,
-    /// Of its bytes, if it is known.
+    /// Size in bytes, if known.
     pub(crate) size: Option<u64>,
     pub(crate) by: Author,
-    /// Of whoever brings it as a job that only one control plane does.
+    /// Fencing token, if the upload comes from a job that only one control plane may run.
     pub(crate) fence: Option<Fence>,
 }
 
@@ -126,7 +126,7 @@ impl From<SpoolError> for Refusal {
 }
 
 impl Intake {
-    /// Takes files in from now on, and forgets what was left.
+    /// Starts the pipeline, and the cleanup of abandoned uploads.
     pub(crate) fn start(config: &Uploads, parts: Parts, jobs: &Jobs) -> Self {
         let Parts { store, spool, lifecycle, identifier, patience, on_taken } = parts;
         let intake = Self(Arc::new(Shared {
@@ -147,20 +147,21 @@ impl Intake {
         intake
     }
 
-    /// Bytes of the largest file.
+    /// Returns the default maximum file size in bytes.
     pub(crate) fn max_file(&self) -> u64 {
         self.largest(0)
     }
 
-    /// How long a client may send nothing.
+    /// Returns how long a client may go without sending data.
     pub(crate) fn patience(&self) -> Duration {
         self.0.patience
     }
 
-    /// Does this to its end, though whoever asked for it is gone: only with the process it ends before.
+    /// Runs `work` in its own task, so that it completes even if the client disconnects. Only process exit interrupts
+    /// it.
     ///
     /// # Errors
-    /// What it says, or [`Refusal::Draining`].
+    /// The error of `work`, or [`Refusal::Draining`].
     pub(crate) async fn to_its_end<T, E>(
         &self,
         work: impl Future<Output = Result<T, E>> + Send + 'static,
@@ -173,10 +174,10 @@ impl Intake {
         done.unwrap_or_else(|_| Err(Refusal::Draining.into()))
     }
 
-    /// Takes a file in, from its first byte to its last. Of one that is refused nothing is kept.
+    /// Receives a whole file and adds it to its vault. Nothing is kept of a rejected file.
     ///
     /// # Errors
-    /// Why it is not taken.
+    /// The reason for the rejection.
     pub(crate) async fn take(&self, head: &Head, mut bytes: Bringing<'_>) -> Result<File, Refusal> {
         let _room = self.room()?;
         let size = head.size.unwrap_or(0);
@@ -191,14 +192,14 @@ impl Intake {
             Err(refusal) => Err(refusal),
         };
         match &taken {
-            // It may be taken all the same; what nobody needs is found later.
+            // After a database failure the version may still have been committed. Orphaned data is swept later.
             Ok(_) | Err(Refusal::StoreFailed) => {}
             Err(_) => self.remove(&name).await,
         }
         taken
     }
 
-    /// Bytes that came, once they would outlast a crash.
+    /// Writes the stream to the spool, and returns its length once it is durable.
     async fn receive(
         &self,
         head: &Head,
@@ -212,7 +213,7 @@ impl Intake {
         while let Some(some) = next(bytes, self.0.patience).await? {
             self.fits(&head.vault, head.max_file, inlet.length() + some.len() as u64)?;
             inlet.take(&some);
-            // One that is not taken for what it is need not be sent to its end.
+            // Check the media type early, so that a rejected file need not be sent in full.
             if !is_known
                 && let Some(beginning) = inlet.beginning()
                 && beginning.len() >= media::BEGINNING
@@ -232,13 +233,13 @@ impl Intake {
         Ok(length)
     }
 
-    /// Room for one more that comes in.
+    /// Acquires a permit for one more concurrent upload.
     fn room(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let room = Arc::clone(&self.0.room).try_acquire_owned();
         room.map_err(|_| Refusal::Full { what: "uploads" })
     }
 
-    /// Whether so many bytes are not too many for one file of an uploader who may bring `max_file`.
+    /// Checks `length` against the file size limit of an uploader whose own limit is `max_file`.
     fn is_small(&self, max_file: u64, length: u64) -> Result<(), Refusal> {
         let most = self.largest(max_file);
         if length <= most {
@@ -250,7 +251,8 @@ impl Intake {
         }
     }
 
-    /// The same of a file in a vault. What else is in there counts when it is added: the same bytes once more take no room.
+    /// Checks `length` against the file size limit and the vault's quota. Existing usage is checked when the version is
+    /// added, because duplicate content takes no space.
     fn fits(&self, vault: &Vault, max_file: u64, length: u64) -> Result<(), Refusal> {
         self.is_small(max_file, length)?;
         let most = vault.settings.max_bytes;
@@ -260,7 +262,7 @@ impl Intake {
         }
     }
 
-    /// The media type of a file that begins so, if such are taken in its vault, and under its name.
+    /// Detects the media type from the first bytes, and checks that it is allowed for this vault and name.
     fn kind(&self, head: &Head, beginning: &[u8]) -> Result<Detected, Refusal> {
         if head.vault.settings.is_encrypted && !is_sealed(beginning) {
             return Err(Refusal::NotEncrypted { vault: head.vault.name.clone() });
@@ -272,7 +274,7 @@ impl Intake {
         }
     }
 
-    /// Whether a file in a vault may have this name, which is `media` by its content.
+    /// Checks that a version with the stored type `media` may be renamed to `name`.
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
@@ -284,19 +286,19 @@ impl Intake {
         name: &FileName,
     ) -> Result<(), Refusal> {
         match vault.settings.is_encrypted {
-            // It is served as what it is: nobody here knows what is in it.
+            // Ciphertext is served as is, and its real type is unknown here.
             true => Ok(()),
             false => self.0.media.admit_rename(media, old_name.as_str(), name.as_str()),
         }
     }
 
-    /// Bytes of the largest file of an uploader who has such a limit; 0 is none.
+    /// Returns the effective size limit for an uploader whose own limit is `max_file`; 0 means it has none.
     fn largest(&self, max_file: u64) -> u64 {
         let configured = if max_file > 0 { max_file } else { self.0.config.max_file.bytes() };
         if self.0.scanner.is_some() { configured.min(MAX_SCANNABLE) } else { configured }
     }
 
-    /// Removes bytes that nobody needs; what cannot be removed now is found later.
+    /// Deletes spooled data that is no longer needed. If that fails, the sweep deletes it later.
     async fn remove(&self, name: &str) {
         self.0.paused.forget(name);
         if let Err(error) = self.0.spool.remove(name).await {

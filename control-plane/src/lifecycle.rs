@@ -1,22 +1,22 @@
-//! The end of a control plane, step by step.
+//! Stages of a control plane's graceful shutdown.
 
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-/// What is told to whatever runs. Clones share it.
+/// Shutdown signals for running tasks. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct Lifecycle {
     /// Streams and sessions.
     pub(crate) tasks: TaskTracker,
-    /// The process leaves.
+    /// Cancelled when shutdown begins.
     pub(crate) leaving: CancellationToken,
-    /// Streams and sessions end.
+    /// Cancelled when streams and sessions must end.
     pub(crate) ending: CancellationToken,
-    /// Connections are cut.
+    /// Cancelled when remaining connections must be closed.
     pub(crate) cut: CancellationToken,
 }
 
 impl Lifecycle {
-    /// One that ends with `leaving`.
+    /// Creates a lifecycle whose shutdown begins when `leaving` is cancelled.
     pub(crate) fn new(leaving: CancellationToken) -> Self {
         let (ending, cut) = Default::default();
         Self { tasks: TaskTracker::new(), leaving, ending, cut }

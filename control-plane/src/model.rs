@@ -1,23 +1,23 @@
-//! What is stored, and what callers and edges are told: values, without tasks or connections.
+//! Plain data types that are stored, or sent to callers and edges. No tasks or connections.
 //!
-//! - `api_key`, `key`: the text of an API key, and what the key may do
-//! - `author`: who did something
-//! - `alert`: what is wrong, and who hears of it
-//! - `cordon`: nodes that take no viewers
-//! - `sealing`: secrets of others, which nobody reads in a copy of the store
-//! - `vault`, `file`, `file_change`: what was uploaded, whose it is, and what becomes of it
+//! - `api_key`, `key`: API key tokens and permissions
+//! - `author`: the actor behind an operation
+//! - `alert`: alert state changes and notifications
+//! - `cordon`: nodes that receive no traffic
+//! - `sealing`: encryption at rest of third-party secrets
+//! - `vault`, `file`, `file_change`: vaults, files, and changes to files
 //! - `blob_key`: the key of one vault's record of a blob
-//! - `media_type`: what a file is said to be to whoever gets it by its name
-//! - `import`: files that come over from elsewhere
-//! - `change`: what may be asked of the log, and what it became there
-//! - `log_state`: what the log amounts to
+//! - `media_type`: the media type that a named URL serves
+//! - `import`: imports from external accounts
+//! - `change`: requests to the event log, and committed changes
+//! - `log_state`: the state derived from the event log
 //! - `audit`: entries of the audit log
-//! - `hook`: webhooks that purge
-//! - `link`: the keys that links to files are signed under
-//! - `member`: who a vault is shared with, and the keys of an encrypted one
-//! - `node`: edges that have registered
-//! - `turn`: whose turn it is to do what only one does
-//! - `webhook`: where events go, and what became of each
+//! - `hook`: inbound webhooks that purge
+//! - `link`: signing keys for signed URLs
+//! - `member`: vault members, and the keys of encrypted vaults
+//! - `node`: registered edges
+//! - `turn`: fencing tokens for singleton jobs
+//! - `webhook`: outbound webhooks, events and deliveries
 
 pub(crate) mod alert;
 pub(crate) mod api_key;

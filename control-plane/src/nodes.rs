@@ -1,12 +1,12 @@
-//! What is known of edges, by what they report.
+//! The control plane's view of the edges, built from their reports.
 //!
-//! - `sessions`: who has a session, and questions to them
-//! - `gossip`: frames to nodes at once, and their confirmations
-//! - `tracker`: which node has applied what, and when; receipts
-//! - `pins`: which node holds what is pinned
-//! - `preloads`: which node fetches what before anybody asks
-//! - `verification`: how edges check blobs
-//! - `rollback`: edges that hold more of the log than there is
+//! - `sessions`: open sessions, and requests sent over them
+//! - `gossip`: immediate delivery of frames, and their acknowledgements
+//! - `tracker`: the log position of each node, and receipts
+//! - `pins`: which nodes hold pinned content
+//! - `preloads`: assignment of preloads to nodes
+//! - `verification`: blob verification counters
+//! - `rollback`: detection of edges that are ahead of the log
 
 pub(crate) mod gossip;
 pub(crate) mod pins;
@@ -28,23 +28,24 @@ use self::{
 };
 use crate::model::node::Registered;
 
-/// The edges of this cluster.
+/// State of all edges in the cluster.
 #[derive(Debug)]
 pub(crate) struct Nodes {
-    /// Held for lines, never across an await.
+    /// Locked briefly, and never across an await.
     pub(crate) tracker: Arc<Mutex<Tracker>>,
-    /// The same holds for these.
+    /// The same locking rule applies to `pins` and `preloads`.
     pub(crate) pins: Mutex<Pins>,
     pub(crate) preloads: Mutex<Preloads>,
     pub(crate) sessions: Sessions,
     pub(crate) verification: Verification,
     pub(crate) rollback: RollbackCheck,
-    /// None without a cluster's key, or a socket.
+    /// `None` if there is no cluster key or no socket.
     pub(crate) gossip: Option<Gossip>,
 }
 
 impl Nodes {
-    /// So many sessions at once; `issuers` are the control planes of this cluster.
+    /// Creates the state for up to `max_sessions` concurrent sessions. `issuers` holds the keys of this cluster's
+    /// control planes.
     pub(crate) fn new(
         tracker: Arc<Mutex<Tracker>>,
         gossip: Option<Gossip>,
@@ -53,7 +54,7 @@ impl Nodes {
     ) -> Self {
         Self {
             tracker,
-            // However few may be pinned from now on, nodes tell of all that are.
+            // Nodes report all existing pins, even if the configured limit is now lower.
             pins: Mutex::new(Pins::new(MAX_PINS)),
             preloads: Mutex::default(),
             sessions: Sessions::new(max_sessions),
@@ -63,7 +64,7 @@ impl Nodes {
         }
     }
 
-    /// Tells the gossip what a node reports in its session, so that it is not told again.
+    /// Passes a position reported over a session to gossip, so that those frames are not resent.
     pub(crate) fn heard(&self, who: &Registered, applied: Position) {
         if let Some(gossip) = &self.gossip {
             gossip.heard(who, applied);

@@ -1,12 +1,11 @@
-//! An origin as the control plane knows it: what it answered, what edges report, and what follows from both.
-//! All of it is pure; `health` has the tasks.
+//! Origin health, computed from probe results and edge reports. This is pure logic; the tasks are in `health`.
 //!
-//! - `target`: whom to ask
-//! - `probe`, `fault`: one question, and what can be wrong with its answer
-//! - `counts`, `traffic`: what edges report of real requests, by region
-//! - `lost`: whether it answers nobody any more
-//! - `score`, `standing`, `record`: how well an origin does, and in which state it is
-//! - `ejection`: who is ejected for all edges, and who returns
+//! - `target`: the endpoint to probe
+//! - `probe`, `fault`: one probe, and its failure modes
+//! - `counts`, `traffic`: request statistics that edges report, by region
+//! - `lost`: fast detection of unreachable origins
+//! - `score`, `standing`, `record`: an origin's score and health state
+//! - `ejection`: cluster-wide ejection and readmission
 
 pub(crate) mod counts;
 pub(crate) mod ejection;

@@ -1,10 +1,10 @@
-//! What a control plane keeps: the store, the log of changes in it, and the audit log.
+//! The control plane's persistent state: the database, the event log and the audit log.
 
 use std::sync::Arc;
 
 use crate::{audit::AuditLog, log::Log, store::Store};
 
-/// Where changes go, and where what became of them is read. Clones share it.
+/// Handles to the database, the event log and the audit log. Clones share them.
 #[derive(Debug, Clone)]
 pub(crate) struct Records {
     pub(crate) store: Store,

@@ -1,13 +1,13 @@
-//! What goes out to the servers of others: events to webhooks, and whatever else is posted.
+//! Outbound HTTP: webhook delivery, and other POST requests to third-party servers.
 //!
-//! Events wait in the store. One control plane at a time gives them to the webhooks that want them, and sends them; what it was about
-//! to note when it died is sent again, under the same id.
+//! Events are queued in the database. One control plane at a time fans them out to the subscribed webhooks and delivers
+//! them. If it dies before it records a result, the delivery is repeated with the same ID.
 //!
-//! - `courier`: one request, to an address that may be asked
-//! - `custom`: what somebody sends by a call
-//! - `signing`: by what receivers know that it comes from here
-//! - `verdict`: what an answer means, and when a message is sent again
-//! - `turn`: the work of whoever has the job
+//! - `courier`: the HTTP client, which rejects private addresses
+//! - `custom`: batched writes of custom events
+//! - `signing`: request signatures
+//! - `verdict`: response classification and the retry policy
+//! - `turn`: the delivery worker
 
 mod courier;
 mod custom;
@@ -35,12 +35,12 @@ use crate::{
     store::{Store, StoreError, now_ms},
 };
 
-/// What sends. Clones share it.
+/// The webhook delivery service. Clones share its state.
 #[derive(Debug, Clone)]
 pub(crate) struct Sending {
     courier: Courier,
     custom: Custom,
-    /// What secrets of webhooks follow from.
+    /// The root key from which webhook secrets are derived.
     root: Root,
     tries: Family<Try, Counter>,
 }
@@ -51,7 +51,7 @@ struct Try {
 }
 
 impl Sending {
-    /// Sends to webhooks, whenever no other control plane does.
+    /// Starts webhook delivery as a job that runs on one control plane at a time.
     pub(crate) fn start(
         config: &Outgoing,
         store: Store,
@@ -73,22 +73,22 @@ impl Sending {
         sending
     }
 
-    /// What posts to others, for whoever has something else to say.
+    /// Returns the outbound HTTP client, for other components to use.
     pub(crate) fn courier(&self) -> &Courier {
         &self.courier
     }
 
-    /// Tells webhooks of something that somebody says. How many will hear of it.
+    /// Queues a custom event. Returns the number of webhooks that will receive it.
     pub(crate) async fn tell(&self, event: Event) -> Result<u32, StoreError> {
         self.custom.take(event).await
     }
 
-    /// The secret of a webhook, for its owner.
+    /// Returns a webhook's signing secret, to show to its owner.
     pub(crate) fn secret(&self, webhook: &Webhook) -> String {
         signing::secret(&self.root, &webhook.id, webhook.secret).expose()
     }
 
-    /// Sends a message once, and says what came of it.
+    /// Makes one delivery attempt and returns its result.
     pub(crate) async fn send(
         &self,
         to: &Webhook,

@@ -1,4 +1,4 @@
-//! What calls are answered with: known to the surfaces, which give each call its part, and to the start.
+//! Shared state for request handlers. Start-up builds it, and the API layers pass each call the parts that it needs.
 
 use std::sync::Arc;
 
@@ -24,10 +24,10 @@ use crate::{
     storing::TuskyEndpoints,
 };
 
-/// Everything that some call needs.
+/// All components that request handlers use.
 #[derive(Debug)]
 pub(crate) struct Services {
-    /// Of this start of the control plane, at random.
+    /// Random ID of this control plane process.
     pub(crate) instance: u64,
     /// The public key that verifies its events.
     pub(crate) issuer: IssuerKey,
@@ -37,26 +37,26 @@ pub(crate) struct Services {
     pub(crate) records: Records,
     pub(crate) access: Arc<Access>,
     pub(crate) nodes: Arc<Nodes>,
-    /// Of origins.
+    /// Origin health monitor.
     pub(crate) health: Monitor,
-    /// Nodes that take no viewers.
+    /// Nodes that are taken out of traffic.
     pub(crate) cordons: Cordons,
-    /// Who is told when something is wrong.
+    /// Alert evaluation and notification.
     pub(crate) alerting: Alerting,
-    /// Who stores blobs.
+    /// Committees of Walrus storage nodes.
     pub(crate) committees: Committees,
     pub(crate) doctor: Doctor,
     pub(crate) streams: Streams,
-    /// How files are shown.
+    /// Renders files for API responses.
     pub(crate) view: Arc<View>,
     pub(crate) intake: Intake,
     pub(crate) importing: Importing,
-    /// What posts to others.
+    /// Webhook delivery and outbound HTTP.
     pub(crate) sending: Sending,
-    /// Where vaults may store, beside publishers of Walrus.
+    /// Tusky endpoints that vaults can use instead of Walrus publishers.
     pub(crate) tusky: TuskyEndpoints,
-    /// What edges do just now.
+    /// Live traffic metrics from the edges.
     pub(crate) live: Live,
-    /// How long figures are kept.
+    /// Retention settings for analytics.
     pub(crate) keeps: Analytics,
 }

@@ -1,7 +1,7 @@
-//! Bytes that were uploaded, and that Walrus does not have yet.
+//! The spool: uploaded bytes that are not on Walrus yet.
 //!
-//! Where the store is a file, they lie in a folder beside it. Where it is a server they lie in its table `spool`, so that
-//! any control plane goes on with what another one received, and stores it.
+//! With SQLite, the bytes are stored in a directory next to the database file. With a database server they are stored
+//! in the `spool` table, so that any control plane can resume and publish an upload that another one received.
 
 mod folder;
 mod rows;
@@ -19,7 +19,7 @@ use crate::{
     store::{Location, Store, StoreError, now_ms, uploads::Turn},
 };
 
-/// Where they are kept. Clones share it.
+/// Storage for pending uploads. Clones share it.
 #[derive(Debug, Clone)]
 pub(crate) struct Spool {
     place: Place,
@@ -32,19 +32,19 @@ enum Place {
     Rows(Arc<Rows>),
 }
 
-/// Why bytes are not kept, or cannot be read.
+/// An error from reading or writing the spool.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SpoolError {
-    /// There is no room for more.
+    /// The spool or its disk is out of space.
     #[error("the upload spool is full")]
     Full,
-    /// They are of an upload to which somebody else writes by now.
+    /// Another writer has taken over the upload.
     #[error("another request is now writing to this upload")]
     Superseded,
-    /// The system says no.
+    /// A file system operation failed.
     #[error("cannot read or write the upload spool (the storage for pending uploads)")]
     File(#[source] io::Error),
-    /// The store says no.
+    /// A database operation failed.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -59,10 +59,10 @@ impl From<io::Error> for SpoolError {
 }
 
 impl Spool {
-    /// Opens the one that belongs to a store, before anybody is at it.
+    /// Opens the spool of a store. Must be called before any upload starts.
     ///
     /// # Errors
-    /// If the folder cannot be made, read or written, or the store does not answer.
+    /// If the directory cannot be created, read or written, or the database does not respond.
     pub(crate) async fn open(
         config: &Uploads,
         location: &Location,
@@ -74,15 +74,15 @@ impl Spool {
             Err(_) => Place::Rows(Arc::new(Rows::new(store.clone(), most))),
         };
         let spool = Self { place, store: store.clone() };
-        // Rows are never alone: other control planes may be at them, and a copy of the database has them.
+        // The table needs no reconciliation: other control planes may be using it, and database copies include it.
         if let Place::Folder(folder) = &spool.place {
             spool.compare(folder).await.map_err(io::Error::other)?;
         }
         Ok(spool)
     }
 
-    /// Has store and folder agree: one of them may have been brought back without the other, and whoever was killed may have
-    /// left something.
+    /// Reconciles the database with the directory. One may have been restored without the other, and a killed process
+    /// may have left files behind.
     async fn compare(&self, folder: &Folder) -> Result<(), SpoolError> {
         let kept = folder.files()?.into_iter().collect();
         let gone = self.store.in_time(self.store.miss_spooled(&kept)).await?;
@@ -98,20 +98,20 @@ impl Spool {
         Ok(())
     }
 
-    /// The name of a new place: nobody guesses it, and nothing of a user is in it. They sort by time.
+    /// Generates an unguessable entry name that contains no user input. Names sort by time.
     pub(crate) fn name() -> String {
         named(now_ms(), rand::random())
     }
 
-    /// Adds bytes behind what is there; `at` is where that ends.
+    /// Appends bytes to an entry whose current length is `at`.
     pub(crate) async fn append(&self, name: &str, at: u64, bytes: Bytes) -> Result<(), SpoolError> {
         self.add(name, at, bytes, None).await
     }
 
-    /// The same for an upload that goes on over several requests, as long as it is the writer's turn.
+    /// Appends bytes to a resumable upload, provided that the writer still holds its lease.
     ///
     /// # Errors
-    /// [`SpoolError::Superseded`], if it is another's.
+    /// [`SpoolError::Superseded`] if another writer holds the lease.
     pub(crate) async fn append_in_turn(
         &self,
         turn: &Turn,
@@ -130,7 +130,7 @@ impl Spool {
         turn: Option<&Turn>,
     ) -> Result<(), SpoolError> {
         match &self.place {
-            // One process has the folder, and sees to turns by itself.
+            // Only one process uses the directory, and it serializes its own writers.
             Place::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.append(&name, at, &bytes)).await
@@ -139,19 +139,19 @@ impl Spool {
         }
     }
 
-    /// Returns when what was added would outlast a crash.
+    /// Waits until the appended bytes are durable.
     pub(crate) async fn sync(&self, name: &str) -> Result<(), SpoolError> {
         match &self.place {
             Place::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.sync(&name)).await
             }
-            // Whatever was committed does.
+            // Committed rows are already durable.
             Place::Rows(_) => Ok(()),
         }
     }
 
-    /// Bytes from `at` on, at most `most`; none at the end.
+    /// Reads up to `most` bytes at offset `at`. The result is empty at the end.
     pub(crate) async fn read(&self, name: &str, at: u64, most: usize) -> Result<Bytes, SpoolError> {
         match &self.place {
             Place::Folder(folder) => {
@@ -162,11 +162,11 @@ impl Spool {
         }
     }
 
-    /// Forgets what lies behind `at` of an upload: it was sent, and never acknowledged. Says how many bytes are there then;
-    /// fewer than `at`, if some are gone.
+    /// Truncates an upload to `at`, dropping bytes that were never acknowledged. Returns the new length, which is less
+    /// than `at` if bytes were lost.
     ///
     /// # Errors
-    /// [`SpoolError::Superseded`], if it is another writer's turn.
+    /// [`SpoolError::Superseded`] if another writer holds the lease.
     pub(crate) async fn cut(&self, turn: &Turn, name: &str, at: u64) -> Result<u64, SpoolError> {
         match &self.place {
             Place::Folder(folder) => {
@@ -177,7 +177,7 @@ impl Spool {
         }
     }
 
-    /// Forgets all of it. There may be nothing.
+    /// Deletes an entry, if it exists.
     pub(crate) async fn remove(&self, name: &str) -> Result<(), SpoolError> {
         match &self.place {
             Place::Folder(folder) => {
@@ -188,7 +188,7 @@ impl Spool {
         }
     }
 
-    /// How many bytes more may be kept now.
+    /// Returns the remaining capacity in bytes.
     pub(crate) async fn free(&self) -> Result<u64, SpoolError> {
         match &self.place {
             Place::Folder(folder) => Ok(folder.free()),
@@ -196,14 +196,15 @@ impl Spool {
         }
     }
 
-    /// All of it as a file, for those who read here and there.
+    /// Returns a whole entry as a file, for random access.
     pub(crate) async fn file(&self, name: &str) -> Result<File, SpoolError> {
         let file = self.growing(name).await?;
         self.fill(name, &file, 0..u64::MAX).await?;
         Ok(file)
     }
 
-    /// The same while more may come: it has as much as it was [filled](Self::fill) with.
+    /// Returns a file for an entry that is still growing. Only ranges that were [filled](Self::fill) are sure to be
+    /// present.
     pub(crate) async fn growing(&self, name: &str) -> Result<File, SpoolError> {
         match &self.place {
             Place::Folder(folder) => {
@@ -214,7 +215,7 @@ impl Spool {
         }
     }
 
-    /// Sees to it that a file from [`Self::growing`] has these bytes, as far as there are any.
+    /// Ensures that a file from [`Self::growing`] contains this byte range, up to the end of the entry.
     pub(crate) async fn fill(
         &self,
         name: &str,
@@ -227,7 +228,7 @@ impl Spool {
         }
     }
 
-    /// A file that has no name, and is gone once it is closed.
+    /// Creates an anonymous temporary file that is deleted on close.
     pub(crate) async fn unnamed(&self) -> Result<File, SpoolError> {
         let folder = match &self.place {
             Place::Folder(folder) => folder.path().to_owned(),
@@ -236,7 +237,7 @@ impl Spool {
         blocking(move || Ok(folder::unnamed(&folder)?)).await
     }
 
-    /// Names that were given before then, and to which neither an upload refers nor anything that is to be stored.
+    /// Lists entries created before `before_ms` that no upload or pending blob refers to.
     pub(crate) async fn left(&self, before_ms: u64) -> Result<Vec<String>, SpoolError> {
         let before = named(before_ms, [0; 14]);
         let mut names = match &self.place {
@@ -261,7 +262,7 @@ fn named(now_ms: u64, random: [u8; 14]) -> String {
     base32::encode(&bytes)
 }
 
-/// Works with files on a thread that may block.
+/// Runs file I/O on the blocking thread pool.
 pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, SpoolError> + Send + 'static,
 ) -> Result<T, SpoolError> {

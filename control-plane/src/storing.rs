@@ -1,21 +1,21 @@
-//! How what was uploaded gets to Walrus, and stays there for as long as it is wanted.
+//! Publishing uploads to Walrus, and renewing them for as long as they are needed.
 //!
-//! - `plan`: what is stored next, and which small files share a blob
-//! - `work`: one thing after the other, from the spool to what edges hear of it
-//! - `quilts`: small files that share a blob
-//! - `asking`: one publisher after the other
+//! - `plan`: what to store next, and which small files share a quilt
+//! - `work`: the workers, from reading the spool to notifying the edges
+//! - `quilts`: batching small files into one blob
+//! - `asking`: requests to publishers, with failover
 //! - `payments`: attempts that may have been paid, and where they are retried
-//! - `publishers`: who is asked first
-//! - `endpoints`, `tusky`: accounts at Tusky, and the files of vaults that are stored there
-//! - `ends`: with which epoch they end there
-//! - `verdict`, `price`: what a failure means, and what a success is likely to cost
-//! - `regions`: who fetches it then
-//! - `lifetimes`, `renewals`: what is told before an end, and who does without one
-//! - `fetching`, `columns`: what Walrus has, in the spool once more, and the files of a quilt there
-//! - `metrics`: how it goes
+//! - `publishers`: ranking publishers
+//! - `endpoints`, `tusky`: Tusky accounts, and the files of vaults that are stored there
+//! - `ends`: the end epoch of such files
+//! - `verdict`, `price`: classifying failures, and estimating costs
+//! - `regions`: preloading certified blobs into the regions
+//! - `lifetimes`, `renewals`: expiry warnings and automatic renewal
+//! - `fetching`, `columns`: downloading a blob back into the spool, and reading a quilt there
+//! - `metrics`: Prometheus metrics
 //!
-//! One control plane at a time does all of it. What it is about to do stands in the store before it is done, so that
-//! another one goes on where it was; and since blobs are permanent, Walrus has what was paid for, whoever asks for it again.
+//! One control plane at a time, the leader, does all of this. It records each step in the store before performing it,
+//! so that a successor can resume. Blobs are permanent, so a repeated request finds a blob that was already paid for.
 
 mod asking;
 mod columns;
@@ -74,31 +74,31 @@ use crate::{
     },
 };
 
-/// Who does things, as changes and the audit log say it.
+/// The author name that this job uses in changes and in the audit log.
 const BY: &str = "storing";
 
-/// Files of one quilt; the index has room for a few more.
+/// Maximum number of files per quilt. The index has capacity for a few more.
 const QUILT_FILES: usize = 600;
 
-/// Bytes of one row in one column of a quilt.
+/// Maximum size in bytes of a symbol: one row of one quilt column.
 const MAX_SYMBOL: u64 = 65_534;
 
-/// Between two tries to write to the store what must be written.
+/// Delay between retries of a database operation that must succeed.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Between two looks at how much is open.
+/// Interval between updates of the gauge of pending blobs.
 const MEASURE: Duration = Duration::from_secs(5);
 
-/// A handle. Clones share it.
+/// A handle to the publishing job. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct Storing {
     wake: Wake,
 }
 
-/// Those who wait for something to store, by [`Storer`].
+/// Wakes the idle workers, with one notifier per [`Storer`].
 type Wake = Arc<[Notify; 2]>;
 
-/// What storing works with.
+/// The dependencies of the publishing job.
 #[derive(Debug)]
 pub(crate) struct Parts {
     pub(crate) records: Records,
@@ -111,7 +111,7 @@ pub(crate) struct Parts {
     pub(crate) tusky: TuskyEndpoints,
 }
 
-/// What stays from turn to turn.
+/// State that persists across leadership terms.
 #[derive(Debug)]
 struct Shared {
     config: config::Storing,
@@ -130,23 +130,23 @@ struct Shared {
     wake: Wake,
 }
 
-/// The turn of this control plane.
+/// The state of the publishing job while this control plane is its leader.
 #[derive(Debug)]
 struct Turn {
     shared: Arc<Shared>,
     fence: Fence,
-    /// By [`Storer`]: each has workers of its own.
+    /// One queue per [`Storer`], each with its own workers.
     queues: [AsyncMutex<Queue>; 2],
-    /// What somebody is at: bytes that were uploaded, and quilts.
+    /// The uploads and quilts that workers are processing.
     under_way: Mutex<BTreeSet<BlobKey>>,
-    /// Held by whoever takes a quilt apart: it is in memory several times meanwhile.
+    /// Held while a quilt is unpacked, which needs several times its size in memory.
     opening: AsyncMutex<()>,
     regions: Regions,
     remotes: Remotes,
 }
 
 impl Storing {
-    /// Stores, whenever no other control plane does.
+    /// Starts the publishing job, which runs on one control plane at a time.
     pub(crate) fn start(
         config: &Config,
         parts: Parts,
@@ -182,13 +182,14 @@ impl Storing {
         Self { wake }
     }
 
-    /// There may be something to store.
+    /// Notifies the workers that there may be something to store.
     pub(crate) fn wake(&self) {
         self.wake.iter().for_each(Notify::notify_one);
     }
 }
 
-/// What makes a quilt of this network, for certain: each file takes whole columns of it, and the index some.
+/// Returns limits under which files always fit into a quilt on this network. Each file takes whole columns, and so does
+/// the index.
 fn batching(config: &config::Storing, encoding: Encoding) -> Batching {
     let column = u64::from(encoding.rows()) * MAX_SYMBOL;
     let delay_ms = u64::try_from(config.quilt_delay.duration().as_millis());
@@ -227,8 +228,8 @@ impl Turn {
         &self.shared.records.store
     }
 
-    /// Does this with the store, and again until it answers. Whoever has no turn any more waits here for the end of
-    /// this one.
+    /// Runs a database operation, and retries until it succeeds. If leadership was lost, it never returns and waits to
+    /// be cancelled.
     async fn surely<T, W>(&self, what: &'static str, work: impl Fn() -> W) -> T
     where
         W: Future<Output = Result<T, StoreError>> + Send,
@@ -256,7 +257,7 @@ impl Turn {
 
 impl Drop for Turn {
     fn drop(&mut self) {
-        // Another one tells it now, and will know better how publishers do.
+        // The next leader reports these metrics, and will have newer information about the publishers.
         self.shared.metrics.open.set(0);
         self.shared.metrics.set_expiry(ExpiryCounts::default());
         self.shared.metrics.forget_failing();

@@ -1,13 +1,14 @@
-//! Tusky's API through us: what passes of a request that was written for it, and of the answer.
+//! Proxy for the Tusky API: decides which paths and headers are forwarded in each direction.
 //!
-//! A program is given another URL and an API key of ours, and all else is as it was:
+//! An existing Tusky client needs only a different URL and a WCDN API key:
 //!
 //! ```text
-//! /tusky/{endpoint}/files/…    ──▶  the API of the endpoint, with the operator's key
-//! /tusky/{endpoint}/cdn/{id}   ──▶  where it has contents
+//! /tusky/{endpoint}/files/…    ──▶  the endpoint's API, with the operator's key
+//! /tusky/{endpoint}/cdn/{id}   ──▶  the endpoint's file content
 //! ```
 //!
-//! Paths about API keys and sign-ins do not pass: what they answer would show the operator's key, or another one that is as good.
+//! Paths for API keys and sign-in are blocked, because their responses would expose the operator's key or an
+//! equivalent.
 
 mod cookies;
 
@@ -17,7 +18,7 @@ use http::{
 };
 use wcdn_tusky::{Dialect, Endpoint};
 
-/// Headers of a request that pass, beside cookies.
+/// Request headers that are forwarded, in addition to cookies.
 const OF_REQUESTS: [&str; 18] = [
     "client-name",
     "content-disposition",
@@ -39,8 +40,8 @@ const OF_REQUESTS: [&str; 18] = [
     "x-http-method-override",
 ];
 
-/// Headers of an answer that pass, beside cookies and where something is. How long it may be kept is not among them: whoever
-/// stands between would keep it for others, who have no key.
+/// Response headers that are forwarded, in addition to cookies and `Location`. Caching headers are omitted, because a
+/// shared cache would serve the response to clients without a key.
 const OF_ANSWERS: [&str; 28] = [
     "accept-ranges",
     "allow",
@@ -72,7 +73,7 @@ const OF_ANSWERS: [&str; 28] = [
     "x-ratelimit-reset",
 ];
 
-/// What paths begin with that pass.
+/// Allowed first path segments.
 const PATHS_V1: [&str; 11] = [
     "blobs",
     "collections",
@@ -88,12 +89,12 @@ const PATHS_V1: [&str; 11] = [
 ];
 const PATHS_V2: [&str; 4] = ["files", "folders", "uploads", "volumes"];
 
-/// What no path that passes has in it, wherever the operator says that contents are.
+/// Path segments that are always rejected, whichever content URL the operator has configured.
 const KEPT: [&str; 3] = ["api-keys", "auth", "secrets"];
 
-/// Where the endpoint has what is at this path of ours, which begins without a slash; none if that does not pass.
+/// Maps a proxy path, without its leading slash, to the upstream URL. Returns `None` if the path is not allowed.
 pub(crate) fn target(endpoint: &Endpoint, path: &str, query: Option<&str>) -> Option<Uri> {
-    // What is written in another way, a server may read as another path.
+    // The upstream server could interpret unusual characters as a different path.
     if !path.split('/').all(is_plain) {
         return None;
     }
@@ -111,14 +112,14 @@ pub(crate) fn target(endpoint: &Endpoint, path: &str, query: Option<&str>) -> Op
     passes.then(|| endpoint.api.join(&format!("/{path}{query}")))
 }
 
-/// Whether a part of a path is an id or a word, and leads to no other place.
+/// Returns whether a path segment is a plain ID or word that is not blocked and cannot traverse to another path.
 fn is_plain(part: &str) -> bool {
     let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
     let is_kept = KEPT.iter().any(|kept| part.eq_ignore_ascii_case(kept));
     !is_kept && part.bytes().all(is_usual) && part.bytes().any(|byte| byte != b'.')
 }
 
-/// The headers of a request as the endpoint gets them: with the operator's key, and nothing that is meant for us.
+/// Builds the upstream request headers: adds the operator's key and drops headers meant for the control plane.
 pub(crate) fn to_endpoint(endpoint: &Endpoint, headers: &HeaderMap) -> HeaderMap {
     let mut passed = chosen(headers, &OF_REQUESTS);
     let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
@@ -131,7 +132,7 @@ pub(crate) fn to_endpoint(endpoint: &Endpoint, headers: &HeaderMap) -> HeaderMap
     passed
 }
 
-/// The headers of an answer as the program gets them, to which the endpoint is at `home`, such as `/tusky/main`.
+/// Builds the response headers for the client. `home` is the endpoint's proxy prefix, such as `/tusky/main`.
 pub(crate) fn to_program(
     endpoint: &Endpoint,
     home: &str,
@@ -158,8 +159,8 @@ fn chosen(headers: &HeaderMap, names: &[&str]) -> HeaderMap {
     known.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
-/// The path below the API to which a location leads; none if it leads elsewhere, or stands for itself. Where something was made
-/// is always below, whatever host a balancer calls it by.
+/// Returns a `Location` as a path relative to the API root, or `None` if it points elsewhere or is already relative.
+/// The location of a 201 is always under the API, whichever host name a load balancer puts in it.
 fn below<'a>(endpoint: &Endpoint, status: StatusCode, location: &'a str) -> Option<&'a str> {
     let path = match location.split_once("://") {
         Some((_, rest)) => {

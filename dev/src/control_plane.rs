@@ -1,4 +1,4 @@
-//! A control plane of the whole, and what its edges need to know of it.
+//! An in-process control plane for the development cluster, and the details that edges need to connect to it.
 
 use std::{
     collections::BTreeSet,
@@ -20,48 +20,48 @@ pub use self::{ControlPlane as Desk, Sockets as Place};
 /// A running control plane.
 #[derive(Debug)]
 pub struct ControlPlane {
-    /// Where operators and edges are served.
+    /// Address of the gRPC API for operators and edges.
     pub grpc: SocketAddr,
-    /// Where the REST API is.
+    /// Address of the REST API.
     pub http: SocketAddr,
-    /// Where the operator looks.
+    /// Address of the health probes and metrics.
     pub admin: SocketAddr,
-    /// Where edges send datagrams.
+    /// Address for gossip datagrams from edges.
     pub gossip: SocketAddr,
-    /// What calls need.
+    /// API key for requests.
     pub key: String,
     shutdown: CancellationToken,
     plane: wcdn_control_plane::ControlPlane,
 }
 
-/// Where a control plane listens.
+/// The listening sockets of a control plane.
 #[derive(Debug)]
 pub struct Sockets {
-    /// gRPC.
+    /// Listener for the gRPC API.
     pub grpc: TcpListener,
-    /// REST.
+    /// Listener for the REST API.
     pub http: TcpListener,
-    /// Probes and metrics.
+    /// Listener for health probes and metrics.
     pub admin: TcpListener,
-    /// Datagrams.
+    /// Socket for gossip.
     pub gossip: UdpSocket,
-    /// Where edges reach the latter.
+    /// Gossip address that is advertised to edges.
     pub advertise: SocketAddr,
 }
 
-/// What makes a control plane one of a system's.
+/// The file locations and API key of one control plane in a cluster.
 #[derive(Debug)]
 pub(crate) struct Files {
-    /// Its folder.
+    /// This control plane's directory.
     pub(crate) home: PathBuf,
-    /// That of the first one, with the secrets that all share.
+    /// The first control plane's directory, which holds the shared secrets.
     pub(crate) first: PathBuf,
     pub(crate) cluster_key: PathBuf,
-    /// The API key that is to be valid; one is made and kept if not given.
+    /// The API key to accept. If `None`, one is generated and saved.
     pub(crate) key: Option<String>,
 }
 
-/// What an edge needs to know of a control plane.
+/// The details that an edge needs to connect to a control plane.
 #[derive(Debug, Clone)]
 pub(crate) struct Contact {
     pub(crate) grpc: SocketAddr,
@@ -70,16 +70,16 @@ pub(crate) struct Contact {
 }
 
 impl ControlPlane {
-    /// It from within, for benches.
+    /// Returns the control plane's internals, for benchmarks.
     #[doc(hidden)]
     pub fn internals(&self) -> wcdn_control_plane::bench::Internals {
         wcdn_control_plane::bench::Internals::of(&self.plane)
     }
 
-    /// Starts it; `key` is the API key that its configuration makes valid.
+    /// Starts a control plane. `key` is the API key that `config` accepts.
     ///
     /// # Errors
-    /// When the store cannot be read.
+    /// Fails if the store cannot be read.
     pub async fn start(place: Sockets, mut config: Config, key: String) -> anyhow::Result<Self> {
         config.gossip.advertise = Some(place.advertise);
         let (grpc, gossip) = (place.grpc.local_addr()?, place.advertise);
@@ -91,7 +91,7 @@ impl ControlPlane {
         Ok(Self { grpc, http, admin, gossip, key, shutdown, plane })
     }
 
-    /// What an edge's configuration must say to follow it, and no other.
+    /// Configures an edge to follow only this control plane.
     pub fn introduce(&self, edge: &mut wcdn_node::Config) {
         introduce(edge, &[self.contact()]);
     }
@@ -101,15 +101,14 @@ impl ControlPlane {
         Contact { grpc: self.grpc, gossip: self.gossip, issuer_key }
     }
 
-    /// Drains and stops it.
+    /// Drains and stops the control plane.
     pub async fn stop(self) {
         self.shutdown.cancel();
         self.plane.join().await;
     }
 }
 
-/// Says in an edge's configuration where its control planes are, unless it knows, and by which keys they
-/// sign.
+/// Sets an edge's gossip seeds and issuer keys, and its control plane endpoints unless it already has some.
 pub(crate) fn introduce(edge: &mut wcdn_node::Config, control_planes: &[Contact]) {
     if control_planes.is_empty() {
         return;
@@ -128,11 +127,11 @@ pub(crate) fn introduce(edge: &mut wcdn_node::Config, control_planes: &[Contact]
 }
 
 impl Files {
-    /// Makes the folder of a control plane, and says in its configuration what lies there, and what lies
-    /// with the first one. Returns the API key that it will take.
+    /// Creates the control plane's directory and writes its own and the shared file paths into `config`. Returns the
+    /// API key that it will accept.
     ///
     /// # Errors
-    /// When the folder cannot be written.
+    /// Fails if the directory is not writable.
     pub(crate) fn prepare(&self, config: &mut Config) -> anyhow::Result<String> {
         for folder in [&self.home, &self.first] {
             std::fs::create_dir_all(folder)
@@ -149,7 +148,7 @@ impl Files {
     }
 }
 
-/// The key that is given, or the one that the folder has, or a new one.
+/// Returns the given key, else the saved key, else a new one.
 fn api_key(file: &Path, given: Option<&str>) -> anyhow::Result<String> {
     let key = match (given, std::fs::read_to_string(file)) {
         (Some(given), _) => given.to_owned(),

@@ -1,27 +1,27 @@
-//! Where a member of the gossip is.
+//! Sockets for gossip members.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::Context;
 use tokio::net::{TcpListener, TcpSocket, UdpSocket};
 
-/// The socket of a member of the gossip, and the address by which others know it.
+/// A gossip member's socket and its advertised address.
 #[derive(Debug)]
 pub struct GossipSocket {
-    /// Its own.
+    /// The bound socket.
     pub socket: UdpSocket,
-    /// Where datagrams for it are sent.
+    /// The address to which other members send datagrams.
     pub advertise: SocketAddr,
 }
 
-/// Free ports for TCP that are tried for one that is free for UDP, too.
+/// Number of free TCP ports to try when looking for one that is also free for UDP.
 const TRIES: usize = 16;
 
 impl GossipSocket {
-    /// A socket on this machine, at a port or at any.
+    /// Binds a socket on localhost. Port 0 selects any free port.
     ///
     /// # Errors
-    /// When the port is taken.
+    /// Fails if the port is in use.
     pub async fn bind(port: u16) -> anyhow::Result<Self> {
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, port)).await;
         let socket = socket.with_context(|| taken("UDP", port))?;
@@ -29,10 +29,10 @@ impl GossipSocket {
         Ok(Self { socket, advertise })
     }
 
-    /// A socket at the same port as a listener, which is this one or any.
+    /// Binds a TCP listener and a gossip socket to the same port. Port 0 selects any free port.
     ///
     /// # Errors
-    /// When the port is taken.
+    /// Fails if the port is in use.
     pub async fn beside(port: u16) -> anyhow::Result<(TcpListener, Self)> {
         let mut tries = if port == 0 { TRIES } else { 1 };
         loop {
@@ -51,7 +51,7 @@ pub(crate) async fn listen(port: u16) -> anyhow::Result<TcpListener> {
     bound.with_context(|| taken("TCP", port))
 }
 
-/// Keeps a port from being given to another, and refuses connections to it; `None` if another has it already.
+/// Reserves a port without accepting connections on it. Returns `None` if it is already in use.
 pub(crate) fn reserve(port: u16) -> Option<TcpSocket> {
     let socket = TcpSocket::new_v4().ok()?;
     socket.set_reuseaddr(true).ok()?;

@@ -1,9 +1,8 @@
-//! IPFS gateways to go with it: several over one store of blocks.
+//! Simulated IPFS gateways that share one block store.
 //!
-//! They are trustless gateways as the specification has them: they send blocks (`format=raw`) and archives of blocks
-//! (`format=car`), and leave it to whoever asks to check them and to make files of them. Content comes in by functions, or by
-//! `PUT /_add`, and is kept in memory. And each of them can be made to misbehave ([`faults`]), or to offer what no honest client
-//! would have made ([`Hostile`]).
+//! They follow the trustless gateway specification: they serve blocks (`format=raw`) and CAR archives (`format=car`),
+//! and the client verifies these and assembles the files. Content is added by method calls or `PUT /_add`, and is kept
+//! in memory. Each gateway supports fault injection ([`faults`]) and can serve malicious content ([`Hostile`]).
 
 mod adding;
 mod answer;
@@ -36,22 +35,22 @@ use crate::{
     topology::{GATEWAYS, IPFS_PORT, Ports, Topology},
 };
 
-/// All of them, running.
+/// The running gateways.
 #[derive(Debug)]
 pub struct Gateways {
-    /// Where each one answers.
+    /// Base URL of each gateway.
     pub urls: Vec<BaseUrl>,
-    /// What is there from the beginning.
+    /// Sample content that is added at startup.
     pub sample: Sample,
     blocks: Arc<Blocks>,
     tasks: TaskTracker,
 }
 
-/// One gateway: the store they share, and its own faults and counts.
+/// One gateway: the shared block store, and its own faults and statistics.
 #[derive(Debug)]
 struct Gateway {
     blocks: Arc<Blocks>,
-    /// Files that were added under names, by the first folder of these.
+    /// Files added with a path, grouped by top-level folder.
     folders: Arc<Mutex<Folders>>,
     faults: Mutex<Faults>,
     stats: Mutex<Stats>,
@@ -60,10 +59,10 @@ struct Gateway {
 type Folders = BTreeMap<String, BTreeMap<String, Bytes>>;
 
 impl Gateways {
-    /// Starts them; they run until `shutdown`.
+    /// Starts the gateways, which run until `shutdown`.
     ///
     /// # Errors
-    /// When a port is taken.
+    /// Fails if a port is in use.
     pub async fn start(topology: &Topology, shutdown: CancellationToken) -> anyhow::Result<Self> {
         let (blocks, folders) = (Arc::<Blocks>::default(), Arc::<Mutex<Folders>>::default());
         let (tasks, mut urls) = (TaskTracker::new(), Vec::new());
@@ -87,29 +86,29 @@ impl Gateways {
         self.blocks.file(bytes).cid
     }
 
-    /// Adds a folder with these files; "/" in their names stands between folders.
+    /// Adds a folder of files. A "/" in a name separates subfolders.
     pub fn add_folder(&self, files: &[(&str, Bytes)]) -> Cid {
         self.blocks.folder(files).cid
     }
 
-    /// Adds a folder with these files as IPFS keeps one that is very large: in many blocks, found by the hashes of names.
+    /// Adds a folder of files as a sharded directory (HAMT), which IPFS uses for very large folders.
     pub fn add_large_folder(&self, files: &[(&str, Bytes)]) -> Cid {
         self.blocks.large_folder(files).cid
     }
 
-    /// Adds what no honest client would have made.
+    /// Adds a malicious block graph.
     pub fn add_hostile(&self, graph: Hostile) -> Cid {
         hostile::add(&self.blocks, graph)
     }
 
-    /// Waits until all have stopped.
+    /// Waits until all gateways have stopped.
     pub async fn join(self) {
         self.tasks.close();
         self.tasks.wait().await;
     }
 }
 
-/// The routes of a gateway: faults touch what it is there for, and nothing else.
+/// Builds a gateway's router. Faults apply only to the content routes.
 fn router(gateway: Arc<Gateway>) -> Router {
     answer::routes()
         .route_layer(middleware::from_fn_with_state(Arc::clone(&gateway), faults::before))

@@ -1,4 +1,4 @@
-//! Whether a public network can be reached from here, found out before anything starts.
+//! Checks before startup that a public Walrus network is reachable.
 
 use std::time::Duration;
 
@@ -7,16 +7,16 @@ use futures_util::{StreamExt, stream};
 use tokio::time::timeout;
 use wcdn_walrus::{Aggregator, HttpClient, HttpOptions, Network};
 
-/// How long one aggregator may take to say that it is alive.
+/// Timeout for one aggregator's status request.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Aggregators asked at once.
+/// Number of aggregators probed concurrently.
 const AT_ONCE: usize = 16;
 
-/// Returns as soon as one aggregator answers.
+/// Returns as soon as one aggregator responds.
 ///
 /// # Errors
-/// When none does, with the reason of one of them and what to do.
+/// Fails if none responds. The message includes one example cause and the next step.
 pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
     let http = HttpClient::new(HttpOptions::default());
     let operators = network.aggregators();

@@ -1,4 +1,4 @@
-//! What was called otherwise in 0.1, for those who still call it so.
+//! Aliases for the names used in version 0.1.
 
 use wcdn_control_plane::Config;
 

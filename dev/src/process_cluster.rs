@@ -1,5 +1,5 @@
-//! The system with each edge, and each control plane, in a process of its own: any of them can be
-//! killed, and started again by hand.
+//! A cluster that runs each edge and control plane in its own process, so that any of them can be killed and restarted
+//! manually.
 
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -22,7 +22,7 @@ use crate::{
 #[doc(hidden)]
 pub use self::{ControlPlaneProcess as DeskPart, EdgeProcess as EdgePart, ProcessCluster as Apart};
 
-/// A running system.
+/// A running multi-process cluster.
 #[derive(Debug)]
 pub struct ProcessCluster {
     infrastructure: Cluster,
@@ -32,54 +32,54 @@ pub struct ProcessCluster {
     shutdown: CancellationToken,
 }
 
-/// A control plane of it.
+/// A control plane process.
 #[derive(Debug)]
 pub struct ControlPlaneProcess {
-    /// Its name.
+    /// Display name.
     pub name: String,
-    /// Where operators and edges are served.
+    /// Address of the gRPC API for operators and edges.
     pub grpc: SocketAddr,
-    /// Where the REST API is.
+    /// Address of the REST API.
     pub http: SocketAddr,
-    /// Where the operator looks.
+    /// Address of the health probes and metrics.
     pub admin: SocketAddr,
-    /// What calls need.
+    /// API key for requests.
     pub key: String,
     issuer_key: String,
-    /// Its process.
+    /// Process ID and command line.
     pub run: Run,
 }
 
-/// One of its edges.
+/// An edge process.
 #[derive(Debug)]
 pub struct EdgeProcess {
-    /// Its name.
+    /// Node ID.
     pub name: String,
-    /// Where it stands.
+    /// Region of the edge.
     pub region: Region,
-    /// `http://…`, for viewers.
+    /// Base URL for viewers.
     pub url: String,
-    /// `http://…`, for the operator.
+    /// Base URL of the admin listener.
     pub admin_url: String,
-    /// Its process.
+    /// Process ID and command line.
     pub run: Run,
 }
 
-/// How a part runs.
+/// The ID and command line of a process.
 #[derive(Debug, Clone)]
 pub struct Run {
-    /// The number of its process, as it was first started.
+    /// Process ID at the first start.
     pub pid: u32,
-    /// What starts it again.
+    /// Command that restarts the process.
     pub command: String,
 }
 
 impl ProcessCluster {
-    /// Starts the stand-in Walrus and each server as ever, then the control planes, then every edge, each
-    /// with a configuration file and a log in the folder `processes`.
+    /// Starts the Walrus simulator and the supporting servers, then the control planes, then the edges. Each process
+    /// gets a configuration file and a log in the `processes` directory.
     ///
     /// # Errors
-    /// When a port is taken or a part cannot start; what had started is stopped.
+    /// Fails if a port is in use or a process cannot start. Anything already started is stopped.
     pub async fn start(topology: &Topology) -> anyhow::Result<Self> {
         let infrastructure = Cluster::start_infrastructure(topology).await?;
         let place = infrastructure.home.path.join("processes");
@@ -162,31 +162,31 @@ impl ProcessCluster {
         Ok(EdgeProcess { name, region, url, admin_url, run })
     }
 
-    /// What the rest stands on.
+    /// Returns the simulators and servers that the processes depend on.
     pub fn infrastructure(&self) -> &Cluster {
         &self.infrastructure
     }
 
-    /// The first control plane.
+    /// Returns the first control plane.
     ///
     /// # Panics
-    /// When it was started without any.
+    /// Panics if the cluster has no control plane.
     pub fn control_plane(&self) -> &ControlPlaneProcess {
         self.control_planes.first().expect("a control plane")
     }
 
-    /// Every control plane.
+    /// Returns all control planes.
     pub fn control_planes(&self) -> &[ControlPlaneProcess] {
         &self.control_planes
     }
 
-    /// Every edge, region by region.
+    /// Returns all edges, ordered by region.
     pub fn edges(&self) -> &[EdgeProcess] {
         &self.edges
     }
 
-    /// Drains every part that was started here and still runs, then stops the rest. Parts that were
-    /// started again by hand are left alone.
+    /// Drains the processes that this cluster started, then stops the infrastructure. Manually restarted processes keep
+    /// running.
     pub async fn stop(self) {
         self.shutdown.cancel();
         self.processes.close();
@@ -195,7 +195,7 @@ impl ProcessCluster {
     }
 }
 
-/// Watches a process, and stops it in the end.
+/// Monitors a process and stops it at shutdown.
 fn keep(
     name: &str,
     mut process: Process,
@@ -218,12 +218,12 @@ fn keep(
     run
 }
 
-/// Two addresses: one at a documented port, one above it; or both anywhere.
+/// Returns addresses for a documented port and the next one, or for two free ports.
 fn pair(ports: Ports, documented: u16) -> anyhow::Result<(SocketAddr, SocketAddr)> {
     Ok((beside(ports, documented)?, beside(ports, documented + 1)?))
 }
 
-/// An address at a documented port, or anywhere.
+/// Returns a localhost address with the documented port, or with a free port.
 fn beside(ports: Ports, documented: u16) -> anyhow::Result<SocketAddr> {
     let port = match ports {
         Ports::Documented => documented,
@@ -232,7 +232,7 @@ fn beside(ports: Ports, documented: u16) -> anyhow::Result<SocketAddr> {
     Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port)))
 }
 
-/// Writes the configuration of a part, with whole paths: it may be started from anywhere.
+/// Writes a configuration file and returns its absolute path, so that the process can start from any directory.
 fn write(place: &Path, name: &str, config: &impl Serialize) -> anyhow::Result<PathBuf> {
     let file = std::path::absolute(place.join(format!("{name}.toml")))?;
     let text = toml::to_string(config).context("cannot serialize the configuration as TOML")?;

@@ -1,4 +1,4 @@
-//! An API key that sees everything and changes nothing: for a look at the dashboard.
+//! A read-only API key for viewing the dashboard.
 
 use std::path::Path;
 
@@ -13,24 +13,24 @@ use wcdn_proto::{
 
 use crate::secret_file;
 
-/// The key that the file has, if it is still good, or a new one, which the file has from then on. Whoever has `key` makes
-/// it, by the control plane at `grpc`.
+/// Returns the key saved in `file` if it is still valid. Otherwise uses `key` to create one at the control plane at
+/// `grpc`, and saves it.
 ///
 /// # Errors
-/// When the control plane makes none, or the file cannot be written.
+/// Fails if the key cannot be created or the file cannot be written.
 pub(crate) async fn keep(grpc: &str, key: &str, file: &Path) -> anyhow::Result<String> {
     let mut keys = client(grpc).await?;
     let scopes = scopes();
     if let Ok(kept) = std::fs::read_to_string(file)
-        // What was cut off or written over is replaced, too.
+        // A truncated or overwritten key is also replaced.
         && let Ok(request) = shown(GetCallerRequest {}, kept.trim())
         && let Ok(told) = keys.get_caller(request).await
-        // Somebody may have given it more since.
+        // The key may have been granted more scopes since.
         && told.into_inner().key.and_then(|key| key.settings).is_some_and(|it| it.scopes == scopes)
     {
         return Ok(kept.trim().to_owned());
     }
-    // Names are never free again.
+    // Key names cannot be reused.
     let name = format!("read-only-{:08x}", rand::random::<u32>());
     let settings = Some(KeySettings { scopes, ..KeySettings::default() });
     let made = keys.create_key(shown(CreateKeyRequest { name, settings }, key)?).await?;
@@ -44,13 +44,13 @@ async fn client(grpc: &str) -> anyhow::Result<KeyServiceClient<Channel>> {
     Ok(KeyServiceClient::new(channel))
 }
 
-/// Those that let see, and do nothing.
+/// Returns all read-only scopes.
 fn scopes() -> Vec<String> {
     let names = Scope::ALL.into_iter().map(Scope::as_str);
     names.filter(|name| name.ends_with(":read")).map(str::to_owned).collect()
 }
 
-/// A request with a key.
+/// Builds a request that carries an API key.
 fn shown<T>(message: T, key: &str) -> anyhow::Result<Request<T>> {
     let mut request = Request::new(message);
     let key = key

@@ -1,10 +1,10 @@
-//! Files of secrets, which nobody else may read: programs refuse others.
+//! Secret files, readable only by their owner. The daemons reject looser permissions.
 
 use std::{fs::OpenOptions, io::Write as _, os::unix::fs::OpenOptionsExt as _, path::Path};
 
 use anyhow::Context;
 
-/// Writes a secret to a file, in the place of what that held.
+/// Writes a secret to a file, replacing its contents.
 pub(crate) fn write(file: &Path, secret: &str) -> anyhow::Result<()> {
     OpenOptions::new()
         .write(true)

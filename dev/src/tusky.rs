@@ -1,9 +1,9 @@
-//! A Tusky of each dialect to go with the stand-in Walrus, into which they store.
+//! Simulators for both Tusky API versions. They store files in the Walrus simulator.
 //!
-//! They behave as the real ones did, or are documented to, quirks included: a file is there at once and on Walrus later, what
-//! is deleted goes to the trash first, a vault must be empty, the last page of a list ends with the text `null`, uploads are
-//! known to one server of many. Each has one account, whatever opens it, and keeps all in memory. And each can be made to
-//! misbehave ([`faults`]).
+//! They reproduce the observed or documented behaviour, including quirks: a file is available immediately but reaches
+//! Walrus later, deleted items go to the trash first, only an empty vault can be deleted, the last page's token is the
+//! string `null`, and an upload is known to only one of many servers. Each simulator has one in-memory account for all
+//! credentials, and supports fault injection ([`faults`]).
 
 mod account;
 mod admission;
@@ -37,28 +37,28 @@ use crate::{
     topology::{Ports, TUSKY_PORT, Topology},
 };
 
-/// What opens the account of the first dialect.
+/// API key of the v1 account.
 pub const KEY_V1: &str = "991f70ab-1bde-4427-9484-000000000001";
 
-/// What opens that of the second one.
+/// API key of the v2 account.
 pub const KEY_V2: &str = "tsk_live_standin";
 
-/// Both of them, running.
+/// The two running simulators.
 #[derive(Debug)]
 pub struct Tuskys {
-    /// The first dialect: an API, and a CDN at another port.
+    /// The v1 endpoint: an API, and a CDN on another port.
     pub v1: Endpoint,
-    /// The second one.
+    /// The v2 endpoint.
     pub v2: Endpoint,
     first: Arc<Account>,
     tasks: TaskTracker,
 }
 
 impl Tuskys {
-    /// Starts both; they run until `shutdown`.
+    /// Starts both simulators, which run until `shutdown`.
     ///
     /// # Errors
-    /// When a port is taken.
+    /// Fails if a port is in use.
     pub async fn start(
         topology: &Topology,
         publisher: &BaseUrl,
@@ -88,17 +88,17 @@ impl Tuskys {
         Ok(Self { v1: with_cdn, v2: at_one_place, first: v1, tasks })
     }
 
-    /// Fills the account of the first one with so many files, which Walrus has.
+    /// Adds `files` sample files to the v1 account and stores them on Walrus.
     ///
     /// # Errors
-    /// When the publisher refuses them.
+    /// Fails if the publisher rejects them.
     pub async fn seed(&self, files: usize) -> anyhow::Result<()> {
         seed::fill(&self.first, files)
             .await
             .context("cannot create sample files in the Tusky simulator")
     }
 
-    /// Waits until both have stopped.
+    /// Waits until both simulators have stopped.
     pub async fn join(self) {
         self.tasks.close();
         self.tasks.wait().await;

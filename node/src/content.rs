@@ -1,4 +1,4 @@
-//! What is said of bytes: what they are, what tells versions apart, where they came from.
+//! Content metadata: media type, `ETag` and source.
 
 pub mod etag;
 pub mod owner_headers;
@@ -15,24 +15,24 @@ use self::{media_type::MediaType, owner_headers::OwnerHeaders};
 pub enum Source {
     /// The memory of this node.
     Memory = 0,
-    /// The region's Redis.
+    /// Another node in the region.
     Redis = 1,
     /// Another node of the region.
     Peer = 2,
     /// An aggregator.
     Walrus = 3,
-    /// No bytes were needed: the edge answered by itself.
+    /// The edge itself, for a response that needs no content.
     Edge = 4,
-    /// Gateways of IPFS.
+    /// An IPFS gateway.
     Ipfs = 5,
 }
 
 impl Source {
-    /// Every source, in the order of their numbers.
+    /// All sources, in discriminant order.
     pub const ALL: [Self; 6] =
         [Self::Memory, Self::Redis, Self::Peer, Self::Walrus, Self::Edge, Self::Ipfs];
 
-    /// The word viewers and metrics see.
+    /// Returns the name used in response headers and metrics.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Memory => "memory",
@@ -45,24 +45,24 @@ impl Source {
     }
 }
 
-/// What is said of bytes by whoever stored them.
+/// Metadata that the content's owner supplied.
 #[derive(Debug, Clone)]
 pub struct Described {
-    /// The validator, quoted.
+    /// The `ETag`, including quotes.
     pub etag: HeaderValue,
-    /// What they are; `None` where nobody says and none has been seen.
+    /// The media type; `None` if it was neither declared nor detected.
     pub media: Option<MediaType>,
-    /// What else is said.
+    /// Other headers that the owner set.
     pub owner_headers: Arc<OwnerHeaders>,
-    /// How old that is.
+    /// Age of this metadata.
     pub age: Duration,
 }
 
-/// Why there is nothing to serve.
+/// Reason that content cannot be served.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Absence {
     /// No such blob: 404.
     NotFound,
-    /// Refused for legal reasons: 451.
+    /// Blocked for legal reasons: 451.
     Blocked,
 }

@@ -1,16 +1,16 @@
-//! What the control plane's log says of content.
+//! This node's state derived from the control plane's event log.
 //!
-//! - [`removed`]: the reader's fence, asked before bytes are served, wherever they lie
-//! - [`blocked`]: what is answered with 451
-//! - [`guard`]: the same, for a response that runs
-//! - [`pins`]: what is to be kept ready
-//! - [`keys`]: who is known by an API key
-//! - [`words`]: the latest word on an id
-//! - [`positions`]: how far the log is known, and when its head was confirmed
-//! - [`disk`]: what a node must still know after a crash
+//! - [`removed`]: purges, checked before bytes are served from any cache tier
+//! - [`blocked`]: content that is answered with 451
+//! - [`guard`]: block checks for responses in progress
+//! - [`pins`]: blobs to keep cached
+//! - [`keys`]: API keys
+//! - [`words`]: the latest event for each ID
+//! - [`positions`]: the known log position, and when the head was last confirmed
+//! - [`disk`]: state that must survive a crash
 //!
-//! The cost for a hit: two loads for the fence, one for blocks, one for whether the node has begun;
-//! where a lease is kept, one reading of a clock.
+//! A cache hit costs two atomic loads for purges, one for blocks and one for startup, plus a clock read if there is a
+//! lease.
 
 pub mod blocked;
 pub mod disk;
@@ -47,62 +47,62 @@ use self::{
     removed::Removed,
 };
 
-/// What this node knows of the log.
+/// This node's view of the event log.
 #[derive(Debug)]
 pub struct Log {
-    /// What was removed.
+    /// Purged content.
     pub removed: Removed,
-    /// What is withheld.
+    /// Blocked content.
     pub blocked: Blocked,
-    /// What is pinned.
+    /// Pinned blobs.
     pub pins: Pins,
     /// API keys.
     pub keys: ApiKeys,
-    /// How far it is known.
+    /// This node's progress through the log.
     pub positions: Positions,
-    /// What came of it.
+    /// Metrics for events and their effects.
     pub metrics: Arc<EventMetrics>,
     lease: Option<Lease>,
-    /// Whether enough is known to answer anybody.
+    /// Whether the node has enough state to serve requests.
     has_begun: AtomicBool,
-    /// How often something was blocked; responses that run compare it before each piece.
+    /// Block generation. Responses in progress compare it before each chunk.
     blocks: AtomicU64,
-    /// Cancelled, and another put in its place, whenever something is blocked. Each connection waits
-    /// for a child of its own, so that none waits for a lock that another holds.
+    /// Token that is cancelled and replaced on every block. Each connection waits on its own child token, to avoid lock
+    /// contention.
     blocking: Mutex<CancellationToken>,
 }
 
-/// How a log is followed.
+/// Whether and how a node follows an event log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Follows {
-    /// There is none: what a node knows, it knows.
+    /// There is no log; local state is authoritative.
     None,
-    /// From a control plane, and its head is confirmed again and again.
+    /// The node follows a control plane's log, and periodically confirms its head.
     Log(Lease),
 }
 
-/// For how long the log's head is taken for confirmed, and what happens then.
+/// Validity period of a confirmation of the log's head, and the behavior on expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lease {
-    /// From when it was asked for.
+    /// Validity period, measured from when the confirmation was requested.
     pub window: Duration,
-    /// Whether nothing is served after that.
+    /// Whether the node stops serving when the lease expires.
     pub is_strict: bool,
 }
 
-/// Whether what is known of the log is recent.
+/// Freshness of this node's view of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Confirmation {
-    /// It is, or there is no log.
+    /// The view is current, or there is no log.
     Confirmed,
-    /// It may not be; what is served says so.
+    /// The view may be stale, and responses indicate that.
     Unconfirmed,
-    /// It may not be, or nothing is known yet: nothing is served.
+    /// The view may be stale or is not loaded yet, and nothing is served.
     Fenced,
 }
 
 impl Log {
-    /// Begins with what was kept.
+    /// Creates the log state, restoring `kept` if present.
     pub fn new(follows: Follows, kept: Option<&Kept>, metrics: Arc<EventMetrics>) -> Self {
         let position = kept.map_or(Position::ORIGIN, |kept| kept.position);
         let (removed, blocked, pins) = (Removed::default(), Blocked::default(), Pins::default());
@@ -116,7 +116,7 @@ impl Log {
                 pins.hear(&[*id], *word);
             }
         }
-        // Removals are kept as they came, out of order: what is fetched now is newer than all of them.
+        // Purges are saved out of order. Anything fetched from now on is newer than all of them.
         let latest = kept.map_or(0, |kept| kept.removals.latest());
         let lease = match follows {
             Follows::Log(lease) => Some(lease),
@@ -138,12 +138,12 @@ impl Log {
         }
     }
 
-    /// What a node knows that follows no log: nothing is removed or withheld.
+    /// Returns the state of a node that follows no log: nothing is purged or blocked.
     pub fn none() -> Arc<Self> {
         Arc::new(Self::new(Follows::None, None, Arc::default()))
     }
 
-    /// Whether bytes of `id` whose fetch began at `token` may be served; counted where not.
+    /// Returns whether bytes of `id` whose fetch began at `token` may be served. Counts rejections.
     pub fn admits(&self, id: &BlobId, token: Position, tier: Tier) -> bool {
         let is_removed = self.removed.covers(id, token);
         if is_removed {
@@ -152,9 +152,8 @@ impl Log {
         !is_removed
     }
 
-    /// The same of bytes that another node vouches for. It may know more of the log than this one,
-    /// and then its bytes are not believed yet: whoever stole the cluster's key could else make bytes
-    /// that no removal reaches.
+    /// Like `admits`, for bytes that another node attests. Bytes from a position ahead of this node's are rejected for
+    /// now: otherwise an attacker with the cluster key could create entries that no purge removes.
     pub fn admits_from_others(&self, id: &BlobId, token: Position, tier: Tier) -> bool {
         let is_possible = token <= self.positions.known();
         if !is_possible {
@@ -163,40 +162,39 @@ impl Log {
         is_possible && self.admits(id, token, tier)
     }
 
-    /// Whether it is withheld.
+    /// Returns whether the content is blocked.
     pub fn withholds(&self, content: &ContentId) -> bool {
         self.blocked.is_content_blocked(content)
     }
 
-    /// Cuts responses that are withheld by now.
+    /// Aborts responses in progress whose content is now blocked.
     pub fn cut(&self) {
-        // After the ids stand in the set: whoever sees the new number looks there.
+        // Must follow the update of the blocked set, which readers check when they see the new generation.
         self.blocks.fetch_add(1, SeqCst);
         std::mem::take(&mut *self.blocking.lock()).cancel();
     }
 
-    /// How often something was blocked; read before a response is checked, it is how the response
-    /// finds out later that it must be checked again.
+    /// Returns the block generation. A response reads it before its block check, and rechecks when it changes.
     pub fn blocks(&self) -> u64 {
         self.blocks.load(SeqCst)
     }
 
-    /// Cancelled once something is blocked.
+    /// Returns a token that is cancelled at the next block.
     pub fn next_block(&self) -> CancellationToken {
         self.blocking.lock().child_token()
     }
 
-    /// Enough is known to answer, or it cannot be had.
+    /// Starts serving, because the node has enough state or cannot obtain it.
     pub fn begin(&self) {
         self.has_begun.store(true, Release);
     }
 
-    /// Whether enough is known to answer.
+    /// Returns whether the node has started serving.
     pub fn has_begun(&self) -> bool {
         self.has_begun.load(Acquire)
     }
 
-    /// Whether what is known of the log is recent enough.
+    /// Returns whether this node's view of the log is fresh enough to serve.
     pub fn confirmation(&self) -> Confirmation {
         if !self.has_begun() {
             return Confirmation::Fenced;

@@ -1,11 +1,11 @@
-//! Content of IPFS: blocks from gateways, each proved by its CID before a byte of it is used.
+//! IPFS client. Fetches blocks from gateways, and verifies each against its CID before use.
 //!
-//! - `course`, `gateway`: one block, from the first gateway that gives it
-//! - `reading`, `archive`: a file from any byte on, by blocks, or by many in one answer
-//! - `body`: what a fill gets so
-//! - `copies`: what the same bytes are called on Walrus
+//! - `course`, `gateway`: fetching one block, with failover between gateways
+//! - `reading`, `archive`: reading a file from any offset, by block or as a CAR stream
+//! - `body`: the interface for cache fills
+//! - `copies`: mapping between CIDs and Walrus blob IDs
 //!
-//! Gateways are origins as aggregators are: in a pool of their own, ranked and ejected by how they do.
+//! Gateways are origins like aggregators, in a separate pool with the same ranking and outlier ejection.
 
 mod archive;
 mod body;
@@ -48,7 +48,7 @@ use crate::{
     single_flight::SingleFlight,
 };
 
-/// IPFS, as far as gateways give it. Cheap to clone.
+/// Client for IPFS gateways. Cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct Ipfs {
     shared: Arc<Shared>,
@@ -59,65 +59,65 @@ struct Shared {
     pool: Pool,
     has_gateways: bool,
     http: HttpClient,
-    /// What was removed.
+    /// Source of purges.
     log: Arc<Log>,
-    /// Folders, and files of several blocks.
+    /// Cached nodes of folders and multi-block files.
     nodes: Cache<Cid, Known>,
-    /// What nobody gave a moment ago: others who want it need not wait as long.
+    /// Negative cache of recent failures, so that other requests fail fast.
     missing: Cache<Cid, IpfsError>,
     single_flight: SingleFlight<Cid>,
-    /// For blocks that are being received, in KiB. Whoever has some of it waits for nobody here.
+    /// Memory budget for blocks being received, in KiB. A holder never waits for another holder.
     room: Semaphore,
-    /// For blocks that came before their turn, in KiB. Nobody waits for it.
+    /// Memory budget for prefetched blocks, in KiB. Never waited for.
     ahead: Arc<Semaphore>,
-    /// Archives that may be read at once.
+    /// Limit on concurrent CAR streams.
     archives: Arc<Semaphore>,
-    /// Gateways that knew none lately.
+    /// Gateways recently found not to support CAR.
     without_archives: Cache<OriginName, ()>,
-    /// How many blocks of files are asked for one by one.
+    /// Rate limit for file blocks that are requested individually.
     parts: Mutex<RateLimit>,
     copies: Copies,
     metrics: Arc<IpfsMetrics>,
 }
 
-/// A node with what it weighs.
+/// A cached node and its memory weight.
 #[derive(Debug, Clone)]
 struct Known {
     node: Arc<Node>,
     weight: u32,
-    /// The position that was known when its block was asked for: a purge since then has removed it.
+    /// Event log position when the block was requested. A later purge invalidates the node.
     token: Position,
 }
 
-/// How long a gateway is waited for at least, and at most, before another is asked as well: one that has a block sends it at
-/// once, one that looks for it may take as long as it is let.
+/// Minimum and maximum delay before a hedged request to another gateway. A gateway that has the block responds
+/// immediately; one that must search may take until the timeout.
 const PATIENCE: (Duration, Duration) = (Duration::from_millis(300), Duration::from_secs(2));
 
-/// Whoever sends so many bytes in that time is left to it.
+/// Bytes per hedge delay that count as progress, and suppress the hedged request.
 const STEADY: usize = 16 << 10;
 
-/// How long a file that has begun waits for gateways that are busy, and how long between two tries.
+/// Timeout and retry interval when gateways are busy in the middle of a file.
 const BUSY: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// How long it is believed that nobody gives a node, and how many such are remembered.
+/// TTL and capacity of the negative cache.
 const MISSING_TTL: Duration = Duration::from_secs(2);
 const MAX_MISSING: u64 = 16_384;
 
-/// How long it is believed that a gateway knows no archives.
+/// Time to remember that a gateway does not support CAR.
 const NO_ARCHIVES_TTL: Duration = Duration::from_secs(600);
 
-/// Nodes asked for at once.
+/// Maximum concurrent node lookups.
 const MAX_LOOKING: usize = 1_024;
 
-/// Bytes that a node takes in memory beside those of its block: by itself, and for each link.
+/// Memory overhead of a cached node in bytes: fixed, and per link.
 const OVERHEAD: usize = 512;
 const LINK: usize = 192;
 
 const KIB: usize = 1 << 10;
 
 impl Ipfs {
-    /// The gateways of a configuration, in good standing.
+    /// Creates a client for the configured gateways, all initially healthy.
     pub(crate) fn new(
         config: &Config,
         http: &HttpClient,
@@ -125,12 +125,12 @@ impl Ipfs {
         metrics: &Arc<IpfsMetrics>,
     ) -> Self {
         let (gateways, fetch) = (config.gateways(), config.ipfs.fetch(&config.fetch));
-        // A quarter each: what is known, archives, blocks that come, and those that came before their turn.
+        // A quarter each for cached nodes, CAR streams, blocks in transit and prefetched blocks.
         let quarter = usize::try_from(config.ipfs.memory.bytes() / 4).unwrap_or(usize::MAX / 4);
         let room = || Semaphore::new((quarter / KIB).min(Semaphore::MAX_PERMITS));
         let nodes = Cache::builder().max_capacity(quarter as u64);
         let missing = Cache::builder().max_capacity(MAX_MISSING).time_to_live(MISSING_TTL);
-        // Half of what gateways may be asked for is left for those who ask for something new.
+        // Leave half of the gateways' request rate for new content.
         let count = u32::try_from(gateways.len()).unwrap_or(u32::MAX);
         let parts = RateLimit::new(fetch.origin_rate.saturating_mul(count) / 2, Instant::now());
         let shared = Shared {
@@ -152,39 +152,39 @@ impl Ipfs {
         Self { shared: Arc::new(shared) }
     }
 
-    /// Whether there is anybody to ask.
+    /// Returns whether any gateway is configured.
     pub(crate) fn has_gateways(&self) -> bool {
         self.shared.has_gateways
     }
 
-    /// What is known of the same bytes on Walrus.
+    /// Returns the mapping between CIDs and their Walrus copies.
     pub(crate) fn copies(&self) -> &Copies {
         &self.shared.copies
     }
 
-    /// Where it is counted.
+    /// Returns the IPFS metrics.
     pub(crate) fn metrics(&self) -> &IpfsMetrics {
         &self.shared.metrics
     }
 
-    /// The file that a CID names, as a body.
+    /// Returns the CID's file as a body.
     pub(crate) fn file(&self, cid: &Cid) -> Body {
         Body::new(self.clone(), cid.clone(), false)
     }
 
-    /// The block that it names.
+    /// Returns the CID's raw block as a body.
     pub(crate) fn single_block(&self, cid: &Cid) -> Body {
         Body::new(self.clone(), cid.clone(), true)
     }
 
-    /// A node that is known.
+    /// Returns a node from the cache, unless it was purged.
     pub(crate) fn known(&self, cid: &Cid) -> Option<Arc<Node>> {
         let known = self.shared.nodes.get(cid)?;
         let is_removed = self.shared.log.removed.covers(&id(cid), known.token);
         (!is_removed).then_some(known.node)
     }
 
-    /// A folder, a part of one, or a file as far as it is in one block.
+    /// Returns the node for a CID: a folder, a folder shard, or one block of a file.
     ///
     /// # Errors
     /// [`IpfsError`].
@@ -220,7 +220,8 @@ impl Ipfs {
         Ok(node)
     }
 
-    /// A further block of a file. Where gateways have no room it waits for them: the response has begun, and would else be cut.
+    /// Fetches a later block of a file. Retries while gateways are busy, because failing would abort a response in
+    /// progress.
     async fn part(&self, cid: &Cid, most: usize) -> Result<Bytes, IpfsError> {
         while cid.inline().is_none() && !self.shared.parts.lock().take(Instant::now()) {
             sleep(PAUSE).await;
@@ -236,8 +237,8 @@ impl Ipfs {
         }
     }
 
-    /// A block of `most` bytes at most, from the first gateway that gives it. Whoever keeps us waiting may still do so while
-    /// the next one is asked.
+    /// Fetches a block of at most `most` bytes from the first gateway that returns it. A slow request stays open while
+    /// the next gateway is tried.
     async fn block(&self, cid: &Cid, most: usize) -> Result<Bytes, IpfsError> {
         if let Some(bytes) = cid.inline() {
             return Ok(bytes);
@@ -269,7 +270,7 @@ impl Ipfs {
                     true
                 }
                 Ok(None) => true,
-                // Another one is of no use while one sends, or where there is no room for what it would send.
+                // Do not hedge while a gateway is making progress, or when there is no memory for another response.
                 Err(_) => came.swap(0, Relaxed) < STEADY && room.available_permits() * KIB >= most,
             };
         }
@@ -297,7 +298,7 @@ impl Ipfs {
         let path = format!("/ipfs/{cid}?format=raw");
         let answer = Answer::open(http, permit, &path, gateway::RAW, pool.fetch()).await?;
         let most = answer.most(most)?;
-        // Only now: who looks for what nobody has takes no room from others.
+        // Reserve memory only after the headers arrive, so that searches for missing content hold none.
         let _room = room.acquire_many(kib(most)).await;
         let block = answer.whole(most, came).await?;
         if cid.verifies(&block) { Ok(block) } else { Err(AttemptError::Lied) }

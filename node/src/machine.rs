@@ -1,4 +1,4 @@
-//! What the machine of a node has, and how much of it the node takes: as Linux says, within the limits of a container.
+//! CPU, memory and disk usage of the node, as reported by Linux and within container limits.
 
 use std::{
     fs,
@@ -11,55 +11,55 @@ use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::time::Instant;
 
-/// The machine, looked at from time to time.
+/// A sampler of the host's resource usage.
 #[derive(Debug)]
 pub(crate) struct Machine {
     began: Instant,
-    /// In the file system that matters.
+    /// A directory on the file system to monitor.
     dir: Option<PathBuf>,
     seen: Mutex<Seen>,
 }
 
-/// What was seen last, and when.
+/// The latest sample and its time.
 #[derive(Debug)]
 struct Seen {
     at: Instant,
-    /// Of processors, since this process began.
+    /// CPU time since the process started.
     time: Duration,
     load: Load,
 }
 
-/// What a node takes, and what there is. What cannot be told is 0.
+/// Resource usage and limits of a node. Unknown values are 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Load {
-    /// Thousandths of the time of all processors.
+    /// CPU usage in thousandths of all CPUs.
     pub(crate) processors: u32,
     pub(crate) memory_bytes: u64,
     pub(crate) memory_limit_bytes: u64,
-    /// Of the file system, all and free.
+    /// Total and free bytes of the file system.
     pub(crate) disk_bytes: u64,
     pub(crate) disk_free_bytes: u64,
 }
 
 impl Machine {
-    /// Of this process, which keeps its state in a folder.
+    /// Creates a sampler for this process, whose data directory is `dir`.
     pub(crate) fn new(dir: Option<PathBuf>) -> Self {
         let began = Instant::now();
         let seen = Seen { at: began, time: processor_time(), load: Load::default() };
         Self { began, dir, seen: Mutex::new(seen) }
     }
 
-    /// How long the node runs.
+    /// Returns the time since the node started.
     pub(crate) fn uptime(&self) -> Duration {
         self.began.elapsed()
     }
 
-    /// What was seen last.
+    /// Returns the latest sample.
     pub(crate) fn load(&self) -> Load {
         self.seen.lock().load
     }
 
-    /// Looks again. It may block on the disk.
+    /// Takes a new sample. May block on disk I/O.
     pub(crate) fn look(&self) {
         let (at, time) = (Instant::now(), processor_time());
         let disk = self.dir.as_ref().and_then(|dir| rustix::fs::statvfs(dir).ok());
@@ -74,7 +74,7 @@ impl Machine {
     }
 }
 
-/// Thousandths of all processors.
+/// Returns CPU usage in thousandths of all CPUs.
 fn share(time: Duration, passed: Duration) -> u32 {
     let processors = available_parallelism().map_or(1, usize::from) as u128;
     let all = passed.as_nanos().max(1) * processors;
@@ -91,23 +91,23 @@ fn resident() -> u64 {
     fs::read_to_string("/proc/self/status").ok().and_then(|it| field(&it, "VmRSS:")).unwrap_or(0)
 }
 
-/// What the machine has, or what the least of the groups above this process may take.
+/// Returns the smaller of the host's memory and the lowest enclosing cgroup limit.
 fn memory_limit() -> u64 {
     let all = fs::read_to_string("/proc/meminfo").ok().and_then(|it| field(&it, "MemTotal:"));
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    // One without a limit says "max".
+    // A cgroup without a limit contains "max".
     let read = |file: PathBuf| fs::read_to_string(file).ok()?.trim().parse::<u64>().ok();
     limits(&groups).filter_map(read).chain(all).min().unwrap_or(0)
 }
 
-/// The value of a field in kB, in bytes.
+/// Parses a field given in kB, and returns bytes.
 fn field(text: &str, name: &str) -> Option<u64> {
     let value = text.lines().find_map(|line| line.strip_prefix(name))?;
     value.trim().strip_suffix(" kB")?.parse::<u64>().ok()?.checked_mul(1_024)
 }
 
-/// The files that limit memory, by what `/proc/self/cgroup` says: of the process' group and those above it. In a container these
-/// may not be there, but the highest one is, which is the container's own.
+/// Returns the memory limit files of the process's cgroup and its ancestors, given `/proc/self/cgroup`. In a container
+/// only the root one may exist, and it is the container's own.
 fn limits(groups: &str) -> impl Iterator<Item = PathBuf> {
     groups.lines().filter_map(|line| line.split_once(':')?.1.split_once(':')).flat_map(
         |(controllers, group)| {

@@ -1,23 +1,23 @@
-//! Names in vaults: what they lead to, and who is shown that, as far as this node knows.
+//! Cache of file names in vaults: what each name resolves to, and who may read it.
 //!
-//! - `files`: which files names lead to, the latest word on each
-//! - `vault`: what is true of all names in a vault
-//! - `recent`: a table of vaults that were asked for lately
-//! - `questions`, `answer`: what is missing is asked of a control plane
-//! - `contact`: whether there is one that answers
-//! - `view`: what one request goes by
-//! - `clock`: what time it is for the control plane
-//! - `disk`: what is known after a restart
-//! - [`metrics`]: what is counted
+//! - `files`: the latest known target of each name
+//! - `vault`: settings shared by all names in a vault
+//! - `recent`: a small cache for recently used vaults
+//! - `questions`, `answer`: control plane lookups for missing entries
+//! - `contact`: whether a control plane is reachable
+//! - `view`: the state that one request sees
+//! - `clock`: the control plane's time
+//! - `disk`: persistence across restarts
+//! - [`metrics`]: counters and gauges
 //!
-//! Events tell of every name that moves, whether anybody has asked for it here or not, and are applied in any order; so
-//! whatever is known of a name has the place in the log up to which it is true. **When this node reports a position, no
-//! response that it begins from then on follows a name as it was before an event up to it.** An answer may be on its way while
-//! an event passes: it is held against marks that events leave and no cache lets go (`files`), when it arrives, and again when
-//! it is used.
+//! Events announce every name change, cached here or not, and are applied in any order. Each entry therefore records
+//! the log position up to which it is valid. **Once this node reports a position, no response that it starts uses a
+//! name's state from before an event up to that position.** An event can arrive while a lookup is in flight, so lookup
+//! results are checked against watermarks that events set and that are never evicted (`files`), both on arrival and on
+//! use.
 //!
-//! After a snapshot of the log, or in a new one, nobody can say what moved in between. What was known before is unproven then:
-//! it is asked for again before it is believed, and goes on only as long as no control plane answers.
+//! After a log snapshot or a new log epoch, the intervening changes are unknown. Earlier entries become stale: they are
+//! looked up again before use, and served only while no control plane responds.
 
 mod answer;
 mod clock;
@@ -56,23 +56,23 @@ use self::{
 };
 use crate::{config, event_log::Log};
 
-/// What is known of names.
+/// Cache of file names, vaults and API key permissions.
 #[derive(Debug)]
 pub struct Names {
     log: Arc<Log>,
-    /// Whether there is a control plane at all.
+    /// Whether a control plane is configured.
     are_told: bool,
     files: Files,
-    /// By what they are called: their ids or names.
+    /// Vaults by ID or name.
     vaults: Recent<Box<str>, KnownVault>,
-    /// Whether API keys may read vaults, by a hash of both.
+    /// Read permissions, by a hash of the vault and the API key.
     readers: Recent<NameKey, Reader>,
-    /// What is true only up to a place before this one is unproven.
+    /// Entries that are valid only up to an earlier position are stale.
     proven_from: ArcSwap<Position>,
     questions: Questions,
     contact: Contact,
     clock: Clock,
-    /// Whether an answer told something that is not on the disk.
+    /// Whether a lookup added entries that are not saved to disk yet.
     has_learned: AtomicBool,
     metrics: Arc<NameMetrics>,
 }
@@ -80,27 +80,27 @@ pub struct Names {
 #[derive(Debug, Clone)]
 struct KnownVault {
     at: Position,
-    /// What events call it that change it.
+    /// The keys under which events announce changes to the vault.
     keys: [NameKey; 2],
     vault: Arc<Vault>,
 }
 
-/// Whether a key may read a vault.
+/// An API key's read permission for a vault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Reader {
     at: Position,
-    /// Until when, in Unix milliseconds; `None` if it may not.
+    /// Expiry in Unix milliseconds; `None` if access is denied.
     until_ms: Option<u64>,
 }
 
-/// The share of `names.memory` for vaults, and for what keys may read.
+/// Vaults and read permissions get one part in this many of `names.memory`.
 const VAULTS: u64 = 16;
 
-/// Bytes of it for a vault and a key; few take as many.
+/// Generous estimate of the bytes for one vault and one permission.
 const A_VAULT: u64 = 1 << 10;
 
 impl Names {
-    /// What a node knows at its start: nothing, and it goes on where the log does.
+    /// Creates an empty cache that starts at the log's applied position.
     pub fn new(
         config: &config::Names,
         are_told: bool,
@@ -109,7 +109,7 @@ impl Names {
     ) -> Self {
         let memory = config.memory.bytes() - config.for_rules();
         let vaults = usize::try_from(memory / VAULTS / A_VAULT).unwrap_or(usize::MAX);
-        // Before its first snapshot a node can prove nothing that it kept.
+        // Before its first snapshot, a node must treat all saved entries as stale.
         let proven_from = log.positions.applied().max(Position { epoch: 0, seq: 1 });
         Self {
             log,
@@ -126,7 +126,7 @@ impl Names {
         }
     }
 
-    /// Takes the word of an event, before the event counts as applied.
+    /// Applies the name changes of an event. Must be called before the event is marked as applied.
     pub fn hear(&self, names: &[Name], at: Position) {
         let mut changed = HashSet::new();
         for Name { key, leads_to } in names {
@@ -142,42 +142,42 @@ impl Names {
             self.files.hear(*key, Word { at, leads_to });
         }
         if !changed.is_empty() {
-            // After the marks are set: what an answer put in before goes now, and none does any more.
+            // The watermarks are already set, so no lookup can reinsert a vault that is removed here.
             self.vaults.forget(|_, known| {
                 known.at < at && known.keys.iter().any(|key| changed.contains(key))
             });
         }
     }
 
-    /// Something is true up to `at` that was not told event by event: whatever is known of before is unproven.
+    /// Marks all entries from before `at` as stale, because the log advanced to `at` without individual events.
     pub fn unprove(&self, at: Position) {
         self.proven_from.store(Arc::new(at.max(self.proven_from())));
-        // Whoever told it can tell of names, too.
+        // The control plane that sent the update is reachable for lookups too.
         self.contact.hear();
     }
 
-    /// A session with a control plane begins, for which it is so late, in Unix milliseconds; 0 from one that does not say.
+    /// Records the start of a control plane session. `now_ms` is its Unix time in milliseconds, or 0 if it sent none.
     pub(crate) fn greet(&self, now_ms: u64) {
         self.clock.hear(now_ms);
         self.contact.hear();
     }
 
-    /// Whether there is anybody who tells what names lead to.
+    /// Returns whether a control plane is configured to resolve names.
     pub(crate) fn are_told(&self) -> bool {
         self.are_told
     }
 
-    /// What links are checked with, once a session has told.
+    /// Returns the secret that verifies signed URLs, once a session has provided it.
     pub(crate) fn pepper(&self) -> Option<[u8; 32]> {
         self.log.keys.pepper()
     }
 
-    /// The time by which links end.
+    /// Returns the clock by which signed URLs expire.
     pub(crate) fn clock(&self) -> &Clock {
         &self.clock
     }
 
-    /// Where it is counted.
+    /// Returns the name metrics.
     pub(crate) fn metrics(&self) -> &NameMetrics {
         &self.metrics
     }
@@ -186,18 +186,18 @@ impl Names {
         **self.proven_from.load()
     }
 
-    /// Whether no control plane answers: what is unproven has to do then.
+    /// Returns whether no control plane is responding, in which case stale entries are used.
     pub(crate) fn is_silent(&self) -> bool {
         self.contact.is_silent()
     }
 
-    /// Whether what is kept is still true that was so up to `at`. Until a node has heard again of all that it told of before it
-    /// was started, it cannot say.
+    /// Returns whether an entry that was valid up to `at` is still current. That is unknown until the node has caught
+    /// up with the events that it confirmed before restarting.
     fn is_proven(&self, at: Position) -> bool {
         at >= self.proven_from() && self.log.positions.has_caught_up()
     }
 
-    /// Whether no event that is known here has overtaken an answer.
+    /// Returns whether no known event supersedes a lookup result.
     fn stands(&self, answer: &Answer) -> bool {
         let Answer { asked, at, vault, .. } = answer;
         let key = asked.key_id.parse::<KeyId>().ok();
@@ -208,7 +208,7 @@ impl Names {
             && keys.all(|key| self.files.holds(&key, *at))
     }
 
-    /// Whether an answer leads to a file that was not known.
+    /// Returns whether a lookup result contains a file that was not cached.
     fn is_news(&self, answer: &Answer) -> bool {
         let is_known = |key: &NameKey| {
             let known = self.files.find(key);
@@ -217,11 +217,11 @@ impl Names {
         answer.words().any(|(key, word)| word.leads_to.is_some() && !is_known(&key))
     }
 
-    /// Keeps what an answer says, unless something newer is known.
+    /// Caches a lookup result, except where newer entries exist.
     fn take(&self, answer: &Answer) {
         let Answer { asked, at, vault, .. } = answer;
         self.has_learned.store(true, Relaxed);
-        // No event tells that there is a version by now: those that are missing are asked for again.
+        // No event announces that a version now exists, so missing versions are not cached.
         let version = NameKey::of_version(&asked.file, asked.version);
         for (key, word) in answer.words() {
             if word.leads_to.is_some() || key != version {
@@ -234,7 +234,7 @@ impl Names {
         };
         let keys = keys_of(&asked.vault, vault);
         let known = KnownVault { at: *at, keys, vault: Arc::clone(vault) };
-        // Nobody can take a vault away while this is looked up; whoever comes to do so has set the mark before.
+        // The check runs under the table's lock, and an event sets its watermark before it removes a vault.
         self.vaults.put(asked.vault.as_str().into(), known, |there| {
             there.is_none_or(|there| there.at <= *at)
                 && keys.iter().all(|key| self.files.holds(key, *at))
@@ -246,12 +246,12 @@ impl Names {
     }
 }
 
-/// What it is kept under whether an API key may read a vault.
+/// Returns the cache key for an API key's read permission on a vault.
 fn reader_key(vault: &Vault, key: &str) -> NameKey {
     NameKey::of_file(vault.id(), key)
 }
 
-/// What events call a vault that change it: by what it was asked for, and by its id.
+/// Returns the keys under which events announce changes to a vault: the requested name, and its ID.
 fn keys_of(called: &str, vault: &Vault) -> [NameKey; 2] {
     [called, vault.id()].map(NameKey::of_vault)
 }

@@ -1,4 +1,4 @@
-//! Work refused for lack of room: what there was no room for, and how often.
+//! Load shedding: the reasons for rejecting work, and their counters.
 
 use prometheus_client::{
     encoding::EncodeLabelSet,
@@ -6,39 +6,39 @@ use prometheus_client::{
     registry::Registry,
 };
 
-/// Work that was refused.
+/// Metric label for rejected work.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct Shed {
-    /// What there was no room for.
+    /// The limit that was reached.
     pub reason: &'static str,
 }
 
-/// What there was no room for.
+/// The limit that caused work to be rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ShedReason {
-    /// One more connection.
+    /// Total connections.
     Connections,
-    /// One more connection of a client.
+    /// Connections per client.
     ClientConnections,
-    /// One more HTTP/2 request of a client.
+    /// Concurrent HTTP/2 requests per client.
     ClientStreams,
-    /// One more request of a client.
+    /// Request rate per client.
     ClientRequests,
-    /// One more request with an API key.
+    /// Request rate per API key.
     KeyRequests,
-    /// One more fill begun by a client.
+    /// Rate of cache misses per client.
     ClientMisses,
-    /// One more fill of a client at once.
+    /// Concurrent fills per client.
     ClientFills,
-    /// One more fill begun by anybody.
+    /// Total rate of cache misses.
     Misses,
-    /// Frames of an HTTP/2 connection that cost more than they bring.
+    /// An HTTP/2 frame flood.
     Flood,
-    /// The bytes of a fill.
+    /// Memory for a fill.
     Memory,
-    /// One more fill.
+    /// Total concurrent fills.
     Fills,
-    /// One more check, in strict mode.
+    /// Verification capacity, in strict mode.
     Verify,
 }
 
@@ -61,19 +61,19 @@ impl ShedReason {
     }
 }
 
-/// Counts work refused. Clones share the counts.
+/// Counters of rejected work, shared between clones.
 #[derive(Debug, Clone, Default)]
 pub struct Overload {
     shed: Family<Shed, Counter>,
 }
 
 impl Overload {
-    /// Counts work refused.
+    /// Counts one rejection.
     pub fn shed(&self, reason: ShedReason) {
         self.shed.get_or_create(&Shed { reason: reason.as_str() }).inc();
     }
 
-    /// Registers the counts.
+    /// Registers the counters.
     pub fn register(&self, to: &mut Registry) {
         to.register("shed", "Connections, requests and cache fills rejected by load shedding or rate limits, by reason", self.shed.clone());
     }

@@ -1,28 +1,28 @@
-//! One does what many ask for at the same time; the others wait, and look first whether it is done.
+//! Request coalescing. One caller does the work; the others wait, then check whether it is done.
 
 use std::{collections::HashMap, hash::Hash, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::{sync::OwnedMutexGuard, time::timeout};
 
-/// Permits, by what is to be done.
+/// A lock per key of work.
 #[derive(Debug)]
 pub(crate) struct SingleFlight<K> {
     permits: Mutex<HashMap<K, Permit>>,
-    /// Things done at once.
+    /// Maximum number of keys in progress.
     most: usize,
 }
 
-/// The right to do something, once the one before has done it.
+/// The lock that serializes work on one key.
 pub(crate) type Permit = Arc<tokio::sync::Mutex<()>>;
 
 impl<K: Eq + Hash> SingleFlight<K> {
-    /// Nothing is under way; `most` different things may be.
+    /// Creates a table for at most `most` concurrent keys.
     pub(crate) fn new(most: usize) -> Self {
         Self { permits: Mutex::default(), most }
     }
 
-    /// The permit for `key`, which somebody may hold; `None` where too many others are under way.
+    /// Returns the lock for `key`, which may be held, or `None` if too many keys are in progress.
     pub(crate) fn permit(&self, key: K) -> Option<Permit> {
         let mut permits = self.permits.lock();
         if let Some(permit) = permits.get(&key) {
@@ -34,7 +34,7 @@ impl<K: Eq + Hash> SingleFlight<K> {
         (permits.len() < self.most).then(|| Arc::clone(permits.entry(key).or_default()))
     }
 
-    /// Waits for the permit for `key`, no longer than `patience`. `None` where it does not come.
+    /// Locks `key`. Returns `None` after `patience`, or if too many keys are in progress.
     pub(crate) async fn acquire(&self, key: K, patience: Duration) -> Option<OwnedMutexGuard<()>> {
         timeout(patience, self.permit(key)?.lock_owned()).await.ok()
     }

@@ -1,8 +1,8 @@
-//! The hashes of blobs, from the storage nodes of Walrus, which give them to anybody.
+//! Client for Walrus storage nodes, which serve a blob's sliver hashes publicly.
 //!
-//! They prove themselves against the id, so it does not matter who gives them; and with them a blob is
-//! checked in a hundredth of the time that its id takes. They are asked for together with the body, so
-//! nobody waits for them.
+//! The hashes are verified against the blob ID, so any node can supply them. With them, verifying a blob takes a
+//! hundredth of the time needed to compute its ID. They are requested in parallel with the body, so they add no
+//! latency.
 
 mod hash_cache;
 mod latency;
@@ -30,7 +30,7 @@ pub use self::{
 };
 use crate::storage_nodes::metrics::ProofMetrics;
 
-/// Who gives hashes. Cheap to clone.
+/// Client for the set of storage nodes. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct StorageNodes {
     nodes: Arc<Nodes>,
@@ -42,7 +42,7 @@ pub struct StorageNodes {
     shutdown: CancellationToken,
 }
 
-/// Hashes that were asked for.
+/// Handle to a request for a blob's hashes.
 #[derive(Debug, Clone)]
 pub struct PendingHashes {
     told: watch::Receiver<Told>,
@@ -50,17 +50,17 @@ pub struct PendingHashes {
     due: Instant,
 }
 
-/// `None` until it is known whether anybody gives them.
+/// Result of a hash request: `None` while pending, `Some(None)` if no node has the hashes.
 type Told = Option<Option<Arc<SliverHashes>>>;
 
-/// Storage nodes that are asked for one blob: where three do not have it, it is too fresh, or gone.
+/// Number of storage nodes to try per blob. If three lack it, it is too new or no longer stored.
 const TRIES: usize = 3;
 
-/// Blobs whose hashes are asked for at once.
+/// Maximum concurrent hash requests.
 const MOST: usize = 512;
 
 impl StorageNodes {
-    /// Asks these storage nodes.
+    /// Creates a client for these storage nodes.
     pub fn new(
         nodes: Vec<StorageNode>,
         encoding: Encoding,
@@ -72,13 +72,13 @@ impl StorageNodes {
         Self { nodes, kept, room, encoding, metrics: Arc::clone(metrics), tasks, shutdown }
     }
 
-    /// Whom it asks.
+    /// Returns the set of storage nodes.
     pub fn nodes(&self) -> Arc<Nodes> {
         Arc::clone(&self.nodes)
     }
 
-    /// Asks for the hashes of a blob; `None` where there is nobody to ask, or too many are asked for. It is given up
-    /// when nobody waits for them any more.
+    /// Starts fetching a blob's hashes. Returns `None` if there are no nodes or too many requests are in flight. The
+    /// request is cancelled when all its handles are dropped.
     pub fn ask(&self, id: BlobId) -> Option<PendingHashes> {
         if let Some(hashes) = self.kept.get(&id) {
             return Some(PendingHashes {
@@ -105,8 +105,7 @@ impl StorageNodes {
         Some(PendingHashes { told, due: Instant::now() + self.nodes.latency().overdue_after(0) })
     }
 
-    /// Asks one node after the other, the next one as soon as one has failed or the last is late; whoever is
-    /// first counts.
+    /// Tries nodes in turn, starting the next as soon as one fails or is slow. The first success wins.
     async fn find(&self, id: &BlobId) -> Option<SliverHashes> {
         let mut waiting = self.nodes.some(TRIES).into_iter();
         let mut asked = FuturesUnordered::new();
@@ -169,12 +168,12 @@ impl StorageNodes {
 }
 
 impl PendingHashes {
-    /// The hashes, if they are here.
+    /// Returns the hashes if they have arrived.
     pub fn now(&self) -> Option<Arc<SliverHashes>> {
         self.told.borrow().clone().flatten()
     }
 
-    /// The hashes, if they are here within `patience` or it is known before that nobody has them.
+    /// Waits up to `patience` for the hashes. Returns `None` early if no node has them.
     ///
     /// # Cancel safety
     /// Cancel safe.

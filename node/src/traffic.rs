@@ -1,14 +1,14 @@
-//! What viewers ask for, counted so that control planes can add it up.
+//! Traffic accounting for aggregation by control planes.
 //!
-//! - `contents`, `counts`: requests and bytes, by what was asked for, by the file if it was by a name, and by API key
-//! - `samples`: what is looked at of some requests only
-//! - `viewers`: about how many there are
-//! - `totals`: what metrics count as well, and how much of it is new
-//! - `sum`: stretches of time added up
-//! - `records`, `journal`, `spool`: those that wait until a control plane has them
+//! - `contents`, `counts`: requests and bytes by content, named file and API key
+//! - `samples`: details recorded for a sample of requests
+//! - `viewers`: estimate of unique viewers
+//! - `totals`: totals shared with the metrics, and their deltas
+//! - `sum`: merging of time intervals
+//! - `records`, `journal`, `spool`: queue of records that no control plane has stored yet
 //!
-//! What leaves the node are ids, codes, names of hosts, two letters of a country, and a sketch of client networks: no address of a
-//! viewer, no path and no query.
+//! Only IDs, status codes, host names, country codes and a sketch of client networks leave the node. Viewer addresses,
+//! paths and queries never do.
 
 mod contents;
 mod counts;
@@ -36,7 +36,7 @@ pub(crate) use self::{
     totals::{STATUS_CLASSES, Totals, heads_to_wire},
 };
 
-/// What is counted of requests for control planes alone.
+/// Request counters that are kept only for control planes.
 #[derive(Debug)]
 pub(crate) struct Counters {
     contents: Contents<ContentId>,
@@ -66,17 +66,18 @@ pub(crate) struct Named<'a> {
     pub(crate) tally: &'a Tally<NamedKey>,
 }
 
-/// Who asks, as far as the connection and its proxy say.
+/// The viewer of a request, as identified by the connection and its proxy.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Asker<'a> {
     pub(crate) client: IpAddr,
     pub(crate) headers: &'a HeaderMap,
-    /// Whether a trusted proxy passed the request on.
+    /// Whether a trusted proxy forwarded the request.
     pub(crate) is_proxied: bool,
 }
 
 impl Counters {
-    /// Nothing yet. Proxies name the country of a viewer in this header, if any; sketches are keyed by the cluster's key.
+    /// Creates empty counters. Proxies send the viewer's country in `country_header`, and `cluster_key` keys the viewer
+    /// sketch.
     pub(crate) fn new(country_header: Option<HeaderName>, cluster_key: &[u8; 32]) -> Self {
         Self {
             contents: Contents::default(),
@@ -87,7 +88,7 @@ impl Counters {
         }
     }
 
-    /// Notes a response that begins, after `before` of its kind.
+    /// Records the start of a response. `before` is the number of earlier responses of its kind, used for sampling.
     pub(crate) fn answered(&self, before: u64, status: StatusCode, asker: &Asker<'_>) {
         self.viewers.see(asker.client);
         if self.samples.wants(before) {
@@ -95,8 +96,8 @@ impl Counters {
         }
     }
 
-    /// Counts bytes that were sent, and the request with the first of them: for what was asked for, for the file whose name led there,
-    /// if one did, and for the API key that was shown.
+    /// Records bytes sent, and counts the request with its first bytes. They are attributed to the content, the named
+    /// file and the API key, where present.
     pub(crate) fn sent(
         &self,
         content: Option<Counted<'_, ContentId>>,
@@ -116,7 +117,7 @@ impl Counters {
         }
     }
 
-    /// Adds all that was counted since the last time to what metrics tell of it.
+    /// Moves everything counted since the last call into `told`, which already holds the totals from the metrics.
     pub(crate) fn take(&self, told: &mut Traffic) {
         let entry = |content: ContentId, vault, Count { requests, bytes }| ContentTraffic {
             content: content.to_vec().into(),

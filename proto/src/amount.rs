@@ -1,12 +1,12 @@
-//! Numbers with a unit, as people write them in configuration.
+//! Parsing of configuration values that consist of a number and a unit.
 
 use std::{fmt, marker::PhantomData, str::FromStr};
 
 use serde::de::{Error, Visitor};
 
-/// A number such as `64` or `0.5` of a unit, rounded down. `None` if it is none, or too large.
+/// Multiplies a decimal such as `64` or `0.5` by `unit`, rounding down. Returns `None` if it is invalid or overflows.
 pub(crate) fn times(number: &str, unit: u64) -> Option<u64> {
-    /// More digits say nothing of 2^64.
+    /// Maximum fractional digits. More would exceed the precision of a `u64`.
     const MOST: usize = 18;
     let (whole, part) = match number.split_once('.') {
         Some((whole, part)) if !part.is_empty() => (whole, part),
@@ -23,20 +23,20 @@ pub(crate) fn times(number: &str, unit: u64) -> Option<u64> {
     u64::try_from(whole.checked_add(part)?).ok()
 }
 
-/// The number that a text begins with, and what follows it.
+/// Splits a text into its leading number and the rest.
 pub(crate) fn number(text: &str) -> (&str, &str) {
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let (number, rest) = text.split_at(end);
     (number, rest.trim_start())
 }
 
-/// Whether a text is a number and nothing else: whoever wrote it had a unit in mind.
+/// Returns whether a text is a number without a unit.
 pub(crate) fn lacks_unit(text: &str) -> bool {
     let text = text.trim();
     !text.is_empty() && number(text) == (text, "")
 }
 
-/// Reads what has a unit from a text, and says of a bare number what it lacks.
+/// A serde visitor for a number with a unit. A bare number is parsed as text, so that the error names the missing unit.
 pub(crate) struct Amount<T>(pub(crate) PhantomData<T>);
 
 impl<T: FromStr<Err: fmt::Display>> Visitor<'_> for Amount<T> {

@@ -1,15 +1,15 @@
-//! What was uploaded, and Walrus has by now.
+//! Uploaded blobs that Walrus has certified.
 
 use crate::{BlobId, InvalidEvents, pb::event::v1 as event};
 
-/// A blob that was uploaded, and that Walrus has.
+/// An uploaded blob that Walrus has certified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CertifiedBlob {
-    /// Its id.
+    /// The blob ID.
     pub id: BlobId,
-    /// Its bytes.
+    /// Length in bytes.
     pub length: u64,
-    /// BLAKE3 of them.
+    /// BLAKE3 hash of the content.
     pub digest: [u8; 32],
 }
 
@@ -22,8 +22,10 @@ impl CertifiedBlob {
         }
     }
 
+    /// Parses the protobuf form.
+    ///
     /// # Errors
-    /// [`InvalidEvents`], if it has no id or no digest.
+    /// [`InvalidEvents`] if the ID or digest is invalid.
     pub(crate) fn from_wire(wire: &event::CertifiedBlob) -> Result<Self, InvalidEvents> {
         let digest = wire.digest[..].try_into().map_err(|_| InvalidEvents::Digest)?;
         Ok(Self { id: BlobId::try_from(&wire.id[..])?, length: wire.length, digest })

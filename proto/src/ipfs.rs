@@ -1,6 +1,7 @@
-//! The ids that edges keep content of IPFS under, and remove and withhold it by, as they do blobs. No blob has such an id.
+//! Derived IDs under which edges cache, purge and block IPFS content like blobs. They never collide with real blob IDs.
 //!
-//! Both versions of a CID, in whichever base, have the same ones. They are in caches and logs, so they never change.
+//! Both versions of a CID, in any base, give the same IDs. The IDs are stored in caches and logs, so the derivation
+//! must never change.
 
 use wcdn_ipfs::{Cid, Codec};
 
@@ -8,23 +9,23 @@ use crate::BlobId;
 
 const CONTENT: &str = "wcdn 2026-12 content of ipfs";
 
-/// Of the file or folder that a CID names.
+/// Returns the ID of a CID's file or folder.
 pub fn id(cid: &Cid) -> BlobId {
     derived(CONTENT, &cid.to_bytes())
 }
 
-/// Those that withhold what a CID names: its own, and those of the same hash as raw bytes and as a node. Who withholds a hash
-/// means its bytes, by whichever codec they are asked for (IPIP-383).
+/// Returns the IDs whose blocking blocks a CID: its own, and those of the same hash with the raw and dag-pb codecs.
+/// Blocking a hash blocks its bytes under any codec (IPIP-383).
 pub fn withheld_by(cid: &Cid) -> [BlobId; 3] {
     let bytes = cid.to_bytes();
-    // Version, codec, hash. A number ends with its first byte below 0x80, and the version is one byte.
+    // Layout: one version byte, the codec, the hash. The codec's varint ends at its first byte below 0x80.
     let codec = bytes.split_inclusive(|byte| *byte < 0x80).nth(1).map_or(0, <[u8]>::len);
     let hash = bytes.get(1 + codec..).unwrap_or_default();
     let by = |codec: u8| derived(CONTENT, &[&[1, codec][..], hash].concat());
     [id(cid), by(0x55), by(0x70)]
 }
 
-/// Of the block that it names, for whoever asks for that alone. A raw block is its own file.
+/// Returns the ID of a CID's single block. For the raw codec, this is the file's ID.
 pub fn block_id(cid: &Cid) -> BlobId {
     match cid.codec() {
         Codec::Raw => id(cid),

@@ -1,14 +1,15 @@
-//! How long viewers wait for a response, counted so that counts of many nodes and of any stretch of time can be added.
+//! Latency histogram buckets, whose counts can be added across nodes and time intervals.
 //!
-//! Classes are as wide as a sixteenth of what they begin with, so a quantile is off by 4 % at most. To count is one addition.
+//! Each power of two is split into 16 buckets, so a quantile's error is at most 4%. Recording a sample takes one
+//! addition.
 
-/// Classes: from 0 to more than an hour, in microseconds.
+/// Number of buckets. They cover 0 to more than an hour, in microseconds.
 pub const CLASSES: usize = 29 * EACH;
 
-/// Classes between a power of two and the next.
+/// Buckets per power of two.
 const EACH: usize = 16;
 
-/// The class of a time.
+/// Returns the bucket for a duration.
 pub fn class(micros: u64) -> usize {
     let micros = usize::try_from(micros).unwrap_or(usize::MAX);
     if micros < EACH {
@@ -19,7 +20,7 @@ pub fn class(micros: u64) -> usize {
     ((power - 3) * EACH + within).min(CLASSES - 1)
 }
 
-/// The middle of a class, in microseconds.
+/// Returns the midpoint of a bucket in microseconds.
 pub fn middle(class: usize) -> u64 {
     let (power, within) = (class / EACH, class % EACH);
     match power {
@@ -31,7 +32,7 @@ pub fn middle(class: usize) -> u64 {
     }
 }
 
-/// What `share` of the times did not exceed, in microseconds; 0 if there were none.
+/// Returns the `share` quantile in microseconds, or 0 if there are no samples.
 pub fn quantile(counts: impl Iterator<Item = (usize, u64)> + Clone, share: f64) -> u64 {
     let total: u64 = counts.clone().fold(0, |sum, (_, count)| sum.saturating_add(count));
     let wanted = total as f64 * share;

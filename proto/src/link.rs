@@ -1,15 +1,15 @@
-//! Links that are good for a while: made where a vault's secret is known, and checked by edges without asking anybody.
+//! Signed URLs. Any holder of a vault's secret can create them, and edges verify them locally.
 //!
-//! A link is a part of a path, `/cdn/l/{link}/{vault}/{path}`, so that what a page or a playlist names beside itself is
-//! covered, too. It has fields with `~` between them, and the last one signs the others and what they cover:
+//! The token is a path segment, `/cdn/l/{link}/{vault}/{path}`, so that it also covers relative URLs in pages and
+//! playlists. Its fields are separated by `~`, and the last one signs the others and the covered path:
 //!
 //! ```text
-//! 1798761600~1~f~vq5…                a file, until then, under the vault's first key
-//! 1798761600~1~d2~h~n10.0.0.0_8~x7…  what the path's first two parts name and all below; heads alone; from that network
+//! 1798761600~1~f~vq5…                one file, until that time, under the vault's key 1
+//! 1798761600~1~d2~h~n10.0.0.0_8~x7…  everything under the first two segments; HEAD only; from that network
 //! ```
 //!
-//! The signature is HMAC-SHA-256 of `wcdn link 1`, the fields before it, and the covered path, each in a line of its own
-//! and the last one without an end, in base64url without padding.
+//! The signature is the HMAC-SHA-256 of `wcdn link 1`, the preceding fields and the covered path, joined by newlines
+//! with no trailing newline. It is encoded as base64url without padding.
 
 use std::{fmt, net::IpAddr, str::FromStr};
 
@@ -18,31 +18,31 @@ use hmac::{Hmac, KeyInit as _, Mac as _};
 use ipnet::IpNet;
 use sha2::Sha256;
 
-/// A link that is not signed yet, or whose signature was taken off.
+/// The fields of a signed URL, without the signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Link {
-    /// When it ends: Unix time in seconds.
+    /// Expiry as Unix time in seconds.
     pub until_s: u64,
-    /// The number of the key that it is signed under.
+    /// Number of the signing key.
     pub key: u32,
-    /// What of a path it covers.
+    /// The part of the path that the signature covers.
     pub covers: Covers,
-    /// Whether it gives no bytes of bodies.
+    /// Whether only HEAD requests are allowed.
     pub is_head_only: bool,
-    /// From where it is good; everywhere, if there is none.
+    /// The client network from which the URL is valid; any network if `None`.
     pub network: Option<IpNet>,
 }
 
-/// What of the paths that it stands before a link is good for.
+/// The scope of a signed URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Covers {
     /// One file.
     File,
-    /// Whatever begins with so many parts; all of a vault, if there are none.
+    /// Every path that shares this many leading segments. 0 covers the whole vault.
     Folder(u8),
 }
 
-/// A link as it stands in a path.
+/// The token of a signed URL, as it appears in the path.
 #[derive(Debug, Clone, Copy)]
 pub struct SignedLink<'a> {
     text: &'a str,
@@ -50,63 +50,63 @@ pub struct SignedLink<'a> {
     signature: &'a str,
 }
 
-/// By which links of a vault are signed, and known to be whole.
+/// The secret that signs and verifies a vault's URLs.
 #[derive(Clone, PartialEq, Eq)]
 pub struct LinkSecret([u8; 32]);
 
-/// Why a link does not admit to what is asked for.
+/// Reason that a signed URL was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum LinkRefused {
-    /// Something of it is missing, or was never there.
+    /// The token is incomplete or invalid.
     #[error("the signed URL is malformed or incomplete; check that you copied the whole URL")]
     Malformed,
-    /// It, or the path behind it, is another than was signed.
+    /// The token or path differs from what was signed.
     #[error(
         "the signature does not match; the signed URL was modified or was issued for a different file"
     )]
     Changed,
-    /// The key that it is signed under has ended.
+    /// The signing key is no longer valid.
     #[error("the signed URL has been revoked; request a new one")]
     Withdrawn,
-    /// Its time is over.
+    /// The URL has expired.
     #[error("the signed URL has expired; request a new one")]
     Ended,
-    /// Whoever asks is in another network.
+    /// The client is outside the allowed network.
     #[error("the signed URL is not valid from your IP address")]
     Network,
-    /// It gives no bytes.
+    /// The URL allows only HEAD requests.
     #[error("the signed URL allows only HEAD requests, so it cannot download the file")]
     HeadOnly,
 }
 
-/// Who asks by a link, and how.
+/// The request against which a signed URL is checked.
 #[derive(Debug, Clone, Copy)]
 pub struct LinkUse {
     /// Unix time in seconds.
     pub now_s: u64,
-    /// From where.
+    /// The client's address.
     pub client: IpAddr,
-    /// Whether for a head alone.
+    /// Whether the method is HEAD.
     pub is_head: bool,
 }
 
 const CONTEXT: &str = "wcdn link 1";
 
-/// Under which the secret of a vault's key follows from what nodes hash API keys with.
+/// Context for deriving a vault key's secret from the pepper that nodes use to hash API keys.
 const SECRET_CONTEXT: &str = "wcdn 2026 secret of links";
 
-/// Fields of the longest link, its signature included.
+/// Maximum number of fields in a token, including the signature.
 const MAX_FIELDS: usize = 6;
 
 impl LinkSecret {
-    /// That of a key of a vault, which follows from what a session tells nodes (`ApiKeys.pepper`).
+    /// Derives the secret of a vault's signing key from the pepper that nodes receive in a session (`ApiKeys.pepper`).
     pub fn new(pepper: &[u8; 32], vault_id: &str, key: u32) -> Self {
         let mut hasher = blake3::Hasher::new_derive_key(SECRET_CONTEXT);
         hasher.update(pepper).update(&key.to_be_bytes()).update(vault_id.as_bytes());
         Self(*hasher.finalize().as_bytes())
     }
 
-    /// Its bytes, for whoever signs by other means.
+    /// Returns the raw bytes, for signing with other tools.
     pub fn as_bytes(&self) -> &[u8; 32] {
         &self.0
     }
@@ -120,7 +120,7 @@ impl LinkSecret {
     }
 }
 
-/// As it was told to whoever signs links by it.
+/// Wraps a secret that was given to a signer.
 impl From<[u8; 32]> for LinkSecret {
     fn from(bytes: [u8; 32]) -> Self {
         Self(bytes)
@@ -134,8 +134,8 @@ impl fmt::Debug for LinkSecret {
 }
 
 impl Link {
-    /// The link as a part of a path, good for `path` in the vault whose secret this is; the path is composed, and that of
-    /// a folder has as many parts as are covered.
+    /// Signs `path` with the vault's secret, and returns the token. The path must be in Unicode NFC, and a folder's
+    /// path must have as many segments as the URL covers.
     pub fn sign(&self, secret: &LinkSecret, path: &str) -> String {
         let fields = self.to_string();
         let covered = self.covers.of(path).unwrap_or(path);
@@ -164,7 +164,7 @@ impl fmt::Display for Link {
 impl FromStr for Link {
     type Err = LinkRefused;
 
-    /// Reads the fields before a signature, written as they are here and in no other way.
+    /// Parses the fields before the signature. Only the canonical form is accepted.
     fn from_str(fields: &str) -> Result<Self, LinkRefused> {
         let parsed = parse(fields).ok_or(LinkRefused::Malformed)?;
         if parsed.to_string() == fields { Ok(parsed) } else { Err(LinkRefused::Malformed) }
@@ -191,7 +191,7 @@ fn parse(fields: &str) -> Option<Link> {
 }
 
 impl Covers {
-    /// The part of a path that is signed; `None` if the path has fewer parts.
+    /// Returns the signed part of `path`, or `None` if it has too few segments.
     fn of(self, path: &str) -> Option<&str> {
         let Self::Folder(parts) = self else { return Some(path) };
         if parts == 0 {
@@ -200,7 +200,7 @@ impl Covers {
         let mut ends = path.match_indices('/').map(|(at, _)| at);
         match ends.nth(usize::from(parts) - 1) {
             Some(end) => path.get(..end),
-            // The folder itself, as a website has it.
+            // The folder itself, as requested from a website.
             None if path.split('/').count() == usize::from(parts) => Some(path),
             None => None,
         }
@@ -208,7 +208,7 @@ impl Covers {
 }
 
 impl<'a> SignedLink<'a> {
-    /// A link as it stands in a path.
+    /// Splits a token into its fields and signature.
     ///
     /// # Errors
     /// [`LinkRefused::Malformed`].
@@ -220,15 +220,16 @@ impl<'a> SignedLink<'a> {
         Ok(Self { text, fields, signature })
     }
 
-    /// As it stands there.
+    /// Returns the token as it appears in the path.
     pub fn as_str(&self) -> &'a str {
         self.text
     }
 
-    /// The link, if it is whole and good for a composed path. `secret` gives that of a key, as long as the key is good.
+    /// Verifies the token for a path in Unicode NFC, and returns its fields. `secret` returns a signing key's secret
+    /// while that key is valid.
     ///
     /// # Errors
-    /// [`LinkRefused`]; what was changed is told before what has ended.
+    /// [`LinkRefused`]. A bad signature is reported in preference to expiry.
     pub fn check(
         &self,
         path: &str,

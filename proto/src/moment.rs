@@ -1,8 +1,8 @@
-//! Moments as people write them.
+//! Parsing of dates and times that users enter.
 
 use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
 
-/// A text that names no moment.
+/// Error for a text that is not a valid date or time.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{text:?} is not a valid time; use a format such as 2026-12-31 or 2026-12-31T14:00:00Z (UTC if no time \
@@ -12,15 +12,15 @@ pub struct InvalidMoment {
     text: String,
 }
 
-/// A moment in Unix milliseconds: RFC 3339, or a part of it. A date is its first moment, and without a zone all
-/// is UTC, as everything that is printed.
+/// Parses a full or partial RFC 3339 time into Unix milliseconds. A date means the start of that day. The default time
+/// zone is UTC, as in all output.
 ///
 /// # Errors
-/// [`InvalidMoment`], also of `12/31/2026`, which is another day elsewhere.
+/// [`InvalidMoment`], including for locale-dependent formats such as `12/31/2026`.
 pub fn moment_ms(text: &str) -> Result<u64, InvalidMoment> {
     let invalid = || InvalidMoment { text: text.chars().take(60).collect() };
     let text = text.trim();
-    // Without the first dash it might be a number.
+    // Without the first dash, the text could be a plain number.
     let is_usual = text.as_bytes().get(4) == Some(&b'-') && !text.contains('[');
     let time = text.parse::<Timestamp>().ok().or_else(|| {
         let local = text.parse::<DateTime>().ok().filter(|_| is_usual)?;

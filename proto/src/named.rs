@@ -1,4 +1,4 @@
-//! Names in vaults: how they travel, and what they lead to.
+//! File names in vaults: their hashed keys, targets and wire format.
 
 use std::{borrow::Cow, fmt};
 
@@ -9,60 +9,60 @@ use crate::{
     pb::event::v1::{self as event, name::LeadsTo as Wire},
 };
 
-/// A name as it is looked up: a hash of what people call it, so that nobody on the way reads names, and all take the
-/// same room.
+/// The lookup key of a name. It is a hash, so that names are not readable in transit and all keys have the same size.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct NameKey([u8; NameKey::BYTES]);
 
-/// What a name leads to by now.
+/// A name and its current target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Name {
-    /// Which.
+    /// The name's key.
     pub key: NameKey,
-    /// Nothing, if it leads nowhere.
+    /// The target; `None` if the name does not exist.
     pub leads_to: Option<LeadsTo>,
 }
 
-/// What a name can lead to.
+/// The target of a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LeadsTo {
-    /// A file, as it is now.
+    /// The current version of a file.
     File(NamedFile),
-    /// A vault that has changed, or is another one: whoever needs to know asks.
+    /// A vault that was changed or replaced, and must be looked up again.
     ChangedVault,
 }
 
-/// A file behind a name.
+/// The file version that a name resolves to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NamedFile {
-    /// What it is on Walrus.
+    /// The content's ID on Walrus.
     pub content: ContentId,
-    /// Its id, under which versions are found.
+    /// The file's ID, used to look up its versions.
     pub file: Box<str>,
-    /// The number of the version.
+    /// The version number.
     pub version: u32,
-    /// By its content and its name; empty if nobody can tell.
+    /// Media type derived from the content and name; empty if unknown.
     pub media_type: Box<str>,
 }
 
-/// Bytes of the longest media type that travels; one beyond is found by the content.
+/// Maximum length of a media type on the wire, in bytes. A longer one is omitted, and detected from the content
+/// instead.
 const MAX_MEDIA_TYPE: usize = 64;
 
 impl NameKey {
-    /// Bytes of one.
+    /// Length of a key in bytes.
     pub const BYTES: usize = 16;
 
-    /// That of a vault, by its id or its name.
+    /// Returns the key of a vault's ID or name.
     pub fn of_vault(id_or_name: &str) -> Self {
         Self::of(b"vault\n", [id_or_name, ""])
     }
 
-    /// That of a file in a vault, by the vault's id and the [composed] path.
+    /// Returns the key of a file, given the vault's ID and the [composed] path.
     pub fn of_file(vault_id: &str, path: &str) -> Self {
         Self::of(b"file\n", [vault_id, path])
     }
 
-    /// That of a version of a file, which leads to the same for ever.
+    /// Returns the key of a file version, whose target never changes.
     pub fn of_version(file_id: &str, number: u32) -> Self {
         Self::of(b"version\n", [file_id, &number.to_string()])
     }
@@ -75,7 +75,7 @@ impl NameKey {
         Self(key)
     }
 
-    /// Its bytes.
+    /// Returns the raw bytes.
     pub fn as_bytes(&self) -> &[u8; Self::BYTES] {
         &self.0
     }
@@ -97,13 +97,13 @@ impl fmt::Debug for NameKey {
     }
 }
 
-/// A path whose letters are the same however they were written.
+/// Normalizes a path to Unicode NFC.
 pub fn composed(path: &str) -> Cow<'_, str> {
     if path.is_ascii() || is_nfc(path) { path.into() } else { path.nfc().collect() }
 }
 
 impl Name {
-    /// As it travels.
+    /// Converts the name to its protobuf form.
     pub fn to_wire(&self) -> event::Name {
         let leads_to = self.leads_to.as_ref().map(|leads_to| match leads_to {
             LeadsTo::File(file) => Wire::File(event::NamedFile {
@@ -120,8 +120,10 @@ impl Name {
         event::Name { key: self.key.0.to_vec().into(), leads_to }
     }
 
+    /// Parses the protobuf form.
+    ///
     /// # Errors
-    /// [`InvalidEvents`], if its key or its content is none.
+    /// [`InvalidEvents`] if the key or content ID is invalid.
     pub fn from_wire(wire: &event::Name) -> Result<Self, InvalidEvents> {
         let leads_to = match &wire.leads_to {
             None => None,

@@ -1,35 +1,35 @@
-//! Content as people name it: by its id or CID, or by a path or URL that leads to it.
+//! Parsing of the ways users refer to content: by ID, CID, path or URL.
 
 use wcdn_ipfs::{Cid, InvalidCid};
 
 use crate::{ContentId, InvalidLine, Removable, written};
 
-/// What a text names.
+/// A parsed reference to content.
 pub(crate) enum Named {
     Content(Removable),
     Elsewhere(Kind),
 }
 
-/// What no edge serves under this name.
+/// The kind of a reference that does not identify content on an edge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// Something in a folder of IPFS, which has a CID of its own.
+    /// A path inside an IPFS folder, whose target has its own CID.
     IpfsPath,
-    /// A CID that is whole, by which nothing can be checked.
+    /// A well-formed CID whose hash cannot be verified.
     Cid(InvalidCid),
     Ipns,
     Hashed,
 }
 
-/// Digits of what may be an id that was damaged in copying: of one that is whole, there are 43 or 50.
+/// Lengths of a word that may be an ID damaged in copying. A valid ID has 43 or 50 characters.
 const NEARLY_AN_ID: std::ops::RangeInclusive<usize> = 30..=60;
 
 impl Removable {
-    /// The content that a text names as people do: by its id or CID, `/walrus/ID`, `/ipfs/CID`, or a path or URL of an edge, an
-    /// aggregator or a gateway; blanks and quotes around it do not count.
+    /// Parses an ID, a CID, `/walrus/ID`, `/ipfs/CID`, or a path or URL of an edge, aggregator or gateway. Surrounding
+    /// whitespace and quotes are ignored.
     ///
     /// # Errors
-    /// [`InvalidLine`] tells the remedy.
+    /// [`InvalidLine`], which explains how to fix the input.
     pub fn named(text: &str) -> Result<Self, InvalidLine> {
         match named(written::bare(text))? {
             Named::Content(content) => Ok(content),
@@ -39,7 +39,8 @@ impl Removable {
         }
     }
 
-    /// All that a text names which names nothing else: one, or several with blanks, commas or semicolons between.
+    /// Parses one or more references separated by whitespace, commas or semicolons. Returns `None` if the text contains
+    /// anything else.
     pub fn all_named(text: &str) -> Option<Vec<Self>> {
         if let Ok(one) = Self::named(text) {
             return Some(vec![one]);
@@ -50,7 +51,7 @@ impl Removable {
             .filter(|all| !all.is_empty())
     }
 
-    /// What stands in a text for people, `None` for what is nearly an id: somebody meant to name it.
+    /// Finds the references in free text. Yields `None` for a word that looks like a damaged ID.
     pub fn within(text: &str) -> impl Iterator<Item = Option<Self>> {
         let around = |c: char| !c.is_ascii_alphanumeric() && !matches!(c, '-' | '_' | '/');
         words(text).map(move |word| word.trim_matches(around)).flat_map(|word| {
@@ -64,10 +65,10 @@ impl Removable {
 }
 
 impl ContentId {
-    /// The same of what must be on Walrus.
+    /// Parses a reference to Walrus content.
     ///
     /// # Errors
-    /// As of [`Removable::named`], and [`InvalidLine::Ipfs`].
+    /// The same as [`Removable::named`], and [`InvalidLine::Ipfs`].
     pub fn named(text: &str) -> Result<Self, InvalidLine> {
         match Removable::named(text)? {
             Removable::Walrus(content) => Ok(content),
@@ -75,7 +76,7 @@ impl ContentId {
         }
     }
 
-    /// As [`Removable::all_named`], `None` if any of it is of IPFS.
+    /// Like [`Removable::all_named`], but returns `None` if any reference is to IPFS.
     pub fn all_named(text: &str) -> Option<Vec<Self>> {
         let all = Removable::all_named(text)?.into_iter();
         all.map(|content| match content {
@@ -85,7 +86,7 @@ impl ContentId {
         .collect()
     }
 
-    /// As [`Removable::within`], without what is of IPFS.
+    /// Like [`Removable::within`], but skips IPFS references.
     pub fn within(text: &str) -> impl Iterator<Item = Option<Self>> {
         Removable::within(text).filter_map(|content| match content {
             Some(Removable::Walrus(content)) => Some(Some(content)),
@@ -99,36 +100,36 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(is_between).filter(|word| !word.is_empty())
 }
 
-/// What no id, path or URL of content has in it.
+/// Returns whether `c` is a separator, which never occurs in an ID, path or URL of content.
 fn is_between(c: char) -> bool {
     c.is_whitespace() || matches!(c, ',' | ';' | '|' | '\0')
 }
 
-/// What a longer word has in it, such as `id=ID`, `ID.jpg` or `[why](https://a.example/cdn/ID)`.
+/// Finds references inside a longer word, such as `id=ID`, `ID.jpg` or `[why](https://a.example/cdn/ID)`.
 fn parts(word: &str) -> impl Iterator<Item = Removable> {
     let is_digit = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-    // The title of a page may be as long as an id, and is written small.
+    // A page's slug can be as long as an ID, but is lowercase.
     word.split(move |c: char| !is_digit(c))
         .filter(|part| rises(part) || part.starts_with("baf"))
         .filter_map(|part| Removable::named(part).ok())
 }
 
-/// Nobody writes thirty letters that change between cases.
+/// Returns whether a word looks like a damaged ID: 30 or more characters in mixed case.
 fn is_nearly_an_id(word: &str) -> bool {
     let is_digit = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
     NEARLY_AN_ID.contains(&word.len()) && word.bytes().all(is_digit) && rises(word) && !is_cid(word)
 }
 
-/// Whether a capital letter follows a small one.
+/// Returns whether an uppercase letter follows a lowercase one.
 fn rises(word: &str) -> bool {
     let rises =
         |pair: &[u8]| matches!(pair, [a, b] if a.is_ascii_lowercase() && b.is_ascii_uppercase());
     word.as_bytes().windows(2).any(rises)
 }
 
-/// What an item of a list names.
+/// Parses one list item.
 pub(crate) fn named(item: &str) -> Result<Named, InvalidLine> {
-    // Web pages and chats put such characters into long words, where nobody sees them.
+    // Web pages and chat apps insert invisible characters into long words.
     if !item.is_ascii() && item.contains(written::is_invisible) {
         let visible: String = item.chars().filter(|c| !written::is_invisible(*c)).collect();
         return named(&visible);
@@ -136,7 +137,7 @@ pub(crate) fn named(item: &str) -> Result<Named, InvalidLine> {
     if item.contains(is_between) {
         return of_id(item);
     }
-    // Base64 may end so, and spreadsheets leave a text alone that stands in `="…"`.
+    // Base64 may end with `=`, and spreadsheets wrap literal text in `="…"`.
     let item = written::bare(item.trim_matches('='));
     if let Some(hash) = item.strip_prefix("//") {
         let is_hash = !hash.is_empty() && hash.bytes().all(|byte| byte.is_ascii_alphanumeric());
@@ -151,7 +152,7 @@ pub(crate) fn named(item: &str) -> Result<Named, InvalidLine> {
     }
     let of_address = |rest: &str| match rest.split_once('/') {
         Some((host, path)) if is_host(host) => match host.split_once(".ipfs.") {
-            // Gateways give each CID a host of its own. Some are called gateway.ipfs.io, which is none.
+            // Subdomain gateways put the CID in the host, but a host such as gateway.ipfs.io has none.
             Some((cid, _)) if cid.parse::<Cid>().is_ok() || is_cid(cid) => {
                 of_ipfs(&format!("{cid}/{path}"))
             }
@@ -160,7 +161,7 @@ pub(crate) fn named(item: &str) -> Result<Named, InvalidLine> {
         _ => Err(InvalidLine::Unknown),
     };
     match item.split_once("://") {
-        // As browsers show addresses.
+        // A URL without a scheme, as browsers display it.
         None if item.contains('/') => of_address(item),
         None => of_id(item),
         Some(("ipfs", name)) if !name.is_empty() => of_ipfs(name),
@@ -174,7 +175,7 @@ pub(crate) fn named(item: &str) -> Result<Named, InvalidLine> {
     }
 }
 
-/// Whether it may be one, with a port: anything else before a path has a meaning of its own.
+/// Returns whether `text` can be a host with an optional port. Any other prefix of a path means something else.
 fn is_host(text: &str) -> bool {
     let has = |byte: u8| byte.is_ascii_alphanumeric() || b".-:[]_@%".contains(&byte);
     !text.is_empty() && text.bytes().all(has)
@@ -206,7 +207,7 @@ fn of_path(path: &str) -> Result<Named, InvalidLine> {
     let forms = ["/walrus/", "/cdn/", "/v1/blobs/by-quilt-patch-id/", "/v1/blobs/"];
     let id = forms.iter().find_map(|form| path.strip_prefix(form));
     let id = id.ok_or(InvalidLine::Unknown)?;
-    // All that is below it, too: a blocked quilt withholds its files anyhow.
+    // A trailing wildcard is redundant: blocking a quilt also blocks its files.
     let id = id.strip_suffix('*').unwrap_or(id);
     let id = id.strip_suffix('/').unwrap_or(id);
     match id.split_once('/') {
@@ -228,10 +229,10 @@ fn of_id(id: &str) -> Result<Named, InvalidLine> {
     }
 }
 
-/// What stands behind `/ipfs/`: a CID, and maybe names that lead on from there.
+/// Parses the text after `/ipfs/`: a CID and an optional path.
 fn of_ipfs(path: &str) -> Result<Named, InvalidLine> {
     let path = without_query(path);
-    // All that is below it, too: who withholds a folder withholds what is asked for along a path from there.
+    // A trailing wildcard is redundant: blocking a folder also blocks every path through it.
     let path = path.strip_suffix('*').unwrap_or(path);
     let (cid, names) = path.split_once('/').unwrap_or((path, ""));
     match of_cid(cid)? {
@@ -252,7 +253,7 @@ fn of_cid(cid: &str) -> Result<Named, InvalidLine> {
     }
 }
 
-/// Whether a text looks as ids of IPFS do, all of which are longer than ours, or begin with `Qm`.
+/// Returns whether a text looks like a CID. CIDs are longer than Walrus IDs, or start with `Qm`.
 fn is_cid(text: &str) -> bool {
     let is_base58 = |byte: u8| byte.is_ascii_alphanumeric() && !b"0OIl".contains(&byte);
     if text.len() == 46 && text.starts_with("Qm") {

@@ -1,4 +1,4 @@
-//! What can be removed from caches, and withheld: content of Walrus by its id, and of IPFS by its CID.
+//! Content that can be purged or blocked: Walrus content by ID, and IPFS content by CID.
 
 use std::{collections::BTreeSet, fmt};
 
@@ -6,17 +6,17 @@ use wcdn_ipfs::Cid;
 
 use crate::{BlobId, ContentId, ipfs};
 
-/// Content, as it was named in order to be removed or withheld. Its text names it again.
+/// The target of a purge or block. Its `Display` form parses back to the same value.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Removable {
-    /// Of Walrus.
+    /// Walrus content.
     Walrus(ContentId),
-    /// Of IPFS.
+    /// IPFS content.
     Ipfs(Cid),
 }
 
 impl Removable {
-    /// What edges know it by.
+    /// Returns the ID that edges use for the content.
     pub fn id(&self) -> ContentId {
         match self {
             Self::Walrus(content) => *content,
@@ -24,7 +24,7 @@ impl Removable {
         }
     }
 
-    /// What it is called in IPFS, if it is of there.
+    /// Returns the CID, for IPFS content.
     pub fn cid(&self) -> Option<&Cid> {
         match self {
             Self::Walrus(_) => None,
@@ -32,7 +32,7 @@ impl Removable {
         }
     }
 
-    /// The ids that bytes of these lie under in caches, each once, in order: one or two of each.
+    /// Returns the sorted, deduplicated IDs under which these items are cached. Each item has one or two.
     pub fn kept_under<'a>(all: impl IntoIterator<Item = &'a Self>) -> Vec<BlobId> {
         let ids = all.into_iter().flat_map(|content| match content {
             Self::Walrus(content) => [content.blob(); 2],
@@ -66,7 +66,7 @@ impl fmt::Display for Removable {
             Self::Walrus(content) => content.fmt(f),
             Self::Ipfs(cid) => {
                 let text = cid.to_string();
-                // Some that hold bytes instead of a hash are as long as an id of Walrus, and would be read as one.
+                // A CID with inline data can be as long as a Walrus ID, and would be parsed as one.
                 if Cid::is_text(&text) { f.pad(&text) } else { f.pad(&format!("/ipfs/{text}")) }
             }
         }

@@ -1,18 +1,18 @@
-//! Texts as editors, spreadsheets and shells leave them: in UTF-8 or UTF-16, with any line ends, in quotes.
+//! Decoding of text from editors, spreadsheets and shells: UTF-8 or UTF-16, with any line endings and stray quotes.
 //!
-//! Every door reads them so: lists, configuration, files with keys, and bodies of requests.
+//! All inputs use it: lists, configuration, key files and request bodies.
 
 use std::{borrow::Cow, fmt::Write as _, mem};
 
-/// Bytes that are no text.
+/// Error for bytes that are not valid UTF-8 or UTF-16.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("line {line} is not valid UTF-8 or UTF-16; save the file as UTF-8")]
 pub struct NotText {
-    /// From 1.
+    /// Line number, starting at 1.
     pub line: usize,
 }
 
-/// What the bytes of a text stand for.
+/// A text encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Form {
     Utf8,
@@ -20,13 +20,13 @@ enum Form {
     Utf16Be,
 }
 
-/// How a text may begin that has no byte order mark and may have one.
+/// Length of the longest byte order mark: the bytes needed to detect the encoding.
 const LONGEST_MARK: usize = 3;
 
-/// A text, without its byte order mark and with `\n` at the end of each line.
+/// Decodes a text, removing the byte order mark and normalizing line endings to `\n`.
 ///
 /// # Errors
-/// [`NotText`], such as one of Windows-1252: which letters are meant nobody can tell.
+/// [`NotText`] for other encodings such as Windows-1252, which cannot be detected reliably.
 pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let line = |before: &[u8]| 1 + before.iter().filter(|byte| **byte == b'\n').count();
     let (form, mark) = Form::of(bytes);
@@ -52,9 +52,9 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     Ok(if is_plain { text } else { text.replace("\r\n", "\n").replace('\r', "\n").into() })
 }
 
-/// What somebody meant, without the blanks, quotes and invisible characters that came along in copying it.
+/// Trims the whitespace, quotes and invisible characters that copying and pasting adds.
 ///
-/// For what neither begins nor ends with one of them, such as ids and URLs.
+/// Use it only for values that cannot start or end with those, such as IDs and URLs.
 pub fn bare(text: &str) -> &str {
     let around = |c: char| {
         c.is_whitespace()
@@ -64,8 +64,8 @@ pub fn bare(text: &str) -> &str {
     text.trim_matches(around)
 }
 
-/// A text with a quote before each part that a spreadsheet would take for a formula, wherever it has cells begin: where
-/// lists are written with semicolons, it splits there whatever the file says. [`with_formulas`] undoes it.
+/// Prefixes a quote to each part that a spreadsheet would run as a formula. Parts start at every possible cell
+/// boundary, because some locales split at semicolons whatever the file's format. [`with_formulas`] reverses this.
 pub fn without_formulas(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for part in cells(text) {
@@ -77,7 +77,7 @@ pub fn without_formulas(text: &str) -> String {
     safe
 }
 
-/// The text that [`without_formulas`] was given.
+/// Reverses [`without_formulas`].
 pub fn with_formulas(safe: &str) -> String {
     let own = |part| match str::strip_prefix(part, '\'') {
         Some(own) if is_formula(own) => own,
@@ -86,19 +86,19 @@ pub fn with_formulas(safe: &str) -> String {
     cells(safe).map(own).collect()
 }
 
-/// What a text becomes where a spreadsheet splits it.
+/// Splits a text wherever a spreadsheet might start a cell.
 fn cells(text: &str) -> impl Iterator<Item = &str> {
     text.split_inclusive([';', '\t', '\r', '\n'])
 }
 
-/// Whether it is one to some spreadsheet, or would be without the quotes before it.
+/// Returns whether a spreadsheet could treat `part` as a formula, ignoring leading quotes.
 fn is_formula(part: &str) -> bool {
     const FORMULAS: [char; 10] =
         ['=', '+', '-', '@', '\t', '\r', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}'];
     part.trim_start_matches([' ', '"', '\'', '\u{a0}']).starts_with(FORMULAS)
 }
 
-/// The same JSON without characters that are commands to a terminal, or turn text round or hide it.
+/// Escapes the characters in JSON that control a terminal, change text direction or are invisible.
 pub fn visible_json(json: String) -> String {
     if json.bytes().all(|byte| byte < 0x7f) {
         return json;
@@ -116,7 +116,7 @@ pub fn visible_json(json: String) -> String {
     visible
 }
 
-/// Characters without a width, and those that turn the direction of others (UAX #9).
+/// Returns whether `c` is a zero-width or bidirectional control character (UAX #9).
 pub fn is_invisible(c: char) -> bool {
     matches!(
         c,
@@ -139,8 +139,8 @@ pub fn is_invisible(c: char) -> bool {
 }
 
 impl Form {
-    /// By the byte order mark, whose length is the second; without one, by the zero that every second byte is
-    /// of Latin letters in UTF-16.
+    /// Detects the encoding, and returns it with the length of the byte order mark. Without a mark, UTF-16 is
+    /// recognized by the zero byte in a Latin character.
     fn of(bytes: &[u8]) -> (Self, usize) {
         match bytes {
             [0xef, 0xbb, 0xbf, ..] => (Self::Utf8, 3),
@@ -153,18 +153,18 @@ impl Form {
     }
 }
 
-/// Makes UTF-8 of a text whose bytes come in pieces.
+/// A streaming decoder that converts text to UTF-8.
 #[derive(Debug, Default)]
 pub(crate) struct Decoder {
-    /// Known once the first bytes are there.
+    /// The encoding, once the first bytes have arrived.
     form: Option<Form>,
-    /// The first bytes, or of UTF-16 what does not make a character yet.
+    /// Buffered input: the first bytes, or an incomplete UTF-16 character.
     held: Vec<u8>,
 }
 
 impl Decoder {
-    /// What these bytes say, as far as that is known. What is no text stays none: it becomes a byte that UTF-8
-    /// does not have.
+    /// Decodes as much of the input as possible. Invalid input stays invalid: it becomes a byte that is illegal in
+    /// UTF-8.
     pub(crate) fn push<'a>(&mut self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
         match self.form {
             Some(Form::Utf8) => Cow::Borrowed(bytes),
@@ -179,10 +179,10 @@ impl Decoder {
         }
     }
 
-    /// The rest.
+    /// Flushes the remaining input.
     pub(crate) fn end(&mut self) -> Vec<u8> {
         let mut rest = if self.form.is_none() { self.begin() } else { Vec::new() };
-        // Half a character.
+        // An incomplete character.
         rest.extend(self.held.drain(..).take(1).map(|_| 0xff));
         rest
     }
@@ -200,7 +200,7 @@ impl Decoder {
             Form::Utf16Be => u16::from_be_bytes(*pair),
             _ => u16::from_le_bytes(*pair),
         };
-        // The second half of a character may come yet.
+        // Keep a trailing high surrogate, whose pair may still arrive.
         let is_half = pairs.last().is_some_and(|pair| (0xd800..0xdc00).contains(&unit(pair)));
         let whole = pairs.get(..pairs.len() - usize::from(is_half)).unwrap_or_default();
         let mut text = Vec::with_capacity(whole.len());

@@ -1,4 +1,4 @@
-//! What is wrong, and who is told.
+//! `wcdn alerts`: lists alerts and manages rules, channels and silences.
 
 mod channels;
 mod rules;
@@ -229,7 +229,7 @@ fn some(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
 }
 
-/// A time; none for 0.
+/// Formats a Unix time in milliseconds; `None` for 0.
 fn moment(unix_ms: u64) -> Option<String> {
     text::time(unix_ms).filter(|_| unix_ms > 0)
 }

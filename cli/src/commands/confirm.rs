@@ -1,13 +1,13 @@
-//! A question to whoever sits at a terminal.
+//! Interactive confirmation prompt.
 
 use std::io::{self, IsTerminal as _, Write as _};
 
 use crate::{failure::Failure, text::plain};
 
-/// Asks whether something is meant. Scripts are never asked.
+/// Prompts for confirmation on a terminal. Succeeds without a prompt when not interactive.
 ///
 /// # Errors
-/// [`Failure::Declined`], which tells what was not done.
+/// [`Failure::Declined`] with the message `otherwise` if the user declines.
 pub(super) fn confirm(question: &str, otherwise: &str) -> Result<(), Failure> {
     let (stdin, mut stderr) = (io::stdin(), io::stderr());
     if !stdin.is_terminal() || !stderr.is_terminal() {

@@ -1,4 +1,4 @@
-//! A file of a vault, on its way to this machine.
+//! `wcdn download`: saves a file from a vault to the local disk.
 
 use std::{
     env,
@@ -28,7 +28,7 @@ struct Document {
     bytes: u64,
 }
 
-/// Fetches a file, which stands under its name once all of it is there.
+/// Downloads a file to a temporary name, and renames it once it is complete.
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
@@ -56,7 +56,7 @@ pub(super) async fn run(
     let bytes = match done {
         Ok(bytes) => bytes,
         Err(failure) => {
-            // What broke off would be taken for the file.
+            // A partial download could be mistaken for the file.
             drop(fs::remove_file(&part));
             return Err(failure);
         }

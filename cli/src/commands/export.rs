@@ -1,8 +1,8 @@
-//! A vault taken along: as a list of all versions, and as files.
+//! `wcdn export`: exports a vault as a list of all versions, as files, or both.
 //!
-//! - `list`: a line for each version
-//! - `folder`: the files, under names that the file system can have
-//! - `record`: which of them are there already
+//! - `list`: the manifest, with one row per version
+//! - `folder`: the downloaded files, under names that the file system accepts
+//! - `record`: the journal of completed downloads, used to resume
 
 mod folder;
 mod list;
@@ -27,18 +27,18 @@ use crate::{
 const VAULT: &str = "the vault";
 const FILES: &str = "the list of files";
 
-/// Files of one page: so many are held, however many there are.
+/// Files per page. This bounds memory use, whatever the size of the vault.
 const PAGE: u32 = 200;
 
-/// What came of it.
+/// File counts of an export.
 #[derive(Debug, Default)]
 struct Done {
     files: usize,
-    /// Files that could not be fetched.
+    /// Files that could not be downloaded.
     failed: usize,
 }
 
-/// Writes what was asked for.
+/// Writes the requested manifest and files.
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
@@ -75,7 +75,7 @@ pub(super) async fn run(
     if failed > 0 {
         return Err(Failure::NotAll { failed, of: files, what: "files could not be downloaded" });
     }
-    // What is on standard output may be the list.
+    // Report on standard error, because standard output may carry the manifest.
     if !output.is_quiet() {
         complain(&format!("exported {} from {}", count(files as u64, "file"), vault.name));
     }
@@ -103,7 +103,7 @@ async fn export(
             if let Some(list) = list
                 && let Err(failure) = add(client, list, &file).await
             {
-                // Somebody has deleted it since.
+                // The file was deleted after it was listed.
                 if failure.is_refused_for("FILE_UNKNOWN") {
                     continue;
                 }
@@ -112,7 +112,7 @@ async fn export(
             if let Some(folder) = folder
                 && let Err(failure) = Box::pin(folder.fetch(client, &file)).await
             {
-                // A full disk is not the fault of one file.
+                // A full disk affects every file, so stop.
                 if matches!(failure, Failure::Output(_)) {
                     return Err(failure);
                 }
@@ -130,7 +130,8 @@ async fn export(
     }
 }
 
-/// All versions of a file, the oldest first, and last the one that it is: whoever reads them again in their order ends with that.
+/// Adds all versions of a file, oldest first and the current one last, so that importing them in order restores the
+/// current version.
 async fn add(client: &mut Client, list: &mut List, file: &File) -> Result<(), Failure> {
     let mut versions = match (&file.current, file.versions) {
         (Some(current), 1) => vec![current.clone()],

@@ -1,4 +1,4 @@
-//! Files: listed, shown, changed, and moved out of the way.
+//! `wcdn files`: lists, shows, updates, trashes and deletes files.
 
 mod many;
 pub(super) mod print;
@@ -22,11 +22,11 @@ use crate::{
 const LIST: &str = "the list of files";
 const FILE: &str = "the file";
 
-/// Files of one page, and a bound for how many pages there may be.
+/// Files per page, and the maximum number of pages.
 const PAGE: u32 = 1_000;
 const MAX_PAGES: usize = 10_000;
 
-/// How often a change is made anew because another one came between.
+/// Attempts at an update that conflicts with a concurrent one.
 const TRIES: usize = 5;
 
 pub(super) async fn run(
@@ -146,7 +146,7 @@ async fn extras(client: &mut Client, output: &Output, file: &File) -> print::Ext
     print::Extras { signed: signed::for_file(client, file).await, is_blocked }
 }
 
-/// Shows what a file is by now, and the change by which edges hear of it.
+/// Prints the updated file, and the change that propagates the update to edges.
 async fn changed(
     client: &mut Client,
     output: &Output,
@@ -160,7 +160,7 @@ async fn changed(
     moved::tell(client, output, change, wait, show).await
 }
 
-/// Changes the tags of a file as it is, anew if somebody else changed it meanwhile.
+/// Adds and removes tags, retrying if the file is modified concurrently.
 async fn tag(
     client: &mut Client,
     file: String,

@@ -1,4 +1,4 @@
-//! Who this user is to encrypted vaults.
+//! `wcdn identity`: the user's key pair for encrypted vaults.
 
 use std::path::PathBuf;
 
@@ -12,7 +12,7 @@ struct Document {
     path: PathBuf,
 }
 
-/// Shows the public half, which others may know, and where the private one lies.
+/// Prints the public key and the path of the private key file.
 pub(super) fn show(output: &Output) -> Result<Outcome, Failure> {
     let identity = Identity::open()?;
     let recipient = identity.public().to_string();

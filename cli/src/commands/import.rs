@@ -1,8 +1,8 @@
-//! Files that come over from elsewhere.
+//! `wcdn import`: imports files from other services.
 //!
-//! - `account`: all that an account has, which the control plane brings by itself
-//! - `listed`: what a list names that Walrus has
-//! - `table`: such a list, as people save it
+//! - `account`: a whole account, imported by the control plane in the background
+//! - `listed`: a list of files that are already on Walrus
+//! - `table`: the parser for such lists
 
 mod account;
 mod listed;
@@ -18,7 +18,7 @@ use crate::{
     output::Output,
 };
 
-/// What is to be done.
+/// A parsed import command.
 pub(super) enum Asked {
     Account(AccountArgs),
     Listed(Listed),
@@ -26,7 +26,7 @@ pub(super) enum Asked {
 }
 
 impl Asked {
-    /// Reads the list, if there is one.
+    /// Parses the arguments, and reads the file list if the command has one.
     pub(super) fn read(args: MoveInArgs) -> Result<Self, InvalidList> {
         Ok(match args.command {
             MoveInCommand::Tusky(args) => Self::Account(args),

@@ -1,4 +1,4 @@
-//! Links to files and folders: made, withdrawn, and what programs sign them by.
+//! `wcdn link` and `wcdn links`: creates and revokes signed URLs, and shows the signing secret.
 
 use std::collections::BTreeMap;
 
@@ -46,7 +46,7 @@ struct RotatedDocument {
     change: Option<ChangeDocument>,
 }
 
-/// Makes a link, and prints where it leads in each region, or in one.
+/// Creates a signed URL, and prints it for every region or for the selected one.
 pub(super) async fn make(
     client: &mut Client,
     output: &Output,
@@ -84,7 +84,8 @@ async fn is_public(client: &mut Client, vault: &str) -> bool {
     signed::vault(client, vault).await.is_ok_and(|vault| vault.access() == VaultAccess::Public)
 }
 
-/// Whether nothing is there now. What cannot be told is nobody's trouble: the link is made.
+/// Returns whether the target file or folder does not exist. Other errors are ignored, because the URL is already
+/// created.
 async fn leads_nowhere(client: &mut Client, to: &Linked) -> bool {
     const WHAT: &str = "the signed URL's target";
     let Linked { vault, path } = to.clone();
@@ -143,7 +144,7 @@ pub(super) async fn run(
 ) -> Result<Outcome, Failure> {
     match args.command {
         LinksCommand::Rotate { vault, grace, wait } => {
-            // No link ends earlier than was said.
+            // Round up, so that no URL expires before the grace period ends.
             let grace_s = text::millis(grace.duration()).div_ceil(1_000);
             rotate(client, output, RotateLinkKeyRequest { vault, grace_s }, &wait).await
         }

@@ -1,4 +1,4 @@
-//! Those whom a vault is shared with: listed, added, taken away and invited.
+//! Commands that list, add, remove and invite vault members.
 
 use serde::Serialize;
 use wcdn_proto::pb::admin::v1::{
@@ -23,8 +23,8 @@ use crate::{
 
 const INVITATION: &str = "the invitation";
 
-/// What stands between the code of an invitation, which the control plane is told, and the key that opens an encrypted vault, which
-/// it is not; and how the text of every key begins.
+/// The separator between an invitation code, which is sent to the control plane, and the guest key of an encrypted
+/// vault, which is not; and the prefix of every private key.
 const BETWEEN: char = '.';
 const BEGIN: &str = "AGE-SECRET-KEY-1";
 
@@ -41,7 +41,7 @@ struct MemberDocument {
     role: &'static str,
     until: Option<String>,
     recipient: Option<String>,
-    /// Whether the latest keys of the vault are sealed to it; null if there are none.
+    /// Whether the vault's latest keys are sealed to this member; null if the vault has no keys.
     opens: Option<bool>,
     created_at: Option<String>,
     created_by: String,
@@ -63,7 +63,7 @@ struct InvitationDocument {
     created_by: String,
 }
 
-/// An invitation with its code, which is told this once.
+/// A new invitation and its code, which is shown only once.
 #[derive(Debug, Serialize)]
 struct InvitedDocument {
     code: String,
@@ -158,7 +158,7 @@ async fn add(
     let recipient = recipient.map_err(|_| SecrecyError::NoPublicKey)?;
     let before = match share {
         ShareArgs { role: Some(_), until: Some(_) } => None,
-        // Whoever adds a member again, such as by another public key, does not mean to make it a viewer for ever.
+        // Adding a member again, for example with a new public key, keeps the role and expiry unless they are given.
         _ => {
             let members = secrets::members(client, &vault).await?;
             members.into_iter().find(|member| member.key == key || member.key_id == key)
@@ -176,7 +176,8 @@ async fn add(
     let rpc = async |admin: &mut Admin, request| admin.members.set_member(request).await;
     let told = client.call(MEMBERS, question, rpc).await?;
     let member = client.present(MEMBERS, told.member, "no member")?;
-    // What was typed is what somebody has compared. The control plane could say another one, and open the vault.
+    // Prefer the key that the user typed and verified. The control plane could substitute its own and decrypt the
+    // vault.
     let opens = match recipient.or_else(|| member.recipient.parse().ok()) {
         Some(known) => secrets::share(client, &vault, &known).await?.then_some(true),
         None => secrecy::secrets(client, &vault, None).await?.encrypted.then_some(false),
@@ -249,7 +250,7 @@ async fn invite(
     asked: CreateInvitationRequest,
 ) -> Result<Outcome, Failure> {
     let vault = asked.vault.clone();
-    // A guest's key opens the vault for whoever has the code, until they have sealed it to their own.
+    // A temporary guest key lets the holder of the code decrypt the vault's keys and seal them to their own identity.
     let keys = mine(client, &vault).await?.map(|keys| (keys, PrivateKey::generate()));
     let recipient = keys.as_ref().map(|(_, guest)| guest.public().to_string()).unwrap_or_default();
     let asked = CreateInvitationRequest { recipient, ..asked };
@@ -301,7 +302,7 @@ async fn invitations(
     Ok(Outcome::Done)
 }
 
-/// Accepts an invitation, and takes over the keys that came with it.
+/// Accepts an invitation, and seals any vault keys that came with it to the user's identity.
 pub(super) async fn join(
     client: &mut Client,
     output: &Output,
@@ -343,7 +344,7 @@ fn role(role: MemberRole) -> &'static str {
     }
 }
 
-/// When something ends; none for never.
+/// Formats a Unix time in milliseconds; `None` for 0, which means never.
 fn end(unix_ms: u64) -> Option<String> {
     text::time(unix_ms).filter(|_| unix_ms > 0)
 }

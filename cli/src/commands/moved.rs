@@ -1,4 +1,4 @@
-//! What has edges hear that a name leads elsewhere: told behind what has moved.
+//! Output for commands that change what a file name resolves to: the result, then its propagation to edges.
 
 use std::io;
 
@@ -8,9 +8,9 @@ use crate::{
     args::WaitArgs, client::Client, failure::Failure, outcome::Outcome, output::Output, receipt,
 };
 
-/// Shows what was changed, and then the change that edges hear of, if they have to: with its receipt, if that is to be waited for.
+/// Prints a command's result, then the change sent to edges, if any, and its receipt if the user asked to wait.
 ///
-/// Programs are given one document, which is the receipt for those that wait; and those who asked for quiet, the id of the thing.
+/// JSON output is a single document, which is the receipt when waiting. Quiet output is the object's ID.
 pub(super) async fn tell(
     client: &mut Client,
     output: &Output,

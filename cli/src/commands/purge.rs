@@ -1,4 +1,4 @@
-//! Purges: what they would do, and whether everything is meant.
+//! `wcdn purge`, with its dry run and the confirmation for a full purge.
 
 use std::collections::HashSet;
 
@@ -16,31 +16,33 @@ use crate::{
     text::count,
 };
 
-/// A purge that can be made.
+/// A validated purge command.
 pub(super) struct Purge {
     asked: Asked,
     args: PurgeArgs,
 }
 
-/// What would be done.
+/// The result of a dry run, as JSON.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Document {
     dry_run: bool,
     all: bool,
     ids: u64,
-    /// Unknown if the key may not see it, or if files are named.
+    /// Number of pinned blobs affected. `None` if the API key cannot list pins, or if the purge selects files.
     pinned: Option<usize>,
 }
 
 impl Purge {
+    /// Validates the arguments.
+    ///
     /// # Errors
-    /// What is wrong with the ids.
+    /// If the IDs are invalid.
     pub(super) fn read(args: PurgeArgs) -> Result<Self, InvalidIds> {
         Ok(Self { asked: Asked::purge(&args)?, args })
     }
 
-    /// Asks whoever sits at a terminal whether everything is meant.
+    /// Prompts for confirmation on a terminal before purging everything.
     ///
     /// # Errors
     /// [`Failure::Declined`].
@@ -54,7 +56,7 @@ impl Purge {
         confirm(&question, "cancelled; nothing was purged")
     }
 
-    /// Sends it, and prints what became of it; or only what would.
+    /// Sends the purge and prints the result, or previews it in a dry run.
     pub(super) async fn make(
         self,
         client: &mut Client,

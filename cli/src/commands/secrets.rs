@@ -1,4 +1,4 @@
-//! Keys of encrypted vaults: made, given to others, replaced and brought back.
+//! Creates, shares, rotates and recovers the keys of encrypted vaults.
 
 mod recovery;
 
@@ -23,7 +23,7 @@ const KEYS: &str = "the vault's encryption keys";
 const VAULT: &str = "the vault";
 pub(super) const MEMBERS: &str = "the vault's members";
 
-/// Who can open what comes after a vault has got new keys.
+/// The holders of a vault's new keys after a rotation, as JSON.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct RotatedDocument<'a> {
@@ -38,7 +38,7 @@ struct HolderDocument<'a> {
     recipient: &'a str,
 }
 
-/// Makes an encrypted vault. What could be lost with the recovery code is told before there is anything.
+/// Creates an encrypted vault. The recovery code is handed over first, so that no vault exists without it.
 pub(super) async fn create(
     client: &mut Client,
     request: CreateVaultRequest,
@@ -56,7 +56,8 @@ pub(super) async fn create(
     Ok(vault)
 }
 
-/// Gives a vault new keys, sealed to those who are members now. Who they are the control plane says, so people are told.
+/// Creates new vault keys, sealed to the current members. The member list comes from the control plane, so it is
+/// printed for review.
 pub(super) async fn rotate(
     client: &mut Client,
     output: &Output,
@@ -73,7 +74,7 @@ pub(super) async fn rotate(
             let unusable = |_| SecrecyError::Unusable { vault: vault.to_owned() };
             (latest.number, latest.recovery.parse().map_err(unusable)?)
         }
-        // Whoever made the vault was interrupted.
+        // Vault creation was interrupted before the first key was added.
         None => {
             let new = PrivateKey::generate();
             recovery::tell(&new, recovery_file)?;
@@ -113,7 +114,7 @@ pub(super) async fn rotate(
     Ok(Outcome::Done)
 }
 
-/// Gives the keys of a vault to this user, who has its recovery code.
+/// Restores the user's access to a vault's keys from its recovery code.
 pub(super) async fn recover(
     client: &mut Client,
     output: &Output,
@@ -127,7 +128,7 @@ pub(super) async fn recover(
         keys => keys?.ok_or_else(|| SecrecyError::NotEncrypted { vault: vault.to_owned() })?,
     };
     match introduce(client, vault, &identity).await {
-        // Who is no owner is one already, by the public key that an owner or an invitation has told.
+        // A non-owner is already a member, with the public key that an owner or an invitation registered.
         Err(failure) if failure.is_forbidden() => {}
         introduced => drop(introduced?),
     }
@@ -143,7 +144,7 @@ pub(super) async fn recover(
     Ok(Outcome::Done)
 }
 
-/// Seals the keys of a vault to another, too. False if the vault is not encrypted.
+/// Seals a vault's keys to another recipient. Returns `false` if the vault is not encrypted.
 pub(super) async fn share(
     client: &mut Client,
     vault: &str,
@@ -154,7 +155,7 @@ pub(super) async fn share(
     Ok(true)
 }
 
-/// Seals keys to somebody.
+/// Seals `keys` to a recipient and uploads the sealed copies.
 pub(super) async fn seal(
     client: &mut Client,
     vault: &str,
@@ -168,14 +169,14 @@ pub(super) async fn seal(
     client.call(KEYS, question, rpc).await.map(drop)
 }
 
-/// Those whom a vault is shared with.
+/// Lists a vault's members.
 pub(super) async fn members(client: &mut Client, vault: &str) -> Result<Vec<Member>, Failure> {
     let question = ListMembersRequest { vault: vault.to_owned() };
     let rpc = async |admin: &mut Admin, request| admin.members.list_members(request).await;
     Ok(client.call(MEMBERS, question, rpc).await?.members)
 }
 
-/// Has this user among the members, so that whoever makes the next keys seals them to it. Says who they are then.
+/// Registers the user's public key as a member, so that future keys are sealed to it. Returns the updated members.
 async fn introduce(
     client: &mut Client,
     vault: &str,
@@ -191,7 +192,7 @@ async fn introduce(
     let key = client.present("the API key", told.key, "no key")?;
     let (role, until_ms) = match members.iter().find(|member| member.key_id == key.id) {
         Some(known) => (known.role, known.until_ms),
-        // For as long as the key is good, whose end somebody may move.
+        // No expiry of its own: membership lasts as long as the API key, whose expiry can change.
         None => (MemberRole::Owner.into(), 0),
     };
     let vault = vault.to_owned();
@@ -199,13 +200,13 @@ async fn introduce(
     let rpc = async |admin: &mut Admin, request| admin.members.set_member(request).await;
     let told = client.call(MEMBERS, question, rpc).await?;
     let own = client.present(MEMBERS, told.member, "no member")?;
-    // In the place of what was known of it: the former public key may be in wrong hands.
+    // Replace the old entry: its public key may be compromised.
     members.retain(|member| member.key_id != own.key_id);
     members.push(own);
     Ok(members)
 }
 
-/// Adds a new pair, sealed to these and to the recovery key.
+/// Adds a new vault key pair, sealed to `to` and to the recovery key.
 async fn add(
     client: &mut Client,
     vault: &str,

@@ -1,8 +1,8 @@
-//! What viewers took: in a few lines, by what was asked for most, by the month, and as it happens.
+//! `wcdn stats`: traffic summary, top lists, monthly usage and live traffic.
 //!
-//! - `amounts`: figures as people read them
-//! - `live`: each second
-//! - `tables`: as JSON, as tables for spreadsheets, and as tables for people
+//! - `amounts`: number formatting
+//! - `live`: the per-second view
+//! - `tables`: JSON, CSV and table output
 
 mod amounts;
 mod live;
@@ -29,11 +29,11 @@ const USAGE: &str = "monthly usage";
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Blocks of a line of them, and the first contents and vaults of a day.
+/// Width of the sparkline in characters, and the length of each top list in a daily report.
 const BLOCKS: usize = 60;
 const FIRST: u32 = 5;
 
-/// Shows what was asked for.
+/// Prints the report that the arguments select.
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
@@ -93,7 +93,7 @@ async fn first(
     Ok(client.call(TOP, question, rpc).await?.top)
 }
 
-/// Of what the first are told besides the figures of a day, as far as they are known of what somebody asks for.
+/// Returns the top lists that a daily report can show under the given filter.
 fn of_day(of: &StatsOfArgs) -> &'static [TopKind] {
     let StatsOfArgs { region, node, vault, content, key } = of;
     match [region, vault].iter().all(|it| it.is_none()) {
@@ -124,7 +124,7 @@ fn kind(word: TopWord) -> TopKind {
     }
 }
 
-/// All together, for people.
+/// Prints the human-readable traffic summary.
 fn tell(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Failure> {
     let total = traffic.total.unwrap_or_default();
     let before = traffic.before.unwrap_or_default();
@@ -141,7 +141,7 @@ fn tell(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Failure> {
     Ok(())
 }
 
-/// How viewers fared, in a sentence.
+/// Summarizes the success rate and the cache hit rate in one sentence.
 fn health(output: &Output, total: &Figures) -> String {
     let good = total.requests.saturating_sub(total.server_errors);
     let Some(good) = share(good, total.requests) else {

@@ -52,7 +52,7 @@ const STALL: Duration = Duration::from_secs(20);
 /// Sensitive files that a warning lists.
 const MAX_LISTED: usize = 50;
 
-/// Files that can be sent.
+/// A prepared upload: the selected and inspected files.
 pub(super) struct Upload {
     args: UploadArgs,
     selection: Selection,
@@ -63,7 +63,7 @@ pub(super) struct Upload {
 #[derive(Debug, Default)]
 struct Done {
     files: Vec<File>,
-    /// Each with its name.
+    /// Failed uploads, each with its file name.
     failed: Vec<(String, Failure)>,
     /// Names of the pages that were not sent because their assets are not live.
     withheld: Vec<String>,
@@ -92,7 +92,7 @@ impl Upload {
         Ok(Self { args, selection, inspection })
     }
 
-    /// Sends all, and prints what each became.
+    /// Uploads all files and prints the result for each.
     pub(super) async fn make(
         self,
         client: &mut Client,
@@ -104,7 +104,7 @@ impl Upload {
         let target = Target::of(client, &self.args).await?;
         let vault = signed::vault(client, &self.args.vault).await;
         let can_read = !vault.as_ref().is_err_and(Failure::is_forbidden);
-        // Only `--delete` cannot do without it. Otherwise the upload reports what is wrong.
+        // Only `--delete` requires the vault. Otherwise the upload itself reports the error.
         let vault = if self.args.delete { Some(vault?) } else { vault.ok() };
         if self.warn(target.is_some(), vault.as_ref()) && !self.args.yes {
             confirm(
@@ -254,7 +254,7 @@ impl Upload {
         Ok(true)
     }
 
-    /// Prints what is known, whatever happened, and returns the command's result.
+    /// Prints the results so far, even after a failure, and returns the command's result.
     fn report(
         &self,
         output: &Output,

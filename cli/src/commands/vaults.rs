@@ -1,4 +1,4 @@
-//! Vaults: listed, made, changed, emptied and deleted.
+//! `wcdn vaults`: lists, creates, updates, empties and deletes vaults.
 
 mod reserved_names;
 
@@ -28,7 +28,7 @@ use crate::{
 const LIST: &str = "the list of vaults";
 const VAULT: &str = "the vault";
 
-/// The most that the service gives at once, and a bound for how many pages there may be.
+/// The API's largest page size, and the maximum number of pages.
 const PAGE: u32 = 1_000;
 const MAX_PAGES: usize = 10_000;
 
@@ -50,7 +50,7 @@ struct VaultDocument {
     batch: bool,
     backend: Option<String>,
     encrypted: bool,
-    /// None of a control plane that knows no names.
+    /// `None` if the control plane predates named URLs.
     access: Option<&'static str>,
     max_age: u32,
     site: bool,
@@ -60,7 +60,7 @@ struct VaultDocument {
     created_by: String,
 }
 
-/// A vault, and what has edges hear of it.
+/// A vault, and the change that propagates its update to edges.
 #[derive(Debug, Serialize)]
 struct ChangedDocument {
     #[serde(flatten)]
@@ -69,7 +69,7 @@ struct ChangedDocument {
     change: Option<ChangeDocument>,
 }
 
-/// What became of the files of a vault.
+/// The result of deleting a vault's files, as JSON.
 #[derive(Debug, Serialize)]
 struct EmptiedDocument {
     files: u64,
@@ -184,7 +184,7 @@ async fn all(client: &mut Client, args: VaultsListArgs) -> Result<Vec<Vault>, Fa
     client.present(LIST, None, "no last page")
 }
 
-/// Makes a vault; an encrypted one if it is said where the recovery code goes.
+/// Creates a vault. It is encrypted if `secrecy` is set, whose inner value is the file for the recovery code.
 async fn create(
     client: &mut Client,
     output: &Output,
@@ -219,7 +219,7 @@ async fn create(
     Ok(Outcome::Done)
 }
 
-/// As responses tell it, rounded up. What is too long for a number is refused by the control plane.
+/// Converts a duration to whole seconds, rounding up. Overflow saturates, and the control plane rejects that value.
 fn seconds(span: Span) -> u32 {
     u32::try_from(span.duration().as_millis().div_ceil(1_000)).unwrap_or(u32::MAX)
 }
@@ -264,7 +264,7 @@ async fn remove(
     wait: &WaitArgs,
 ) -> Result<Outcome, Failure> {
     let Vault { id, name, files, .. } = get(client, vault).await?;
-    // The control plane refuses to delete one with files in it, unless they are to go with it.
+    // The control plane rejects deleting a non-empty vault, unless its files are deleted too.
     if !yes && (files == 0 || with_files) {
         let all = count(files, "file");
         let question = format!("This permanently deletes vault {name:?} and its {all}.");
@@ -283,7 +283,8 @@ fn is_running(changes: &[Change]) -> bool {
     changes.iter().any(|change| change.committed_at_ms == 0)
 }
 
-/// Tells what was deleted, and waits until edges have forgotten it, if that is wanted. The last change proves all.
+/// Reports a deletion and, if requested, waits until edges have applied it. The last change's receipt covers all of
+/// them.
 async fn emptied(
     client: &mut Client,
     output: &Output,
@@ -307,7 +308,7 @@ async fn emptied(
     }
 }
 
-/// Shows one; to those who asked for quiet only its id.
+/// Prints one vault, or only its ID in quiet mode.
 fn show(output: &Output, vault: Vault, change: Option<&Change>) -> io::Result<()> {
     let vault = VaultDocument::from(vault);
     if output.is_json() {

@@ -1,4 +1,4 @@
-//! Webhooks: listed, made, changed, tried and ended, and what they were sent.
+//! `wcdn webhooks`: manages and tests webhooks, and lists their deliveries.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -43,7 +43,7 @@ struct WebhookDocument {
     waiting: u32,
 }
 
-/// A webhook with its secret, which is told this once.
+/// A new webhook and its secret, which is shown only once.
 #[derive(Debug, Serialize)]
 struct MadeDocument {
     secret: String,
@@ -386,7 +386,7 @@ fn some(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
 }
 
-/// A time; none for 0.
+/// Formats a Unix time in milliseconds; `None` for 0.
 fn moment(unix_ms: u64) -> Option<String> {
     text::time(unix_ms).filter(|_| unix_ms > 0)
 }

@@ -1,8 +1,8 @@
-//! Why a file is not fetched.
+//! Download errors.
 
 use std::{io, path::PathBuf};
 
-/// Why a file does not come from an edge, or not to its end.
+/// An error while downloading a file from an edge.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FetchError {
     #[error("{file} is not available yet: {problem}")]

@@ -1,10 +1,10 @@
-//! Why a change of the origins cannot be made.
+//! Errors of the commands that edit the origin pool.
 
 use std::{io, path::PathBuf};
 
 use wcdn_proto::OriginName;
 
-/// Why the origins stay as they are.
+/// An error that leaves the origin pool unchanged.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PoolError {
     #[error("cannot read origins from {}", path.display())]
@@ -30,7 +30,7 @@ pub(crate) enum PoolError {
 }
 
 impl PoolError {
-    /// Whether the command line or the file is wrong, whatever the origins are.
+    /// Returns whether the arguments or the input file are invalid, regardless of the current origins.
     pub(crate) fn is_usage(&self) -> bool {
         matches!(self, Self::Unreadable { .. } | Self::Nonsense { .. } | Self::Url { .. })
     }

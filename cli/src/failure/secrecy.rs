@@ -1,8 +1,8 @@
-//! Why something encrypted is not made, sent or opened.
+//! Errors of client-side encryption.
 
 use std::{io, path::PathBuf};
 
-/// What stands between a user and the files of an encrypted vault.
+/// An error with an identity, a recovery code or the keys of an encrypted vault.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SecrecyError {
     #[error(
@@ -61,7 +61,7 @@ pub(crate) enum SecrecyError {
 }
 
 impl SecrecyError {
-    /// Whether the command line is wrong, or what it names.
+    /// Returns whether this is a usage error: an invalid argument or input.
     pub(crate) fn is_usage(&self) -> bool {
         matches!(
             self,

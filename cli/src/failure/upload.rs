@@ -1,8 +1,8 @@
-//! Why files are not sent.
+//! Upload errors.
 
 use std::{io, path::PathBuf};
 
-/// Why what was named is not sent, or not to its end.
+/// A local error while selecting or reading the files to upload.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UploadError {
     #[error("cannot read {}", path.display())]
@@ -49,7 +49,7 @@ pub(crate) enum UploadError {
 }
 
 impl UploadError {
-    /// Whether the command line is wrong, or what it names.
+    /// Returns whether this is a usage error: an invalid argument or input.
     pub(crate) fn is_usage(&self) -> bool {
         !matches!(self, Self::Changed { .. })
     }

@@ -1,10 +1,10 @@
-//! Why an exported audit log is not taken for whole.
+//! Errors from verifying an exported audit log.
 
 use std::io;
 
 use wcdn_proto::{Span, audit::BrokenChain};
 
-/// Why a file is no whole log.
+/// The reason that an audit log export failed verification.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum VerifyError {
     #[error("cannot read {file}")]

@@ -1,5 +1,4 @@
-//! The bytes of a file as edges serve them: read and sought as those of a file here. Where an edge fails, the next one goes on at
-//! that byte.
+//! A seekable reader for a file that edges serve. If an edge fails, the next one resumes at the same offset.
 
 use std::{
     fmt,
@@ -19,13 +18,13 @@ use hyper_util::{
 use tokio::{runtime::Handle, time::timeout};
 use wcdn_proto::VaultUrl;
 
-/// What edges are asked with. Clones share its connections.
+/// The HTTP client for edges. Clones share its connection pool.
 pub(super) type Http = Client<HttpsConnector<HttpConnector>, Empty<Bytes>>;
 
-/// How long an edge may be silent: a miss comes from Walrus.
+/// Timeout for the next bytes from an edge. It allows for a cache miss that is fetched from Walrus.
 const SILENCE: Duration = Duration::from_secs(60);
 
-/// How often each edge is asked without a byte.
+/// Attempts per edge without receiving any bytes.
 const TRIES: usize = 2;
 
 /// Maximum size of an error response that is read for its code.
@@ -36,22 +35,22 @@ const MAX_ERROR: usize = 4 << 10;
 #[error("the edge does not serve this content (NOT_SERVED_HERE)")]
 struct Restricted;
 
-/// A file at some edges.
+/// A blocking reader for a file that several edges serve.
 pub(super) struct Remote {
     http: Http,
     runtime: Handle,
-    /// At least one.
+    /// Never empty.
     urls: Vec<Uri>,
-    /// Which of them is asked.
+    /// Index in `urls` of the current edge.
     edge: usize,
     length: u64,
     at: u64,
     body: Option<Incoming>,
-    /// What came, and was not read.
+    /// Bytes received but not read yet.
     rest: Bytes,
 }
 
-/// One without connections.
+/// Creates an HTTP client.
 pub(super) fn client() -> Http {
     let provider = rustls::crypto::aws_lc_rs::default_provider();
     let connector = HttpsConnectorBuilder::new()
@@ -85,7 +84,7 @@ async fn error_code(body: Incoming) -> Option<String> {
 }
 
 impl Remote {
-    /// To be read on a thread that may block, of the runtime that this is called on.
+    /// Creates a reader bound to the current runtime. It must be read on a thread that may block.
     pub(super) fn new(http: Http, urls: Vec<Uri>, length: u64) -> Self {
         let (runtime, edge, at, body, rest) = (Handle::current(), 0, 0, None, Bytes::new());
         Self { http, runtime, urls, edge, length, at, body, rest }
@@ -106,7 +105,7 @@ impl Remote {
         Err(failed)
     }
 
-    /// The next bytes, from whichever edge has them.
+    /// Returns the next bytes, failing over between edges.
     async fn more(&mut self) -> io::Result<Bytes> {
         let mut failed = io::Error::other("no edge is known");
         for _ in 0..TRIES * self.urls.len() {

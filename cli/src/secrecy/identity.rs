@@ -1,4 +1,4 @@
-//! Who this user is to encrypted vaults: a key in the configuration folder, made at first use.
+//! The user's identity for encrypted vaults: a private key in the configuration folder, created on first use.
 
 use std::{
     env,
@@ -11,13 +11,13 @@ use std::{
 use super::{PrivateKey, PublicKey};
 use crate::{failure::SecrecyError, files, output::complain};
 
-/// What the seeds of uploads follow from.
+/// Key derivation context for the root of upload seeds.
 const UPLOADS: &str = "wcdn 2026 encrypted uploads";
 
-/// Longer files are none of this kind.
+/// Maximum number of bytes to read from an identity file.
 const MAX_FILE: u64 = 1 << 16;
 
-/// The user's own key, and where it lies.
+/// The user's private key and the path of its file.
 #[derive(Debug)]
 pub(crate) struct Identity {
     pub(crate) key: PrivateKey,
@@ -25,10 +25,10 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// Reads it, or makes it.
+    /// Loads the identity, creating it if it does not exist.
     ///
     /// # Errors
-    /// If there is no place for it, or what lies there is none.
+    /// If the file cannot be located, created or read, or contains no key.
     pub(crate) fn open() -> Result<Self, SecrecyError> {
         let path = path().ok_or(SecrecyError::NoHome)?;
         if !path.exists() {
@@ -51,20 +51,20 @@ impl Identity {
         self.key.public()
     }
 
-    /// What the seeds of uploads follow from, on this machine.
+    /// Derives this identity's root secret for upload seeds.
     pub(crate) fn uploads(&self) -> [u8; 32] {
         blake3::derive_key(UPLOADS, self.key.expose().as_bytes())
     }
 }
 
-/// Beside the configuration file.
+/// Returns the identity file's path, next to the configuration file.
 fn path() -> Option<PathBuf> {
     let set = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let folder = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")))?;
     Some(folder.join("wcdn/identity"))
 }
 
-/// Writes a new one, as a whole: another run may do the same now, and both go on with that which was first.
+/// Creates an identity file atomically. If two processes race, both use the one that was created first.
 fn create(path: &Path) -> io::Result<()> {
     let folder = path.parent().unwrap_or(path);
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;

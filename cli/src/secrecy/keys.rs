@@ -1,33 +1,33 @@
-//! Keys of age's kind X25519: what every program reads that knows the format.
+//! X25519 age keys, which every age implementation supports.
 //!
-//! The library would have new keys of a kind that withstands quantum computers, too. Most installed versions of the `age`
-//! program cannot open what is encrypted to those.
+//! The library prefers post-quantum keys, but most installed versions of the `age` program cannot decrypt files
+//! encrypted to those.
 #![expect(deprecated, reason = "see above")]
 
 use std::{fmt, str::FromStr};
 
 use age::{secrecy::ExposeSecret as _, x25519};
 
-/// Opens what is sealed to its public half.
+/// An age private key, which decrypts data sealed to its public key.
 #[derive(Clone)]
 pub(crate) struct PrivateKey(x25519::Identity);
 
-/// What things are sealed to.
+/// An age public key (recipient).
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct PublicKey(String);
 
-/// A text that is no key.
+/// The error for text that is not a valid key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("invalid age key: a public key starts with age1, and a private key with AGE-SECRET-KEY-1")]
 pub(crate) struct InvalidKey;
 
 impl PrivateKey {
-    /// A new one.
+    /// Generates a random key.
     pub(crate) fn generate() -> Self {
         Self(x25519::Identity::generate())
     }
 
-    /// Its text, as the `age` program takes it.
+    /// Returns the secret key in the `age` program's text format.
     pub(crate) fn expose(&self) -> String {
         self.0.to_string().expose_secret().to_owned()
     }
@@ -36,20 +36,20 @@ impl PrivateKey {
         PublicKey(self.0.to_public().to_string())
     }
 
-    /// The key that was sealed to this one, if it was.
+    /// Decrypts a key that was sealed to this one; `None` on failure.
     pub(crate) fn open(&self, sealed: &[u8]) -> Option<Self> {
         let text = age::decrypt(&self.0, sealed).ok()?;
         std::str::from_utf8(&text).ok()?.parse().ok()
     }
 
-    /// As the library opens files with it.
+    /// Returns this key as an identity for the `age` library.
     pub(crate) fn as_identity(&self) -> &dyn age::Identity {
         &self.0
     }
 }
 
 impl PublicKey {
-    /// Another key for whoever has the private half of this one.
+    /// Encrypts a private key to this recipient.
     pub(crate) fn seal(&self, key: &PrivateKey) -> Vec<u8> {
         let recipient: x25519::Recipient = self.0.parse().expect("it was read as one");
         let text = format!("{}\n", key.expose());
@@ -60,7 +60,7 @@ impl PublicKey {
         &self.0
     }
 
-    /// The point on the curve.
+    /// Returns the raw X25519 public key.
     pub(crate) fn bytes(&self) -> [u8; 32] {
         let (_, bytes) = bech32::decode(&self.0).expect("it was read as one");
         bytes.try_into().expect("the library has looked at its length")
@@ -70,7 +70,7 @@ impl PublicKey {
 impl FromStr for PrivateKey {
     type Err = InvalidKey;
 
-    /// However it was written down: blanks do not count, nor does the case.
+    /// Parses a key, ignoring whitespace and case.
     fn from_str(text: &str) -> Result<Self, InvalidKey> {
         let text: String = text.split_whitespace().collect();
         text.to_ascii_uppercase().parse().map(Self).map_err(|_| InvalidKey)

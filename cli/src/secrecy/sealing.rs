@@ -1,18 +1,18 @@
-//! A file as it is uploaded to an encrypted vault: an age file whose every byte can be had again, from any place on. So an upload
-//! that broke off goes on, and nothing is kept on a disk for that.
+//! Deterministic age encryption for uploads. The ciphertext can be regenerated from any offset, so an interrupted
+//! upload resumes without state on disk.
 //!
 //! ```text
-//! age-encryption.org/v1           what opens it: its key, sealed to that of the vault
+//! age-encryption.org/v1           the file key, wrapped for the vault's key
 //! -> X25519 SHARE
 //! SEALED KEY
-//! -> X25519 SHARE                 and to that of the recovery code, which needs no control plane
+//! -> X25519 SHARE                 and for the recovery key, which works without a control plane
 //! SEALED KEY
 //! --- MAC                         282 bytes with the nonce
 //! NONCE │ 64 KiB + tag │ 64 KiB + tag │ … │ the rest + tag
 //! ```
 //!
-//! The library draws at random what stands before the first chunk, and tells nobody: it could send a file once only. Here it
-//! follows from a [`Seed`]. What comes back is opened by the library.
+//! The `age` library generates the header randomly and does not expose its secrets, so it could not reproduce a file.
+//! Here the header is derived from a [`Seed`]. Decryption uses the library.
 
 use std::{
     fmt,
@@ -31,56 +31,57 @@ use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
 
 use super::PublicKey;
 
-/// Plain bytes of a chunk, and what each has besides.
+/// Plaintext bytes per chunk, and the size of each chunk's authentication tag.
 const CHUNK: usize = 64 << 10;
 const TAG: usize = 16;
 
-/// Bytes before the first chunk.
+/// Length of the header and nonce that precede the first chunk.
 const HEAD: u64 = 282;
 
-/// What files of a vault are sealed to: its key, and that of its recovery code.
+/// The public keys that a vault's files are encrypted to: the vault's key and its recovery key.
 #[derive(Debug, Clone)]
 pub(crate) struct Recipients {
     pub(crate) vault: PublicKey,
     pub(crate) recovery: PublicKey,
 }
 
-/// What stands for everything that is random in a file.
+/// The secret from which all of a file's encryption randomness is derived.
 ///
-/// Two contents under one seed would give each other away, so it is drawn at random, or follows from the content.
+/// Encrypting two different contents with one seed would leak both, so a seed is either random or derived from the
+/// content.
 #[derive(Clone, Copy)]
 pub(crate) struct Seed([u8; 32]);
 
-/// Makes one file.
+/// The age header and payload key for encrypting one file.
 pub(crate) struct Sealer {
     head: Vec<u8>,
     key: LessSafeKey,
 }
 
-/// The file, as it is read.
+/// A reader that encrypts its source on the fly.
 pub(crate) struct Sealed<R> {
     sealer: Arc<Sealer>,
     source: R,
-    /// Of the next chunk.
+    /// Index of the next chunk.
     number: u64,
-    /// Bytes of it that were read already.
+    /// Plaintext already read for the next chunk.
     plain: Vec<u8>,
-    /// What is given next, from `at` on.
+    /// Ciphertext to return next, starting at `at`.
     ready: Vec<u8>,
     at: usize,
-    /// Bytes of the next chunk that are not wanted.
+    /// Bytes to skip at the start of the next chunk.
     skip: usize,
     is_over: bool,
 }
 
 impl Seed {
-    /// For what can be read once only.
+    /// Returns a random seed, for input that can be read only once.
     pub(crate) fn random() -> Self {
         Self(rand::random())
     }
 
-    /// For a file: the same for the same content under the same name, on this machine alone. So it is the same file on Walrus, and
-    /// paid for once.
+    /// Derives a file's seed. The same content, name and keys give the same seed for this identity only, so a repeated
+    /// upload yields the same blob and is paid for once.
     pub(crate) fn of(root: &[u8; 32], to: &Recipients, name: &str, content: &blake3::Hash) -> Self {
         let mut hash = blake3::Hasher::new_keyed(root);
         hash.update(&to.vault.bytes()).update(&to.recovery.bytes());
@@ -88,7 +89,7 @@ impl Seed {
         Self(*hash.finalize().as_bytes())
     }
 
-    /// What may be told of it, and tells nothing of the rest.
+    /// Returns an identifier that is safe to disclose: it reveals nothing about the seed.
     pub(crate) fn name(self) -> [u8; 32] {
         self.part("wcdn 2026 encrypted upload: name")
     }
@@ -99,7 +100,8 @@ impl Seed {
 }
 
 impl Sealer {
-    /// None if nothing can be sealed to one of the keys: it is a point that gives everything away.
+    /// Builds the header and payload key. Returns `None` if a recipient key is a low-order point, which would expose
+    /// the file key.
     pub(crate) fn new(to: &Recipients, seed: Seed) -> Option<Self> {
         let file_key = seed.part("wcdn 2026 encrypted upload: file key");
         let nonce = seed.part("wcdn 2026 encrypted upload: nonce");
@@ -116,12 +118,12 @@ impl Sealer {
         Some(Self { head: [head.as_bytes(), nonce].concat(), key })
     }
 
-    /// Bytes that a file has when it is sealed.
+    /// Returns the ciphertext length for a plaintext length.
     pub(crate) fn length(plain: u64) -> u64 {
         HEAD + plain + plain.div_ceil(CHUNK as u64).max(1) * TAG as u64
     }
 
-    /// The sealed file from one of its bytes on; `open` gives the plain one from one of its own.
+    /// Returns a reader of the ciphertext from offset `from`. `open` opens the plaintext at a given offset.
     pub(crate) fn read<R: Read, E>(
         self: Arc<Self>,
         from: u64,
@@ -140,7 +142,7 @@ impl Sealer {
 }
 
 impl<R: Read> Sealed<R> {
-    /// Seals the next chunk. One more byte is read than it has: the last one is marked as such.
+    /// Encrypts the next chunk. Reads one byte ahead, because the last chunk must be marked as final.
     fn next(&mut self) -> io::Result<()> {
         let most = (CHUNK + 1).saturating_sub(self.plain.len()) as u64;
         self.source.by_ref().take(most).read_to_end(&mut self.plain)?;
@@ -189,7 +191,7 @@ impl<R> fmt::Debug for Sealed<R> {
     }
 }
 
-/// A part of the head: the key of the file, sealed to somebody by a private key that is used for nothing else.
+/// Builds a header stanza: the file key, wrapped for one recipient with a single-use private key.
 fn stanza(to: &PublicKey, own: &[u8; 32], file_key: &[u8]) -> Option<String> {
     let own = PrivateKey::from_private_key(&X25519, own).ok()?;
     let (share, to) = (own.compute_public_key().ok()?, to.bytes());
@@ -220,7 +222,7 @@ fn seal(key: &LessSafeKey, nonce: [u8; 12], bytes: &mut Vec<u8>) {
     key.seal_in_place_append_tag(nonce, Aad::empty(), bytes).expect("a chunk is not too long");
 }
 
-/// A place within a chunk or the head.
+/// Converts an offset within a chunk or the header to `usize`.
 fn size(place: u64) -> usize {
     usize::try_from(place).expect("a chunk fits into memory")
 }

@@ -1,4 +1,4 @@
-//! The keys of a vault, as the control plane keeps them: the public halves, and the private ones sealed.
+//! A vault's keys as the control plane stores them: public keys, and sealed copies of the private keys.
 
 use tonic::Code;
 use wcdn_proto::pb::admin::v1::{ListVaultSecretsRequest, ListVaultSecretsResponse, VaultSecret};
@@ -11,15 +11,15 @@ use crate::{
 
 const WHAT: &str = "the vault's encryption keys";
 
-/// A pair of keys that this user has.
+/// A vault key that the user has decrypted, with its number.
 #[derive(Debug, Clone)]
 pub(crate) struct Opened {
     pub(crate) number: u32,
     pub(crate) key: PrivateKey,
 }
 
-/// All that is kept, with the copies that are sealed to this key. A control plane of the version before keeps nothing: its vaults
-/// are not encrypted.
+/// Lists a vault's keys, with the copies sealed to `sealed_to`. A control plane that predates encryption yields an
+/// empty list.
 pub(crate) async fn secrets(
     client: &mut Client,
     vault: &str,
@@ -36,7 +36,7 @@ pub(crate) async fn secrets(
     }
 }
 
-/// What files for this vault are sealed to; none if it takes them as they are.
+/// Returns the public keys to encrypt uploads to; `None` if the vault is not encrypted.
 pub(crate) async fn target(
     client: &mut Client,
     vault: &str,
@@ -53,10 +53,11 @@ pub(crate) async fn target(
     }
 }
 
-/// The keys of a vault that this user has; none if the vault is not encrypted. Who has no identity needs none for those.
+/// Decrypts a vault's keys with the user's identity. Returns `None` for an unencrypted vault, without loading an
+/// identity.
 ///
 /// # Errors
-/// [`SecrecyError::Locked`], if there are none for this user.
+/// [`SecrecyError::Locked`] if no key is sealed to this user.
 pub(crate) async fn mine(client: &mut Client, vault: &str) -> Result<Option<Vec<Opened>>, Failure> {
     match secrets(client, vault, None).await?.encrypted {
         true => opened(client, vault, &Identity::open()?.key).await,
@@ -64,10 +65,10 @@ pub(crate) async fn mine(client: &mut Client, vault: &str) -> Result<Option<Vec<
     }
 }
 
-/// The keys of a vault that this one opens, the latest first; none if the vault is not encrypted.
+/// Decrypts the vault keys that are sealed to `by`, newest first. Returns `None` for an unencrypted vault.
 ///
 /// # Errors
-/// [`SecrecyError::Locked`], if it opens none of them.
+/// [`SecrecyError::Locked`] if `by` decrypts none of them.
 pub(crate) async fn opened(
     client: &mut Client,
     vault: &str,

@@ -1,5 +1,5 @@
-//! All rules, and how each stands with each thing that it is on. What a look at them changes is found here: pure, but for the ids of
-//! new alerts.
+//! Evaluates every rule against each of its subjects, and computes the state changes. Pure, except for generating alert
+//! IDs.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -19,13 +19,13 @@ use super::{
 };
 use crate::model::alert::{AlertChanges, AlertId, EndedAlert, Watched};
 
-/// How rules stand. It is what the store has, or is read from there again.
+/// The state of each rule and subject. It mirrors the store, and is reloaded if the two may differ.
 #[derive(Debug, Default)]
 pub(crate) struct Book {
     standings: BTreeMap<Watched, Standing>,
 }
 
-/// What a look knows.
+/// The inputs of one evaluation.
 #[derive(Debug)]
 pub(crate) struct Seen<'a> {
     pub(crate) rules: &'a [Rule],
@@ -33,53 +33,53 @@ pub(crate) struct Seen<'a> {
     pub(crate) silences: &'a [admin::Silence],
     pub(crate) readings: &'a Readings,
     pub(crate) trends: &'a HashMap<(Figure, By, String), Trend>,
-    /// By region; empty for all.
+    /// Anomaly baselines by metric and region. An empty region means the whole network.
     pub(crate) usual: &'a HashMap<(Figure, String), Usual>,
-    /// What the audit log has, by the names of rules.
+    /// Matching audit log entries, by rule name.
     pub(crate) entries: &'a HashMap<String, Entries>,
     pub(crate) now_ms: u64,
 }
 
-/// A channel, as far as it matters here.
+/// The channel properties that decide which alerts it receives.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Listener {
     pub(crate) name: String,
-    /// It hears of alerts as severe as this.
+    /// Minimum severity of the alerts that the channel receives.
     pub(crate) least: admin::Severity,
     pub(crate) enabled: bool,
 }
 
-/// Entries of the audit log.
+/// The audit log entries that match a pattern rule.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Entries {
     pub(crate) count: f64,
-    /// What the latest was done to.
+    /// Target of the latest entry.
     pub(crate) latest: String,
 }
 
-/// What a look found.
+/// The result of one evaluation.
 #[derive(Debug)]
 pub(crate) struct Look {
-    /// To be written down; then [`Book::take`].
+    /// Changes to store before calling [`Book::take`].
     pub(crate) changes: AlertChanges,
     after: Vec<(Watched, Standing)>,
 }
 
-/// A thing as a rule sees it.
+/// The result of checking one rule against one subject.
 struct Seeing {
     sight: Sight,
     value: f64,
     summary: String,
 }
 
-/// Alerts of one rule that go on at once: more would tell nobody anything.
+/// Maximum number of alerts that one rule fires at once. More would only be noise.
 const MOST: usize = 100;
 
-/// How long a trend must hold.
+/// Time for which a trend must hold before its alert fires or resolves.
 const TREND_HOLDS: Duration = Duration::from_secs(600);
 
 impl Book {
-    /// As it was written down. What a later version wrote is nothing here.
+    /// Loads the stored states, skipping any that this version cannot parse.
     pub(crate) fn read(stored: Vec<(Watched, String)>) -> Self {
         let standing = |(watched, text): (Watched, String)| {
             Some((watched, serde_json::from_str::<Standing>(&text).ok()?))
@@ -87,7 +87,7 @@ impl Book {
         Self { standings: stored.into_iter().filter_map(standing).collect() }
     }
 
-    /// What follows from what is seen now. Nothing has happened until it is written down.
+    /// Evaluates all rules. The result takes effect only once it is stored.
     pub(crate) fn look(&self, seen: &Seen<'_>) -> Look {
         let mut look = Look { changes: AlertChanges::default(), after: Vec::new() };
         let rules: Vec<&Rule> = seen.rules.iter().filter(|rule| rule.enabled).collect();
@@ -105,7 +105,7 @@ impl Book {
         look
     }
 
-    /// What a look found was written down.
+    /// Applies an evaluation after its changes have been stored.
     pub(crate) fn take(&mut self, look: Look) {
         for (watched, standing) in look.after {
             if standing == Standing::default() {
@@ -123,7 +123,7 @@ impl Book {
         let mut going = 0;
         for (watched, standing) in known {
             going += usize::from(standing.alert.is_some());
-            // Nothing is known of it any more.
+            // A subject without a current reading has no data.
             things.entry(watched.subject.clone()).or_insert_with(Seeing::unknown);
         }
         for (subject, seeing) in things {
@@ -179,7 +179,7 @@ impl Seen<'_> {
         self.silences.iter().any(|silence| silences(silence, watched, self.now_ms))
     }
 
-    /// Who hears of an alert. That a channel fails is told by the others.
+    /// Returns the channels to notify. An alert about a failing channel goes only to the other channels.
     fn listeners(&self, rule: &Rule, subject: &str) -> Vec<String> {
         let is_of_channels = matches!(&rule.on, On::Figure(on) if on.by == By::Channel);
         let hears = |channel: &&Listener| {
@@ -191,7 +191,7 @@ impl Seen<'_> {
     }
 }
 
-/// Whether nobody is to hear of an alert now.
+/// Returns whether a silence is active and matches this rule and subject.
 pub(crate) fn silences(silence: &admin::Silence, watched: &Watched, now_ms: u64) -> bool {
     let is_of = |wanted: &str, it: &str| wanted.is_empty() || wanted == it;
     silence.until_ms > now_ms
@@ -200,7 +200,7 @@ pub(crate) fn silences(silence: &admin::Silence, watched: &Watched, now_ms: u64)
 }
 
 impl Rule {
-    /// For how long it must be wrong, or well.
+    /// Returns how long the condition must hold before the alert fires or resolves.
     fn holds(&self) -> Duration {
         match &self.on {
             On::Figure(OnFigure { how: How::Trend, .. }) => TREND_HOLDS,
@@ -245,7 +245,7 @@ impl End {
     }
 }
 
-/// What a rule is on, and how each of it is.
+/// Checks a rule against each of its subjects.
 fn things(rule: &Rule, seen: &Seen<'_>) -> BTreeMap<String, Seeing> {
     let on = match &rule.on {
         On::Figure(on) => on,
@@ -289,7 +289,7 @@ fn see(on: &OnFigure, subject: &str, value: f64, seen: &Seen<'_>) -> Seeing {
     Seeing { sight, value, summary }
 }
 
-/// On which side of a bound a value is; it is well once it is so by the margin.
+/// Compares a value with a threshold. It counts as healthy only once it clears the threshold by `margin`.
 fn beyond(value: f64, below: bool, bound: f64, margin: f64) -> Sight {
     let over = if below { bound - value } else { value - bound };
     match over {

@@ -1,7 +1,7 @@
-//! Where alerts go: what each kind of channel needs to know, what of that is shown, and how a message leaves.
+//! Notification channels: the settings of each kind, and message delivery.
 //!
-//! - `settings`: what was said of a channel; secrets are never shown again
-//! - `slack`, `discord`, `email`, `sms`, `pagerduty`, `webhook`: each in the form that the other side documents
+//! - `settings`: channel settings, whose secrets are never shown again
+//! - `slack`, `discord`, `email`, `sms`, `pagerduty`, `webhook`: the request format of each provider
 
 mod discord;
 mod email;
@@ -32,7 +32,7 @@ use crate::{
     sending::{Answer, Courier},
 };
 
-/// A channel that makes sense, as its kind has it.
+/// A channel's validated, kind-specific configuration, ready to send messages.
 #[derive(Debug)]
 pub(crate) enum Way {
     Slack(Url),
@@ -50,7 +50,7 @@ pub(crate) struct Batch {
     pub(crate) message: Message,
 }
 
-/// What is sent by HTTP.
+/// An HTTP POST request to a provider.
 #[derive(Debug)]
 struct Letter {
     url: Url,
@@ -58,17 +58,17 @@ struct Letter {
     body: Bytes,
 }
 
-/// How long the other side may take: less than whoever tries a channel waits.
+/// Timeout of a request to a provider. It is shorter than the timeout of a caller that tests the channel.
 const PATIENCE: Duration = Duration::from_secs(8);
 
-/// Characters of an answer that are told.
+/// Characters of a response body to report.
 const TOLD: usize = 200;
 
 impl Way {
-    /// Reads what was said of a channel.
+    /// Parses a channel's settings.
     ///
     /// # Errors
-    /// Everything that is wrong with it.
+    /// All validation failures.
     pub(crate) fn parse(kind: ChannelKind, settings: &Settings) -> Result<Self, Vec<Violation>> {
         let mut read = settings::Read::new(kind, settings);
         let way = match kind {
@@ -195,7 +195,7 @@ fn accepted(answer: &Answer) -> Result<String, Failure> {
     }
 }
 
-/// A text of at most so many characters, each written as `escaped` has it.
+/// Escapes each character with `escaped`, and truncates the result to at most `most` characters.
 fn cut(text: &str, most: usize, escaped: impl Fn(char) -> String) -> String {
     let (mut whole, mut count) = (String::new(), 0);
     for written in text.chars().map(escaped) {

@@ -1,4 +1,4 @@
-//! The rules that come with the program: each says what to do.
+//! The built-in alert rules, each with a note on how to respond.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::{
 const MINUTE: u64 = 60;
 const HOUR: u64 = 3_600;
 
-/// Each, by its name.
+/// Returns all built-in rules.
 pub(crate) fn rules() -> Vec<Rule> {
     vec![
         rule(
@@ -171,7 +171,7 @@ fn trend(it: Figure, by: By, bound: f64, seconds: u64) -> On {
     figure(How::Trend, it, by, false, bound, seconds)
 }
 
-/// So many spreads below what is usual.
+/// Builds an anomaly condition: `spreads` deviations below the baseline.
 fn usual(it: Figure, spreads: f64, seconds: u64) -> On {
     figure(How::Anomaly, it, By::Nothing, true, spreads, seconds)
 }

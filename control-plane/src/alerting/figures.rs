@@ -1,11 +1,11 @@
-//! What rules may be on: every figure that the control plane knows, in one list.
+//! The catalog of metrics that alert rules can watch.
 
 use wcdn_proto::pb::admin::v1 as admin;
 
-/// By what a figure is taken apart.
+/// The dimension by which a metric is grouped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum By {
-    /// All together.
+    /// Ungrouped: one value for the whole network.
     Nothing,
     Region,
     Node,
@@ -14,7 +14,7 @@ pub(crate) enum By {
     Webhook,
 }
 
-/// What numbers of a figure are of.
+/// The unit of a metric's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Unit {
     Count,
@@ -27,15 +27,15 @@ pub(crate) enum Unit {
 
 macro_rules! figures {
     ($($Name:ident = $name:literal, $Unit:ident [$($By:ident)*] $called:literal, $note:literal;)*) => {
-        /// A figure.
+        /// A metric that alert rules can watch.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub(crate) enum Figure { $($Name,)* }
 
         impl Figure {
-            /// Each.
+            /// All metrics.
             pub(crate) const ALL: &[Self] = &[$(Self::$Name,)*];
 
-            /// As rules name it.
+            /// Returns the name that rules use.
             pub(crate) fn name(self) -> &'static str {
                 match self { $(Self::$Name => $name,)* }
             }
@@ -44,12 +44,12 @@ macro_rules! figures {
                 match self { $(Self::$Name => Unit::$Unit,)* }
             }
 
-            /// By what it can be taken apart.
+            /// Returns the dimensions that the metric can be grouped by.
             pub(crate) fn by(self) -> &'static [By] {
                 match self { $(Self::$Name => &[$(By::$By,)*],)* }
             }
 
-            /// As people call it.
+            /// Returns the human-readable name.
             pub(crate) fn called(self) -> &'static str {
                 match self { $(Self::$Name => $called,)* }
             }
@@ -123,7 +123,7 @@ impl Figure {
         Self::ALL.iter().copied().find(|figure| figure.name() == name)
     }
 
-    /// Whether it is known of each hour of former weeks: of all together, and of each region.
+    /// Returns whether hourly values from previous weeks exist, in total and per region.
     pub(crate) fn has_history(self) -> bool {
         matches!(
             self,
@@ -137,12 +137,12 @@ impl Figure {
         )
     }
 
-    /// By how much a value must be better than a bound to count as well: what swings around the bound by less changes nothing.
+    /// Returns the hysteresis margin by which a value must clear the threshold to count as healthy.
     pub(crate) fn margin(self, bound: f64) -> f64 {
         if self.unit() == Unit::Count { 0.0 } else { bound.abs() * 0.05 }
     }
 
-    /// By how much it may differ from week to week where that says nothing.
+    /// Returns the minimum deviation of an anomaly baseline. Smaller week-to-week differences are noise.
     pub(crate) fn least_spread(self) -> f64 {
         match self.unit() {
             Unit::BytesPerSecond => 10_000.0,
@@ -162,7 +162,7 @@ impl Figure {
 }
 
 impl By {
-    /// As rules name it.
+    /// Returns the name that rules use.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Nothing => "",
@@ -187,7 +187,7 @@ impl Unit {
         }
     }
 
-    /// A value, for people.
+    /// Formats a value with its unit.
     pub(crate) fn show(self, value: f64) -> String {
         const LARGE: [(f64, &str); 3] = [(1e9, "GB/s"), (1e6, "MB/s"), (1e3, "kB/s")];
         match self {
@@ -205,7 +205,7 @@ impl Unit {
     }
 }
 
-/// With one digit behind the point, where there is something to tell.
+/// Formats a number with one decimal, or with none if it is whole or at least 100.
 fn number(value: f64) -> String {
     let text = if value.abs() >= 100.0 { format!("{value:.0}") } else { format!("{value:.1}") };
     text.strip_suffix(".0").map(str::to_owned).unwrap_or(text)

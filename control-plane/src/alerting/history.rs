@@ -1,4 +1,4 @@
-//! What figures of traffic were at this hour of former weeks.
+//! Loads anomaly baselines: the traffic metrics at the same hour in previous weeks.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -10,7 +10,7 @@ use super::{
 };
 use crate::store::{Store, StoreError};
 
-/// What is usual at one hour: read anew with the next one, and when rules are on something else.
+/// Cached baselines for the current hour. They are reloaded when the hour, the watched metrics or the regions change.
 #[derive(Debug, Default)]
 pub(crate) struct History {
     hour: u64,
@@ -23,7 +23,7 @@ const HOUR_MS: u64 = 3_600_000;
 const WEEK_MS: u64 = 7 * 24 * HOUR_MS;
 
 impl History {
-    /// Reads it, if it is not known yet.
+    /// Reloads the baselines if the cached ones are out of date.
     pub(crate) async fn refresh(
         &mut self,
         store: &Store,
@@ -48,7 +48,7 @@ impl History {
             }
             let mut weeks = Vec::new();
             for week in 1..=WEEKS {
-                // That hour, and those beside it.
+                // The same hour, plus the hours before and after it.
                 let from_ms = (hour * HOUR_MS).saturating_sub(week * WEEK_MS + HOUR_MS);
                 let name = Some(region.as_str()).filter(|name| !name.is_empty());
                 let hours = store.hourly(from_ms, from_ms + 3 * HOUR_MS, name, None);

@@ -1,25 +1,25 @@
-//! What is told of some alerts at once, before it takes the form of a channel.
+//! A notification about one or more alerts, before it is formatted for a channel.
 
 use std::collections::HashSet;
 
 use wcdn_proto::pb::admin::v1::{Alert, Severity};
 
-/// A message: at least one item.
+/// A notification with at least one alert.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Message {
     pub(crate) items: Vec<Item>,
 }
 
-/// What is told of one alert.
+/// One alert in a notification.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Item {
     pub(crate) alert: Alert,
-    /// What to do about it; empty if nobody said.
+    /// The rule's note on how to respond; empty if it has none.
     pub(crate) note: String,
 }
 
 impl Message {
-    /// By which somebody sees whether it concerns them.
+    /// Returns a one-line title that summarizes the alerts.
     pub(crate) fn title(&self) -> String {
         if let [one] = &self.items[..] {
             return one.line();
@@ -30,7 +30,7 @@ impl Message {
         groups.into_iter().flatten().collect::<Vec<_>>().join("; ")
     }
 
-    /// Those that go on first, the most severe of them at the top.
+    /// Sorts firing alerts before resolved ones, most severe first.
     pub(crate) fn sorted(mut self) -> Self {
         self.items.sort_by_key(|item| (item.is_over(), std::cmp::Reverse(item.alert.severity)));
         self
@@ -42,14 +42,14 @@ impl Item {
         self.alert.ended_at_ms > 0
     }
 
-    /// "critical" and so on.
+    /// Returns the severity label, such as "critical".
     pub(crate) fn severity(&self) -> &'static str {
         severity(self.alert.severity())
     }
 
-    /// In one line.
+    /// Describes the alert in one line.
     pub(crate) fn line(&self) -> String {
-        // It may name what others called so.
+        // The summary may contain user-supplied names.
         let summary = self.alert.summary.replace(char::is_control, " ");
         if !self.is_over() {
             return format!("{}: {summary}", self.severity());
@@ -87,7 +87,7 @@ fn group_title(items: &[&Item], state: &str) -> Option<String> {
     (count > 0).then(|| format!("{count} {noun} {state}: {rules}{more}"))
 }
 
-/// As one word.
+/// Returns a severity's lowercase label.
 pub(crate) fn severity(severity: Severity) -> &'static str {
     match severity {
         Severity::Critical => "critical",
@@ -108,10 +108,10 @@ fn lasted_for(lasted_ms: u64) -> String {
 pub(super) mod samples {
     use super::*;
 
-    /// What nobody may make markup, a mention or another line of.
+    /// Hostile text that must never become markup, a mention or an extra line.
     pub(crate) const HOSTILE: &str = "<!channel> @everyone <@U1> *b* _i_ [x](http://a) `c` & \"q\" \\ :fire: # {to}\r\nBcc: eve@a";
 
-    /// One that goes on, and one that is over.
+    /// Returns a message with one firing and one resolved alert.
     pub(crate) fn message(summary: &str) -> Message {
         let alert = |id: &str, ended_at_ms| Alert {
             id: id.to_owned(),
@@ -129,7 +129,7 @@ pub(super) mod samples {
         Message { items: items.map(|alert| Item { alert, note: note.clone() }).into() }
     }
 
-    /// The same alert so many times.
+    /// Returns a message with `count` copies of one alert.
     pub(crate) fn many(count: usize) -> Message {
         let one = message(&"a long summary ".repeat(20)).items[0].clone();
         Message { items: vec![one; count] }

@@ -1,4 +1,4 @@
-//! What every figure is at one moment, of all together and of each thing that it can be taken apart by.
+//! A snapshot of all metrics, in total and for each subject that they can be grouped by.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -6,11 +6,11 @@ use wcdn_proto::pb::admin::v1::{Figures, LiveNode, NodeLoad};
 
 use super::figures::{By, Figure};
 
-/// What figures are. One that is not known has no value here.
+/// Metric values by grouping and subject. A metric without data has no entry.
 #[derive(Debug, Default)]
 pub(crate) struct Readings(HashMap<(Figure, By), BTreeMap<String, f64>>);
 
-/// Requests from which on shares and times say something.
+/// Minimum number of requests for rates and latencies to be meaningful.
 const LEAST: u64 = 20;
 
 impl Readings {
@@ -20,12 +20,12 @@ impl Readings {
         }
     }
 
-    /// Of all together.
+    /// Sets a metric's ungrouped value.
     pub(crate) fn put_all(&mut self, figure: Figure, value: f64) {
         self.put(figure, By::Nothing, "", value);
     }
 
-    /// A number of things, each of them with its region: of all together, of each region, and of each by itself.
+    /// Counts `(region, node, is_counted)` items in total, per region and per node.
     pub(crate) fn count<'a>(
         &mut self,
         figure: Figure,
@@ -46,13 +46,13 @@ impl Readings {
         }
     }
 
-    /// What it is of each.
+    /// Returns a metric's value for each subject of a grouping.
     pub(crate) fn of(&self, figure: Figure, by: By) -> impl Iterator<Item = (&str, f64)> {
         let known = self.0.get(&(figure, by)).into_iter().flatten();
         known.map(|(subject, value)| (subject.as_str(), *value))
     }
 
-    /// What viewers asked for in so many seconds, and what the machines did.
+    /// Records the traffic and host load metrics for a window of `seconds`.
     pub(crate) fn traffic(&mut self, nodes: &[LiveNode], seconds: f64) {
         let mut sums: BTreeMap<(By, &str), (Figures, Vec<NodeLoad>)> = BTreeMap::new();
         for node in nodes {
@@ -71,7 +71,8 @@ impl Readings {
     }
 }
 
-/// What a figure of traffic is, by what was counted in so many seconds; `None` if it is another one, or if too little was.
+/// Computes a traffic metric from counters that cover `seconds`. Returns `None` for other metrics, or with too few
+/// requests.
 pub(crate) fn of_traffic(figure: Figure, counted: &Figures, seconds: f64) -> Option<f64> {
     let hits = counted.memory_hits.saturating_add(counted.redis_hits);
     let looked_up = hits.saturating_add(counted.misses);
@@ -110,12 +111,12 @@ fn of_loads(figure: Figure, loads: &[NodeLoad]) -> Option<f64> {
     }
 }
 
-/// `None` of nothing.
+/// Returns `part` as a percentage of `whole`; `None` if `whole` is 0.
 pub(crate) fn percent(part: u64, whole: u64) -> Option<f64> {
     (whole > 0).then(|| part.min(whole) as f64 / whole as f64 * 100.0)
 }
 
-/// Adds what was counted elsewhere or at another time. Times are those of both on average, by their requests.
+/// Adds counters to a sum. Latencies are averaged, weighted by requests.
 fn add(sum: &mut Figures, more: &Figures) {
     let requests = sum.requests.saturating_add(more.requests);
     let mean = |a: u64, b: u64| {
@@ -132,7 +133,7 @@ fn add(sum: &mut Figures, more: &Figures) {
         origin_bytes: sum.origin_bytes.saturating_add(more.origin_bytes),
         p95_us: mean(sum.p95_us, more.p95_us),
         p99_us: mean(sum.p99_us, more.p99_us),
-        // Nothing that rules are on.
+        // Rules do not use the other fields.
         ..Figures::default()
     };
 }

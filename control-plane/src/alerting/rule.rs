@@ -1,4 +1,4 @@
-//! A rule: when something is wrong, and who hears of it.
+//! Alert rules: a firing condition, and the channels to notify.
 
 use std::time::Duration;
 
@@ -10,24 +10,24 @@ use wcdn_proto::{
 use super::figures::{By, Figure};
 use crate::{model::audit::ACTIONS, refusal::Violation};
 
-/// A rule that makes sense.
+/// A validated alert rule.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Rule {
     pub(crate) name: String,
     pub(crate) on: On,
     pub(crate) severity: Severity,
-    /// Names; none for all.
+    /// Channel names; empty means all channels.
     pub(crate) channels: Vec<String>,
     pub(crate) enabled: bool,
-    /// What to do about it.
+    /// Advice on how to respond to the alert.
     pub(crate) note: String,
 }
 
-/// What a rule is on.
+/// The condition under which a rule fires.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum On {
     Figure(OnFigure),
-    /// So many entries of the audit log within this time.
+    /// At least `count` audit log entries with this action within the window.
     Entries {
         action: String,
         count: f64,
@@ -35,52 +35,52 @@ pub(crate) enum On {
     },
 }
 
-/// A figure, and when it is wrong.
+/// A condition on a metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct OnFigure {
     pub(crate) how: How,
     pub(crate) figure: Figure,
     pub(crate) by: By,
-    /// Whether what is below the bound is wrong.
+    /// Whether the rule fires below the threshold instead of above it.
     pub(crate) below: bool,
     pub(crate) bound: f64,
-    /// For how long; of a trend, how soon.
+    /// Time for which the condition must hold; for a trend, the forecast horizon.
     pub(crate) time: Duration,
 }
 
-/// How a figure is compared with the bound.
+/// The way a metric is compared with the threshold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum How {
-    /// As it is.
+    /// The current value.
     Threshold,
-    /// By how many usual spreads it is off what it is at this hour of the week.
+    /// The number of deviations from the baseline for this hour of the week.
     Anomaly,
-    /// As it will be if it goes on like this.
+    /// The value forecast from the current trend.
     Trend,
 }
 
-/// Characters of a name, and of a note.
+/// Maximum characters in a name and in a note.
 const MAX_NAME: usize = 60;
 const MAX_NOTE: usize = 500;
 
-/// Channels that a rule names.
+/// Maximum channels per rule.
 const MAX_CHANNELS: usize = 50;
 
-/// The longest time, and the shortest in which entries are counted or a trend shows.
+/// The maximum duration, and the minimum for a pattern's window or a trend's horizon.
 const MAX_TIME: Duration = Duration::from_secs(30 * 86_400);
 const MIN_WITHIN: Duration = Duration::from_secs(60);
 
-/// Whether it may be the name of a rule or a channel.
+/// Returns whether `text` is a valid rule or channel name.
 pub(crate) fn is_name(text: &str) -> bool {
     let fits = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     (1..=MAX_NAME).contains(&text.len()) && text.bytes().all(fits)
 }
 
 impl Rule {
-    /// Reads one.
+    /// Validates a rule from the API or the store.
     ///
     /// # Errors
-    /// Everything that is wrong with it.
+    /// All validation failures.
     pub(crate) fn parse(rule: admin::AlertRule) -> Result<Self, Vec<Violation>> {
         let mut problems = Problems::default();
         if !is_name(&rule.name) {

@@ -1,4 +1,4 @@
-//! From where figures come: what this control plane is told, and what the store has.
+//! Collects metric values from this control plane's live state and from the store.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -33,7 +33,7 @@ use crate::{
     store::{Store, StoreError},
 };
 
-/// Where it is asked.
+/// The data sources of alert metrics.
 #[derive(Debug)]
 pub(crate) struct Sources {
     pub(crate) store: Store,
@@ -42,23 +42,23 @@ pub(crate) struct Sources {
     pub(crate) health: Monitor,
     pub(crate) live: Live,
     pub(crate) metrics: Arc<Metrics>,
-    /// What is shown to whoever connects here; none without TLS.
+    /// This control plane's TLS certificates; `None` without TLS.
     pub(crate) certificates: Option<Certificates>,
-    /// What storing may cost in a day; 0 for no limit.
+    /// Daily storage budget in FROST; 0 for no limit.
     pub(crate) max_frost: u64,
 }
 
-/// Of what traffic is: shorter ones are noise, longer ones are late.
+/// Window of traffic metrics, in seconds. A shorter one is noisy, and a longer one reacts late.
 const WINDOW: u64 = 60;
 
-/// How long a node is lost; later it counts as taken away.
+/// Time for which a node counts as lost. After that it counts as removed.
 const LOST: Duration = Duration::from_secs(3_600);
 
-/// Requests to an origin from which on failures say something.
+/// Minimum number of requests for an origin's error rate to be meaningful.
 const LEAST: u64 = 20;
 
 impl Sources {
-    /// What every figure is now.
+    /// Reads the current value of every metric.
     pub(crate) async fn read(&self, now_ms: u64) -> Result<Readings, StoreError> {
         let mut readings = Readings::default();
         readings.traffic(&self.live.window(WINDOW), WINDOW as f64);
@@ -83,7 +83,7 @@ impl Sources {
             (nodes, tracker.open_receipts())
         };
         let lost = self.lost(&nodes).await?;
-        // What is lost for longer than that is no node any more.
+        // Skip lost nodes that the store no longer lists as lost.
         let is_there =
             |node: &&NodeStatus| node.state != State::Lost || lost.contains_key(&node.who.node);
         let nodes: Vec<&NodeStatus> = nodes.iter().filter(is_there).collect();
@@ -112,7 +112,7 @@ impl Sources {
         Ok(())
     }
 
-    /// Nodes that are lost or stopped, by the store: this control plane may have started since.
+    /// Returns the lost or stopped nodes from the store, because this control plane may have started after they left.
     async fn lost(&self, nodes: &[NodeStatus]) -> Result<HashMap<NodeId, Known>, StoreError> {
         if nodes.iter().all(|node| node.state != State::Lost) {
             return Ok(HashMap::new());
@@ -145,7 +145,7 @@ impl Sources {
         for target in targets.iter().filter(|target| target.key.kind == Kind::Aggregator) {
             let name = &target.key.name;
             let probes = known.get(&target.key).map_or(&[][..], |origin| &origin.probes[..]);
-            // Who ejected it by hand knows.
+            // The operator already knows about a manually ejected origin.
             let is_by_hand = target.origin.ejected && !target.origin.automatic;
             let is_lost = match is_by_hand {
                 true => Some(false),

@@ -1,72 +1,74 @@
-//! Whether an alert begins or ends: pure.
+//! The state machine that fires and resolves alerts. It does no I/O.
 //!
-//! It begins once something was wrong without a break for as long as the rule says, and ends once it was well for as long. One that
-//! began three times within an hour comes and goes: that is told once, and it goes on until there was calm for an hour.
+//! An alert fires once its condition has held continuously for the rule's duration, and resolves after being healthy
+//! for as long. An alert that fires three times within an hour is flapping: it notifies once, and resolves only after a
+//! healthy hour.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// What is seen of a thing.
+/// The result of checking a rule's condition for one subject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sight {
     Wrong,
-    /// Neither: it swings around the bound.
+    /// Neither breached nor healthy: within the margin around the threshold.
     Between,
     Well,
-    /// Nothing is known of it now.
+    /// No data.
     Unknown,
 }
 
-/// What follows from it.
+/// A change in an alert's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Turn {
-    /// An alert begins, which has come and gone before.
+    /// The alert fires. `comes_and_goes` is set if it is flapping.
     Begins {
         comes_and_goes: bool,
     },
     Ends(End),
 }
 
-/// Why an alert ends.
+/// The reason that an alert resolves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum End {
     Well,
-    /// Nothing was known of it for too long.
+    /// The metric had no data for too long.
     Forgotten,
 }
 
-/// How a thing stands with a rule. Times are Unix time in milliseconds.
+/// The state of one rule for one subject. Times are Unix time in milliseconds.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Standing {
-    /// The alert that goes on.
+    /// ID of the firing alert.
     pub(crate) alert: Option<String>,
-    /// Whether nobody was told of it, since it was silenced.
+    /// Whether the notification is still pending because the alert is silenced.
     pub(crate) is_untold: bool,
-    /// Since when it is otherwise than it was: wrong without an alert, well with one.
+    /// Start of the pending transition: breached while not firing, or healthy while firing.
     #[serde(skip_serializing_if = "Option::is_none")]
     other_since_ms: Option<u64>,
-    /// Since when nothing is known of it.
+    /// Start of the current period without data.
     #[serde(skip_serializing_if = "Option::is_none")]
     unknown_since_ms: Option<u64>,
-    /// When alerts began lately.
+    /// Start times of recent alerts, for flap detection.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     began_ms: Vec<u64>,
 }
 
-/// Within which time an alert that begins so often comes and goes, and for how long it must be calm then.
+/// An alert that fires `FLAP_THRESHOLD` times within this window is flapping, and must be healthy for as long to
+/// resolve.
 const LATELY: Duration = Duration::from_secs(3_600);
 const OFTEN: usize = 3;
 
-/// The shortest time after which an alert ends.
+/// Minimum healthy time before an alert resolves.
 const SHORTEST: Duration = Duration::from_secs(60);
 
-/// How long an alert goes on of which nothing is known any more, such as one of a node that was taken away.
+/// Time without data after which an alert resolves, for example because its node was removed.
 const FORGOTTEN: Duration = Duration::from_secs(3_600);
 
 impl Standing {
-    /// Notes what is seen now. Whoever is told of a turn gives the alert its id.
+    /// Records an observation and returns any transition. When an alert fires, the caller sets its ID.
     pub(crate) fn note(&mut self, sight: Sight, hold: Duration, now_ms: u64) -> Option<Turn> {
         let lasts = |since: &mut Option<u64>, hold: Duration| {
             let since = *since.get_or_insert(now_ms);
@@ -100,7 +102,7 @@ impl Standing {
 
     fn end(&mut self, end: End) -> Turn {
         let began_ms = std::mem::take(&mut self.began_ms);
-        // After an hour of calm, what was before does not count.
+        // A flapping alert has been calm for an hour, so reset its history.
         let began_ms = if began_ms.len() >= OFTEN { Vec::new() } else { began_ms };
         *self = Self { began_ms, ..Self::default() };
         Turn::Ends(end)

@@ -29,7 +29,7 @@ struct Problems {
 }
 
 impl Alerting {
-    /// Tells every channel what is due. What to do about an alert is what its rule says now.
+    /// Sends the due notifications to every channel, with each rule's current note.
     pub(super) async fn tell(&self, fence: Fence) -> Result<(), StoreError> {
         let store = &self.0.records.store;
         let due = store.in_time(store.due_notices(now_ms())).await?;
@@ -57,7 +57,7 @@ impl Alerting {
     ) -> Result<(), StoreError> {
         let store = &self.0.records.store;
         let Some(channel) = channel else {
-            // It was removed, or disabled, since.
+            // The channel was deleted or disabled after the notifications were queued.
             let dropped: Vec<_> = notices.into_iter().map(|it| (it, Fate::Done)).collect();
             return store.in_time(store.settle_notices(&name, &dropped, fence)).await;
         };

@@ -1,26 +1,26 @@
-//! Where a figure goes: a straight line through what it was within the last hour (least squares).
+//! Forecasts a metric with a least-squares line through its last hour of samples.
 
 use std::{collections::VecDeque, time::Duration};
 
-/// What a figure was lately, once a minute.
+/// Recent samples of a metric, one per minute.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Trend {
-    /// Unix time in milliseconds, the oldest first.
+    /// Unix time in milliseconds and value, oldest first.
     points: VecDeque<(u64, f64)>,
 }
 
-/// The least time between two points, and how many there are at most: an hour.
+/// The minimum interval between samples, and the maximum number of samples: one hour.
 const BETWEEN_MS: u64 = 60_000;
 const MOST: usize = 60;
 
-/// Fewer say nothing.
+/// Minimum number of samples for a forecast.
 const LEAST: usize = 15;
 
-/// How much of what the figure does the line must explain.
+/// Minimum share of the variance that the line must explain (R²).
 const FIT: f64 = 0.7;
 
 impl Trend {
-    /// Notes what it is now, if it is time to.
+    /// Records a sample, unless the previous one is too recent.
     pub(crate) fn note(&mut self, value: f64, now_ms: u64) {
         let last = self.points.back().map(|(at, _)| *at);
         if last.is_some_and(|last| now_ms.saturating_sub(last) < BETWEEN_MS) {
@@ -31,13 +31,13 @@ impl Trend {
         self.points.push_back((now_ms, value));
     }
 
-    /// Whether nothing was noted for an hour.
+    /// Returns whether no sample was recorded for an hour.
     pub(crate) fn is_old(&self, now_ms: u64) -> bool {
         let last = self.points.back().map_or(0, |(at, _)| *at);
         now_ms.saturating_sub(last) > BETWEEN_MS * MOST as u64
     }
 
-    /// How soon it is there, if it goes on like this: `Some(None)` for never. `None` if too little is known.
+    /// Forecasts the time until the metric crosses `bound`: `Some(None)` for never, and `None` with too few samples.
     pub(crate) fn reaches(&self, bound: f64, below: bool) -> Option<Option<Duration>> {
         if self.points.len() < LEAST {
             return None;
@@ -48,7 +48,7 @@ impl Trend {
             return Some(Some(Duration::ZERO));
         }
         let count = self.points.len() as f64;
-        // Seconds before the last point: small numbers, so that nothing is lost.
+        // Use seconds relative to the last sample, to preserve floating-point precision.
         let xy = || self.points.iter().map(|(at, y)| (-((last - at) as f64) / 1e3, *y));
         let (mean_x, mean_y) =
             xy().fold((0.0, 0.0), |(a, b), (x, y)| (a + x / count, b + y / count));

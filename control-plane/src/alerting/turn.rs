@@ -1,4 +1,4 @@
-//! The work of whoever has the job: looking at all rules, telling who is to be told, forgetting what is old.
+//! The alerting job: evaluates rules, sends notifications and prunes old alerts.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -19,7 +19,7 @@ use super::{
 };
 use crate::store::{Store, StoreError, alerts::Channel, jobs::Fence, now_ms};
 
-/// A turn.
+/// One run of the alerting job, while this control plane holds it.
 #[derive(Debug)]
 pub(super) struct Turn {
     alerting: Alerting,
@@ -27,19 +27,19 @@ pub(super) struct Turn {
     fence: Fence,
 }
 
-/// What stays from look to look.
+/// State kept between evaluations.
 #[derive(Debug, Default)]
 struct Memory {
-    /// Read anew after a failure: nobody knows then what was written.
+    /// Reloaded after a failure, because it is then unknown what was stored.
     book: Option<Book>,
     trends: HashMap<(Figure, By, String), Trend>,
     history: History,
 }
 
-/// Between two looks at who is to be told.
+/// Interval between checks for due notifications.
 const TELL: Duration = Duration::from_secs(1);
 
-/// Between two looks at what is old.
+/// Interval between cleanups.
 const FORGET: Duration = Duration::from_secs(3_600);
 
 impl Turn {
@@ -115,7 +115,7 @@ impl Turn {
         Ok(())
     }
 
-    /// What the audit log has of what rules are on.
+    /// Counts the matching audit log entries for each enabled pattern rule.
     async fn entries(
         &self,
         rules: &[Rule],
@@ -157,7 +157,7 @@ impl Turn {
         }
     }
 
-    /// Settings of channels are sealed anew once the cluster has another key.
+    /// Re-encrypts channel settings after a cluster key rotation.
     async fn reseal(&self) -> Result<(), StoreError> {
         let (store, sealer) = (self.store(), &self.alerting.0.sealer);
         for channel in store.in_time(store.channels()).await? {

@@ -1,26 +1,26 @@
-//! What is usual at an hour of the week: the median of former weeks, and how far they lie apart.
+//! The baseline for anomaly rules: the median and spread at one hour of the week, over previous weeks.
 
-/// What a figure usually is.
+/// A metric's normal value and spread.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Usual {
     pub(crate) median: f64,
-    /// As a standard deviation would be.
+    /// Robust estimate of the standard deviation.
     pub(crate) spread: f64,
 }
 
-/// Weeks that are looked back at, and how many must be known.
+/// Weeks of history to use, and the minimum that must have data.
 pub(crate) const WEEKS: u64 = 4;
 const LEAST_WEEKS: usize = 2;
 
-/// From the median of distances to a standard deviation, where they are as those of chance.
+/// Factor from the median absolute deviation to the standard deviation, for a normal distribution.
 const AS_DEVIATION: f64 = 1.4826;
 
-/// The least spread, as a share of the median: weeks that happened to be alike say nothing of the next one.
+/// Minimum spread, as a fraction of the median. Weeks that happened to be alike do not predict the next one.
 const LEAST_SPREAD: f64 = 0.1;
 
 impl Usual {
-    /// By what it was in each week: at that hour, and at those beside it. Less than `least` is no spread. `None` until two weeks
-    /// are known.
+    /// Computes a baseline from each week's values at this hour and the adjacent ones. The spread is at least `least`.
+    /// Returns `None` until two weeks have data.
     pub(crate) fn of(weeks: &[Vec<f64>], least: f64) -> Option<Self> {
         if weeks.iter().filter(|week| !week.is_empty()).count() < LEAST_WEEKS {
             return None;
@@ -31,7 +31,7 @@ impl Usual {
         Some(Self { median, spread: spread.max(median.abs() * LEAST_SPREAD).max(least) })
     }
 
-    /// How many spreads a value is above what is usual.
+    /// Returns how many deviations a value is above the median.
     pub(crate) fn above(&self, value: f64) -> f64 {
         (value - self.median) / self.spread
     }
@@ -41,7 +41,7 @@ fn median(mut values: Vec<f64>) -> Option<f64> {
     values.retain(|value| value.is_finite());
     values.sort_unstable_by(f64::total_cmp);
     let upper = *values.get(values.len() / 2)?;
-    // Of an odd number of values it is the same one.
+    // With an odd number of values, this equals `upper`.
     let lower = values[(values.len() - 1) / 2];
     Some(lower / 2.0 + upper / 2.0)
 }

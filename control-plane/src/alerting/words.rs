@@ -1,4 +1,4 @@
-//! What people are told of an alert, in one line.
+//! One-line summaries of alerts, as shown in notifications.
 
 use std::time::Duration;
 
@@ -10,11 +10,11 @@ use super::{
     usual::Usual,
 };
 
-/// What an alert adds that comes and goes.
+/// Suffix for the summary of a flapping alert.
 pub(super) const COMES_AND_GOES: &str =
     "; the alert is flapping and will keep firing until the condition has been clear for an hour";
 
-/// What is wrong with a figure.
+/// Returns the summary of an alert on a metric.
 pub(super) fn of_figure(
     on: &OnFigure,
     subject: &str,
@@ -45,7 +45,7 @@ pub(super) fn of_figure(
     }
 }
 
-/// What the audit log has too much of.
+/// Returns the summary of an alert on the number of audit events.
 pub(super) fn of_entries(action: &str, count: f64, within: Duration, latest: &str) -> String {
     let latest = if latest.is_empty() { String::new() } else { format!("; most recent: {latest}") };
     format!("{action} audit events in the last {}: {count:.0}{latest}", span(within))

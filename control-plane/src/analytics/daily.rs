@@ -1,4 +1,4 @@
-//! A day in a few words, for the audit log, from which others hear of it.
+//! The daily traffic summary. It is written to the audit log, which feeds notifications.
 
 use std::cmp::Reverse;
 
@@ -11,13 +11,13 @@ use crate::store::{
     traffic::{Asked, Step, Subject, Tally, by_time},
 };
 
-/// How long nodes may take to tell of a day that is over.
+/// Time allowed after midnight for nodes to report the previous day's traffic.
 const LATE_MS: u64 = 15 * 60_000;
 
-/// Contents that are named.
+/// Number of most-requested content IDs in the summary.
 const NAMED: usize = 3;
 
-/// Tells of yesterday, once, if anything happened.
+/// Records yesterday's summary, unless it is already recorded or there was no traffic.
 pub(super) async fn tell(store: &Store, now_ms: u64, fence: Fence) -> Result<(), StoreError> {
     let today_ms = Step::Day.begin(now_ms.saturating_sub(LATE_MS));
     let day_ms = today_ms.saturating_sub(Step::Day.millis());

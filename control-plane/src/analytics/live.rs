@@ -1,7 +1,7 @@
-//! What edges do just now.
+//! Live traffic metrics of edges.
 //!
-//! An edge tells each second what it has done since it started, and every control plane hears it. What came to that since the last
-//! time is a second here, and the last five minutes of them are kept: some 100 kB for a node that is busy.
+//! Every second, each edge reports its cumulative counters to every control plane. The difference between two reports
+//! is one sample. The last five minutes of samples are kept, which takes about 100 kB for a busy node.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -22,13 +22,13 @@ use wcdn_proto::{
 
 use crate::store::{now_ms, traffic::Tally};
 
-/// Seconds that are kept of each node.
+/// Number of one-second samples kept per node.
 const KEPT: usize = 300;
 
-/// A node that has said nothing for longer does nothing that is known.
+/// Time without a report after which a node's current traffic is unknown.
 const SILENT: Duration = Duration::from_secs(3);
 
-/// What nodes do just now. Clones share it.
+/// Recent per-second traffic of every node. Clones share the same state.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Live(Arc<Mutex<HashMap<NodeId, Arc<Mutex<Node>>>>>);
 
@@ -37,19 +37,19 @@ struct Node {
     region: Region,
     last: edge::Live,
     heard: Instant,
-    /// The latest last.
+    /// Samples, oldest first.
     seconds: VecDeque<(Instant, Tally)>,
 }
 
 impl Live {
-    /// A node tells what it has done since it started.
+    /// Records a node's report of its cumulative counters.
     pub(crate) fn heard(&self, node: &NodeId, region: &Region, live: &edge::Live, now: Instant) {
         let known = self.0.lock().get(node).cloned();
         let Some(known) = known else {
             let (region, last) = (region.clone(), live.clone());
             let new = Node { region, last, heard: now, seconds: VecDeque::new() };
             let mut nodes = self.0.lock();
-            // Whoever is gone makes room.
+            // Evict nodes that have stopped reporting.
             nodes.retain(|_, node| node.lock().is_of(now, KEPT as u64));
             nodes.insert(node.clone(), Arc::new(Mutex::new(new)));
             return;
@@ -63,7 +63,7 @@ impl Live {
         (known.region, known.last, known.heard) = (region.clone(), live.clone(), now);
     }
 
-    /// What each node did in the last so many seconds, 300 at most, together.
+    /// Returns each node's totals for the last `seconds` seconds, up to 300.
     pub(crate) fn window(&self, seconds: u64) -> Vec<LiveNode> {
         let now = Instant::now();
         let sum = |id: &NodeId, node: &Node| {
@@ -76,7 +76,7 @@ impl Live {
         self.nodes().iter().filter_map(|(id, node)| sum(id, &node.lock())).collect()
     }
 
-    /// The last second of all, and of each.
+    /// Returns the latest sample of each node, and their total.
     pub(crate) fn told(&self) -> WatchTrafficResponse {
         let (mut total, mut nodes) = (Tally::default(), Vec::new());
         for (node, second) in self.seconds() {
@@ -97,7 +97,7 @@ impl Live {
         self.nodes().into_iter().filter_map(second).collect()
     }
 
-    /// In the order of their names. No other node waits while one is looked at.
+    /// Returns the nodes sorted by name. Each has its own lock, so reading one does not block the others.
     fn nodes(&self) -> Vec<(NodeId, Arc<Mutex<Node>>)> {
         let all = self.0.lock();
         let mut nodes: Vec<_> =
@@ -109,7 +109,7 @@ impl Live {
 }
 
 impl Node {
-    /// Whether it has said something in the last so many seconds.
+    /// Returns whether the node has reported in the last `seconds` seconds.
     fn is_of(&self, now: Instant, seconds: u64) -> bool {
         is_within(self.heard, now, seconds)
     }
@@ -139,7 +139,7 @@ fn is_within(at: Instant, now: Instant, seconds: u64) -> bool {
     now.saturating_duration_since(at) < Duration::from_secs(seconds)
 }
 
-/// What a node did between two reports; none if it started anew, or if there were others between: that was no second.
+/// Returns the difference between two reports, or `None` if the node restarted or reports in between were missed.
 fn since(before: &edge::Live, live: &edge::Live) -> Option<Tally> {
     let more = |of: fn(&edge::Live) -> u64| of(live).checked_sub(of(before));
     if more(|it| it.uptime_s)? > SILENT.as_secs() {

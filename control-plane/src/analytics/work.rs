@@ -1,5 +1,5 @@
-//! What one control plane does for all: the figures of what control planes did are added, contents of hours that are over are
-//! packed, a day that is over is told of, and what is old is forgotten.
+//! Analytics maintenance, run by one control plane at a time. It adds control-plane activity to the metrics, compacts
+//! the per-content counts of finished hours, records the daily summary and prunes old data.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,13 +13,13 @@ use crate::{
     store::{Store, StoreError, jobs::Fence, now_ms},
 };
 
-/// Between two looks at what control planes did.
+/// Interval between passes that add control-plane activity to the metrics.
 const NEWS: Duration = Duration::from_secs(5);
 
 const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(3_600);
 
-/// Does it here whenever no other control plane does.
+/// Starts the maintenance job. It runs here only while no other control plane runs it.
 pub(crate) fn start(jobs: &Jobs, store: Store, metrics: Arc<Metrics>, keeps: &config::Analytics) {
     let work = Work { store, metrics, keeps: keeps.clone() };
     jobs.run_as_singleton("analytics", move |fence| work.clone().run(fence));
@@ -61,7 +61,7 @@ impl Work {
 
     async fn forget(&self, fence: Fence) -> Result<(), StoreError> {
         self.store.note_stored(now_ms(), fence).await?;
-        // A few at a time, so that others get their turn.
+        // Prune in small batches so that other writers are not starved.
         let prune = || self.store.prune_figures(&self.keeps, now_ms(), fence);
         while self.store.in_time(prune()).await? {}
         Ok(())

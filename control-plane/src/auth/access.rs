@@ -1,4 +1,4 @@
-//! Whether a call goes on: the same question on every surface.
+//! Authentication, rate limiting and authorization of calls, shared by all APIs.
 
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
@@ -25,32 +25,32 @@ use crate::{
     store::now_ms,
 };
 
-/// What it takes to know who calls, and how much they may ask for.
+/// State needed to authenticate and rate-limit callers.
 #[derive(Debug)]
 pub(crate) struct Access {
     pub(crate) keyring: Keyring,
     pub(crate) limiter: Arc<Limiter>,
-    /// Whose word is taken for a caller's address.
+    /// Proxies that are trusted to report the client address.
     pub(crate) proxies: Proxies,
-    /// What admits edges.
+    /// Tokens that authenticate edges.
     pub(crate) tokens: ClusterTokens,
-    /// What secrets of hooks follow from.
+    /// Root key from which webhook secrets are derived.
     pub(crate) hook_root: hook::Root,
-    /// How long the text before is good after a key is rotated.
+    /// How long a key's previous secret stays valid after rotation.
     pub(crate) key_grace: Duration,
 }
 
-/// Characters of a caller's own name for a call that are taken over.
+/// Maximum length of a request ID supplied by the client.
 const MAX_REQUEST_ID: usize = 64;
 
-/// What a sign-in is called in the audit log.
+/// Audit log action for a sign-in.
 const SIGN_IN: &str = "key.sign_in";
 
 impl Access {
-    /// Who calls, if they may ask for this.
+    /// Authenticates the caller and authorizes `operation`.
     ///
     /// # Errors
-    /// Why not, as the caller is told.
+    /// The refusal to return to the caller.
     pub(crate) fn admit<'a>(
         &'a self,
         records: &'a Records,
@@ -58,7 +58,7 @@ impl Access {
         address: Option<IpAddr>,
         operation: Operation,
     ) -> BoxFuture<'a, Result<Caller, Refusal>> {
-        // For the compiler, as `Store::in_time`.
+        // Boxed for the compiler's sake, for the same reason as the store's timeout wrapper.
         Box::pin(async move {
             let (admitted, draft) = self.decide(records, headers, address, operation).await;
             records.audit.note_often(draft, Instant::now());
@@ -66,11 +66,11 @@ impl Access {
         })
     }
 
-    /// The same for a person who signs in. That is written down besides, since it would be lost among all that
-    /// programs do with keys.
+    /// Authenticates a user who signs in. The sign-in gets its own audit entry, because it would be lost among the
+    /// entries for automated key use.
     ///
     /// # Errors
-    /// Why not, as they are told.
+    /// The refusal to return to the user.
     pub(crate) async fn sign_in(
         &self,
         records: &Records,
@@ -85,7 +85,7 @@ impl Access {
         admitted
     }
 
-    /// Who calls, if they may ask for this, and what is to be written down of it.
+    /// Returns the caller or the refusal, together with the audit entry for the attempt.
     async fn decide(
         &self,
         records: &Records,
@@ -124,8 +124,8 @@ impl Access {
         (admitted, Draft { outcome, target, detail, ..draft })
     }
 
-    /// Whose key it is, if it is good here and now, and how often keys had changed then; `author` is told as far
-    /// as that is known.
+    /// Looks up the presented key and checks that it is valid now and from this address. Returns it with the key change
+    /// counter at the time of the lookup, and fills in `author` as far as it is known.
     async fn recognise(
         &self,
         records: &Records,
@@ -153,7 +153,7 @@ impl Access {
         Ok((presented, changes))
     }
 
-    /// Takes a request of somebody without a key.
+    /// Applies the rate limit for unauthenticated requests.
     ///
     /// # Errors
     /// [`Refusal::RateLimited`].
@@ -165,12 +165,14 @@ impl Access {
         within_budget(budget.as_ref()).map(|()| budget)
     }
 
-    /// From where a request comes, by the word of a trusted proxy if one brings it.
+    /// Returns the client address: the forwarded address if the peer is a trusted proxy, otherwise the peer's.
     pub(crate) fn address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         if self.proxies.trust(peer) { self.proxies.client(peer, headers) } else { peer }
     }
 }
 
+/// Checks a rate limiter decision.
+///
 /// # Errors
 /// [`Refusal::RateLimited`].
 pub(crate) fn within_budget(budget: Option<&Decision>) -> Result<(), Refusal> {
@@ -180,8 +182,10 @@ pub(crate) fn within_budget(budget: Option<&Decision>) -> Result<(), Refusal> {
     }
 }
 
+/// Checks that a presented key is valid.
+///
 /// # Errors
-/// What has ended, or that it is not good from there.
+/// The key is revoked, expired, rotated or not allowed from `address`.
 pub(super) fn is_good(
     presented: &Presented,
     address: Option<IpAddr>,
@@ -204,7 +208,7 @@ pub(super) fn is_good(
     Ok(())
 }
 
-/// The caller's own name for a call, if it is harmless, or a new one.
+/// Returns the client's `X-Request-Id` if it is well-formed, otherwise a random ID.
 pub(crate) fn request_id(headers: &HeaderMap) -> String {
     let is_harmless = |id: &&str| {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);

@@ -1,4 +1,4 @@
-//! Which vaults a caller may touch: those of its key, and those that are shared with it.
+//! The vaults that a caller can access: those of its key, and those shared with it.
 
 use super::Caller;
 use crate::{
@@ -11,11 +11,11 @@ use crate::{
 };
 
 impl Caller {
-    /// The vaults in which the caller may do what it asks for. They are looked up each time, so that whoever is no member any
-    /// more is none at once, in the middle of a stream, too.
+    /// Returns the vaults in which the caller may perform the requested operation. Memberships are read on every call,
+    /// so a removal takes effect immediately, even during a stream.
     ///
     /// # Errors
-    /// Those of the store.
+    /// Database errors.
     pub(crate) async fn reach(&self, store: &Store) -> Result<Reach, Refusal> {
         let Reach::Only { owners, mut vaults } = Reach::of(&self.key.settings) else {
             return Ok(Reach::All);
@@ -26,10 +26,10 @@ impl Caller {
         Ok(Reach::Only { owners, vaults })
     }
 
-    /// Whether the caller may do there what it asks for.
+    /// Returns whether the caller may perform the requested operation in `vault`.
     ///
     /// # Errors
-    /// [`Refusal::RoleMissing`], if it sees the vault, and may not do this; and those of the store.
+    /// [`Refusal::RoleMissing`] if the caller is a member whose role is too low, and database errors.
     pub(crate) async fn touches(&self, store: &Store, vault: &Vault) -> Result<bool, Refusal> {
         if self.owns(vault) {
             return Ok(true);
@@ -43,21 +43,21 @@ impl Caller {
         }
     }
 
-    /// Whether it may do everything there by the settings of its key, as far as its scopes go.
+    /// Returns whether the key's own settings give full access to `vault`, within the key's scopes.
     pub(crate) fn owns(&self, vault: &Vault) -> bool {
         Reach::of(&self.key.settings).has(vault)
     }
 
-    /// Whether it may do everything there, by those settings or as a member.
+    /// Returns whether the caller has full access to `vault`, through its key or as a member with the owner role.
     ///
     /// # Errors
-    /// Those of the store.
+    /// Database errors.
     pub(crate) async fn is_owner(&self, store: &Store, vault: &Vault) -> Result<bool, Refusal> {
         let is_owner = |shared: Membership| shared.role == Role::Owner;
         Ok(self.owns(vault) || self.membership(store, vault).await?.is_some_and(is_owner))
     }
 
-    /// As what a vault is shared with the caller, if it is.
+    /// Returns the caller's membership of `vault`, if any.
     pub(crate) async fn membership(
         &self,
         store: &Store,
@@ -71,7 +71,7 @@ impl Caller {
         Ok(store.in_time(store.memberships(&self.key.id)).await?)
     }
 
-    /// What a member has to be for what is asked.
+    /// Returns the member role that the requested operation needs.
     fn role(&self) -> Role {
         self.grant.as_ref().map_or(Role::Owner, |grant| grant.operation.role())
     }

@@ -1,4 +1,4 @@
-//! What is wrong and who is told: alerts, the rules that make them, and silences.
+//! Operations on alerts, alert rules and silences.
 
 mod channels;
 
@@ -22,7 +22,7 @@ use crate::{
     store::{alerts::Full, now_ms},
 };
 
-/// How long a silence lasts at most.
+/// Maximum duration of a silence.
 const MAX_SILENCE: Duration = Duration::from_secs(30 * 86_400);
 
 pub(crate) async fn list(
@@ -86,7 +86,7 @@ pub(crate) async fn set_rule(
     Ok(admin::SetRuleResponse { rule: Some(rule) })
 }
 
-/// One that came with the program is then as it came.
+/// Deletes a rule. Deleting a customized built-in rule restores its defaults.
 pub(crate) async fn delete_rule(
     records: &Records,
     caller: &Caller,

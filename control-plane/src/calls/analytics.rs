@@ -1,8 +1,6 @@
-//! What viewers took: by time, by what was asked for most, by the month, and just now.
+//! Analytics operations: traffic over time, top lists, monthly usage and live traffic.
 //!
-//! - `told`: what nodes tell
-//! - `asked`: of when and of what somebody asks
-//! - `tops`: what was asked for most
+//! Submodules handle traffic reports from nodes, the time range and filter of a query, and top lists.
 
 mod asked;
 mod told;
@@ -73,7 +71,8 @@ fn together(stretches: &BTreeMap<u64, Tally>) -> admin::Figures {
     sum.figures()
 }
 
-/// Up to when all nodes have told that are here. One that never told anything is of a version that does not.
+/// Returns the time up to which all present nodes have reported. A node that has never reported runs a version without
+/// analytics, and is ignored.
 async fn complete_until(records: &Records, nodes: &Nodes, now_ms: u64) -> Result<u64, Refusal> {
     let told = records.store.in_time(records.store.told_until()).await?;
     let here = nodes.tracker.lock().nodes(Instant::now());
@@ -114,7 +113,7 @@ pub(crate) async fn usage(
     Ok(admin::GetUsageResponse { month: written(month_ms), usages, complete_until_ms })
 }
 
-/// When a month begins that is written as "2026-12"; the present one if nothing is.
+/// Parses a month such as "2026-12" and returns its start. An empty string means the current month.
 fn month(text: &str, now_ms: u64) -> Result<u64, Refusal> {
     if text.is_empty() {
         return Ok(Step::Month.begin(now_ms));

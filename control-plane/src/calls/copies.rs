@@ -1,6 +1,7 @@
-//! What Walrus and IPFS call the same bytes, for edges that cannot have them from one of both.
+//! Mapping between Walrus blob IDs and IPFS CIDs of the same content, so that edges can fall back from one network to
+//! the other.
 //!
-//! It is known of what was uploaded here since CIDs are noted, once Walrus has it as a blob of its own.
+//! The mapping covers files uploaded since CIDs were first recorded, once Walrus stores them as standalone blobs.
 
 use wcdn_ipfs::Cid;
 use wcdn_proto::{
@@ -10,10 +11,11 @@ use wcdn_proto::{
 
 use crate::{records::Records, refusal::Refusal, store::uploaded::copies::Copied};
 
-/// The other name of some bytes. What is withheld has none, lest it come back under that.
+/// Returns the blob ID and CID of some content, given either. Blocked content is not found, so it cannot be served
+/// under its other ID.
 ///
 /// # Errors
-/// [`Refusal::NoCopy`], if it is not known.
+/// [`Refusal::NoCopy`] if no mapping is known.
 pub(crate) async fn find(
     records: &Records,
     request: edge::FindCopyRequest,

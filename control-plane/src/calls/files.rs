@@ -1,4 +1,4 @@
-//! Files: looked at, changed, trashed and ended.
+//! File operations: get, update, trash, restore, delete and watch.
 
 mod list;
 mod view;
@@ -36,23 +36,23 @@ use crate::{
     },
 };
 
-/// Files of one call.
+/// Maximum number of files in one call.
 const MAX_FILES: usize = 1_000;
 
-/// Between two looks at a file whose state nobody tells of.
+/// Polling interval for file state changes that do not appear in the event log.
 const AGAIN: std::time::Duration = std::time::Duration::from_secs(1);
 
-/// A file that the caller may touch, by its id, or by its vault and its name. In the trash it has an id only.
+/// Finds a file that the caller can access, by ID or by `vault/name`. A trashed file is found only by ID.
 ///
 /// # Errors
-/// [`Refusal::NoFile`], whether there is none or it is another's.
+/// [`Refusal::NoFile`], both for a missing file and for another tenant's.
 pub(crate) async fn find(
     records: &Records,
     caller: &Caller,
     id_or_path: &str,
 ) -> Result<File, Refusal> {
     let unknown = || Refusal::NoFile { file: id_or_path.chars().take(200).collect() };
-    // No database has such a text.
+    // Stored text never contains NUL.
     if id_or_path.contains('\0') {
         return Err(unknown());
     }
@@ -71,7 +71,7 @@ pub(crate) async fn find(
         (Err(()), None) => None,
     };
     let Some(file) = found else { return Err(unknown()) };
-    // Of its vault the caller may know nothing.
+    // Do not reveal anything about the file's vault.
     vaults::find(records, caller, file.vault.as_str()).await.map_err(|refusal| match refusal {
         Refusal::NoVault { .. } => unknown(),
         other => other,
@@ -118,7 +118,7 @@ pub(crate) async fn update(
     Ok(admin::UpdateFileResponse { file: Some(view.file(&file)), change })
 }
 
-/// Whether a file may have another name: each of its versions can be had by that.
+/// Checks that the new name is allowed for the media type of every version, because all versions are served under it.
 async fn may_be_called(
     records: &Records,
     intake: &Intake,
@@ -127,19 +127,19 @@ async fn may_be_called(
 ) -> Result<(), Refusal> {
     let store = &records.store;
     let vault = store.in_time(store.vault(file.vault.as_str())).await?;
-    // It was there a moment ago.
+    // The vault was deleted concurrently.
     let vault = vault.ok_or_else(|| Refusal::NoFile { file: file.id.to_string() })?;
     let kinds = store.in_time(store.media_types(&file.id)).await?;
     kinds.iter().try_for_each(|media| intake.may_be_called(&vault, media, &file.name, name))
 }
 
-/// What tells edges of names, if any was moved. From the trash none leads anywhere.
+/// Notifies edges if a name changed, and returns the change. Trashed files have no name that resolves.
 async fn told(records: &Records, caller: &Caller, is_moved: bool) -> Option<admin::Change> {
     if is_moved { vaults::tell(records, caller).await } else { None }
 }
 
-/// The vault that a file goes to. None comes to an encrypted one, or leaves it: each has keys of its own. Only an owner takes it out
-/// of a vault: in another one, whoever moves it may delete it.
+/// Resolves and checks the destination of a move. Files cannot enter or leave an encrypted vault, because each has its
+/// own keys. Only an owner may move a file out, because the caller could delete it in the destination.
 async fn destination(
     records: &Records,
     caller: &Caller,
@@ -272,12 +272,12 @@ async fn follow(
         if is_settled {
             return Ok(());
         }
-        // Whatever is certified is in the log; regions that fetch it are not.
+        // Certification appears in the log, but fetches by regions do not, so also poll.
         drop(timeout(AGAIN.saturating_sub(began.elapsed()), heads.changed()).await);
     }
 }
 
-/// Puts files into the trash, or takes them out: what became of each, and what tells edges of their names.
+/// Trashes or restores files. Returns the result for each, and the change that updates their names on edges.
 async fn each(
     records: &Records,
     caller: &Caller,
@@ -324,7 +324,7 @@ fn some(files: &[String]) -> Result<(), Refusal> {
     }
 }
 
-/// What became of one of many. A store that fails ends all of it.
+/// Builds the result for one file of a batch. A database failure fails the whole batch.
 fn result(file: String, done: Result<FileId, Refusal>) -> Result<admin::FileResult, Refusal> {
     let told = |id: String, reason: &str, message| admin::FileResult {
         file,

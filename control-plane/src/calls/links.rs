@@ -1,4 +1,4 @@
-//! Links to files and folders: signed here, checked by edges, and kept nowhere.
+//! Signed URLs for files and folders. The control plane signs them and edges verify them; they are not stored.
 
 use std::time::Duration;
 
@@ -29,12 +29,12 @@ use crate::{
     store::{links::LinkKeyRefused, now_ms},
 };
 
-/// How long a link is good if nothing is said, and at most.
+/// Default and maximum lifetime of a signed URL.
 const GOOD: Duration = Duration::from_secs(3_600);
 const MAX_GOOD: Duration = Duration::from_secs(3_653 * 86_400);
 
-/// The most for whoever cannot withdraw links, since they outlast a key that is revoked, and a membership that is ended: a day, and
-/// five minutes for clocks that differ.
+/// Maximum lifetime for callers who cannot revoke signed URLs: one day, plus five minutes for clock skew. It is short
+/// because a URL outlives a revoked key or a removed membership.
 const MAX_GOOD_OF_OTHERS: Duration = Duration::from_secs(86_400 + 300);
 
 pub(crate) async fn create(
@@ -86,13 +86,13 @@ pub(crate) async fn rotate(
     request: admin::RotateLinkKeyRequest,
 ) -> Result<admin::RotateLinkKeyResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    // No link needs more.
+    // No signed URL is valid for longer.
     let grace_ms = request.grace_s.saturating_mul(1_000).min(millis(MAX_GOOD));
     let by = caller.author();
     let rotating = records.store.rotate_link_key(&vault.id, grace_ms, &by);
     let rotated = records.store.in_time(rotating).await?;
     let number = rotated.map_err(|refused| match refused {
-        // It was there a moment ago.
+        // The vault was deleted concurrently.
         LinkKeyRefused::NoVault => Refusal::NoVault { vault: vault.name },
         LinkKeyRefused::Full => {
             let problem = format!(
@@ -105,28 +105,28 @@ pub(crate) async fn rotate(
     Ok(admin::RotateLinkKeyResponse { number, change: tell(records, caller).await })
 }
 
-/// The key that links are signed under now: its number, and the secret that edges have of it.
+/// Returns the number and secret of the vault's current signing key.
 async fn latest(
     records: &Records,
     access: &Access,
     vault: &Vault,
 ) -> Result<(u32, LinkSecret), Refusal> {
     let keys = records.store.in_time(records.store.link_keys(&vault.id)).await?;
-    // It was there a moment ago.
+    // The vault was deleted concurrently.
     let gone = || Refusal::NoVault { vault: vault.name.clone() };
     let number = keys.last().ok_or_else(gone)?.number;
     let pepper = access.keyring.edge_pepper().as_bytes();
     Ok((number, LinkSecret::new(pepper, vault.id.as_str(), number)))
 }
 
-/// Whoever has a link needs no key, so it is written down who gave it away.
+/// Records in the audit log who issued a signed URL or read the secret, because using the URL needs no API key.
 fn note(records: &Records, caller: &Caller, action: &str, vault: &Vault) {
     let draft = Draft::done(Class::Operation, action, caller.author());
     let target = vault.id.to_string();
     records.audit.note_often(Draft { target, ..draft }, Instant::now());
 }
 
-/// What a link is to lead to: a path as it is signed, and how much of it is covered.
+/// Parses the requested path into the path to sign and what the signature covers.
 fn linked(text: &str) -> Result<(String, Covers), Refusal> {
     let named = |text: &str| match FileName::parse(text) {
         Ok(name) => Ok(name.to_string()),
@@ -146,7 +146,7 @@ fn linked(text: &str) -> Result<(String, Covers), Refusal> {
     Ok((folder, covers))
 }
 
-/// Until when a caller may read a vault itself, as far as that is known now: Unix time in milliseconds.
+/// Returns when the caller's own read access to the vault is currently due to expire, in Unix milliseconds.
 async fn own_end(records: &Records, caller: &Caller, vault: &Vault) -> Result<u64, Refusal> {
     let shared_ms = match caller.owns(vault) {
         true => 0,
@@ -156,8 +156,8 @@ async fn own_end(records: &Records, caller: &Caller, vault: &Vault) -> Result<u6
     Ok(ends.into_iter().filter(|end| *end > 0).min().unwrap_or(u64::MAX))
 }
 
-/// When a link ends: Unix time in seconds, which is never later than it was asked for. Of a caller who cannot withdraw it, it is said
-/// when its own right to read the vault ends.
+/// Returns the URL's expiry in Unix seconds, never later than requested. For a caller who cannot revoke signed URLs,
+/// `own_end_ms` is when its own access expires.
 fn end(now_ms: u64, asked_ms: u64, own_end_ms: Option<u64>) -> Result<u64, Refusal> {
     let after = |span: Duration| now_ms.saturating_add(millis(span));
     let latest_ms = own_end_ms.map_or(u64::MAX, |own| own.min(after(MAX_GOOD_OF_OTHERS)));
@@ -174,17 +174,17 @@ fn end(now_ms: u64, asked_ms: u64, own_end_ms: Option<u64>) -> Result<u64, Refus
     Ok(until_s)
 }
 
-/// What a vault is called in a link: its name, or its id if it was named so, for links that outlast the name.
+/// Returns the vault segment of the URL: the name, or the ID if the request used it, so that the URL survives a rename.
 fn called<'a>(vault: &'a Vault, asked: &str) -> &'a str {
     match vault.name.as_str() {
-        // URLs leave them out, encoded or not.
+        // URL normalization removes these segments, even when encoded.
         "." | ".." => vault.id.as_str(),
         _ if asked == vault.id.as_str() => vault.id.as_str(),
         name => name,
     }
 }
 
-/// Where a link leads on any edge.
+/// Returns the path of a signed URL, which is the same on every edge.
 fn address(link: &str, vault: &str, path: &str, covers: Covers) -> String {
     let end = if covers == Covers::File { "" } else { "/" };
     format!("/cdn/l/{link}{}{end}", encoded(vault, path))

@@ -1,4 +1,4 @@
-//! Who vaults are shared with: members, and invitations to become one.
+//! Vault sharing: members and invitations.
 
 mod secrets;
 
@@ -24,20 +24,20 @@ use crate::{
     store::{members::MemberRefused, now_ms},
 };
 
-/// What hashes of invitations follow from.
+/// Key derivation context for hashing invitation codes.
 const CONTEXT: &str = "wcdn 2026 vault invitation";
 
-/// How long an invitation can be accepted, if nothing is said, and at most.
+/// Default and maximum lifetime of an invitation.
 const INVITED: Duration = Duration::from_secs(7 * 86_400);
 const MAX_INVITED: Duration = Duration::from_secs(31 * 86_400);
 
-/// Keys that may accept one invitation.
+/// Maximum number of keys that can accept one invitation.
 const MAX_USES: u32 = 1_000;
 
 impl From<MemberRefused> for Refusal {
     fn from(refused: MemberRefused) -> Self {
         match refused {
-            // It was there a moment ago.
+            // The vault was deleted concurrently.
             MemberRefused::NoVault => Self::NoVault { vault: String::new() },
             MemberRefused::Full { what, most } => Self::MembersFull { what, most },
             MemberRefused::NoInvitation => Self::NoInvitation,
@@ -80,7 +80,7 @@ pub(crate) async fn set(
     };
     let by = caller.author();
     let member = records.store.in_time(records.store.set_member(&vault.id, &member, &by)).await??;
-    // Whether a member may read the vault, edges know, too.
+    // Edges also cache whether a member may read the vault.
     tell(records, caller).await;
     Ok(admin::SetMemberResponse {
         member: visible(records, caller, &vault, &[member]).await?.pop(),
@@ -176,7 +176,7 @@ pub(crate) async fn accept(
     let who = (&caller.key.id, recipient.as_str());
     let accepting = records.store.accept_invitation(&hash, who, &by);
     let accepted = records.store.in_time(accepting).await?.map_err(Refusal::from);
-    // Whoever tries codes is seen.
+    // Audit failures so that code guessing is visible.
     let (vault, member) = accepted
         .inspect_err(|refusal| note_refused(records, "invitation.accept", by.clone(), refusal))?;
     tell(records, caller).await;
@@ -224,8 +224,8 @@ async fn visible(
     Ok(members)
 }
 
-/// A key that is to be a member, or is one. Whoever is bound to some vaults names it by its id: names are those of other
-/// customers.
+/// Finds the API key of a current or future member. A tenant must use the key's ID, because names belong to other
+/// tenants.
 async fn key(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Key, Refusal> {
     let unknown = || Refusal::NoKey { key: id_or_name.chars().take(100).collect() };
     let is_hidden = caller.key.settings.is_bound() && id_or_name.parse::<KeyId>().is_err();
@@ -240,8 +240,8 @@ fn role(number: i32) -> Result<Role, Refusal> {
     Role::of(number.into()).ok_or_else(|| Refusal::invalid("role", problem))
 }
 
-/// When a membership ends: nobody gives for longer than they have. That of the caller's own key may outlast the present end of the
-/// key, which somebody may move: until then it is good no longer than the key.
+/// Validates a membership's expiry, which must not be later than the caller's own access. The caller's own membership
+/// may outlast its key's expiry: that can be extended, and the membership is unusable without the key.
 async fn until(
     records: &Records,
     caller: &Caller,
@@ -269,7 +269,7 @@ async fn until(
     }
 }
 
-/// When an invitation ends.
+/// Validates an invitation's expiry, or returns the default.
 fn expiry(now_ms: u64, asked_ms: u64) -> Result<u64, Refusal> {
     let within = |span: Duration| now_ms.saturating_add(span.as_secs() * 1_000);
     match asked_ms {
@@ -279,7 +279,7 @@ fn expiry(now_ms: u64, asked_ms: u64) -> Result<u64, Refusal> {
     }
 }
 
-/// What is kept of a code, however it was copied.
+/// Hashes an invitation code for storage, ignoring case and surrounding whitespace.
 fn hash(code: &str) -> [u8; 32] {
     blake3::derive_key(CONTEXT, code.trim().to_ascii_lowercase().as_bytes())
 }

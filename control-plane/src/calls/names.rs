@@ -1,4 +1,4 @@
-//! What names lead to: asked by edges, and told to them once somebody has moved some.
+//! Name resolution for edges, and notification of edges when names change.
 
 use wcdn_proto::{
     KeyId, Name, NameKey,
@@ -20,29 +20,29 @@ use crate::{
     store::now_ms,
 };
 
-/// Paths of one question.
+/// Maximum number of paths in one lookup.
 const MAX_PATHS: usize = 16;
 
-/// Bytes of a text in it. A name has fewer, however its letters are written.
+/// Maximum size of a string in a lookup, in bytes. A valid name is shorter in any Unicode normalization form.
 const MAX_TEXT: usize = 4_096;
 
-/// What a reader of files asks for.
+/// The operation whose permissions define read access to files.
 const READ: Operation = Operation::GetFile;
 
-/// Has edges told of names that were moved just now: each that has applied the change knows where they lead.
+/// Publishes pending name changes to edges. An edge that has applied the returned change resolves the new names.
 ///
 /// # Errors
-/// Those of the log. Edges are told all the same, a little later.
+/// Event log errors. Edges are still notified, slightly later.
 pub(crate) async fn tell(records: &Records, caller: &Caller) -> Result<admin::Change, Refusal> {
     records.log.drain_names(&records.store).await?;
     let request = Request { action: Action::MoveNames, by: caller.author(), token: None };
     Ok(records.log.append(request).await?.to_wire())
 }
 
-/// What an edge does not know of a vault, and of names in it.
+/// Looks up a vault and names in it for an edge.
 ///
 /// # Errors
-/// [`Refusal::Invalid`], and those of the store. What names nothing leads nowhere, and is none.
+/// [`Refusal::Invalid`], and database errors. An unknown name is not an error; it resolves to nothing.
 pub(crate) async fn find(
     records: &Records,
     request: edge::FindNamesRequest,
@@ -58,10 +58,10 @@ pub(crate) async fn find(
         }
     };
     let store = &records.store;
-    // Before the store is read, so that no event behind it is older than the answer.
+    // Take the position before reading the database, so that no later event is older than the response.
     let position = Some(records.log.state().read().position().into());
     let found = match vault.contains('\0') {
-        // No database has such a text.
+        // Stored text never contains NUL.
         true => None,
         false => store.in_time(store.vault(&vault)).await?,
     };
@@ -103,7 +103,7 @@ fn is_bounded(vault: &str, paths: &[String]) -> Result<(), Refusal> {
     }
 }
 
-/// A vault, as edges know it.
+/// Converts a vault to the form that edges use.
 fn named(vault: &Vault, link_keys: &[LinkKey]) -> edge::NamedVault {
     let link_key = |key: &LinkKey| edge::LinkKey { number: key.number, until_ms: key.until_ms };
     edge::NamedVault {
@@ -115,7 +115,7 @@ fn named(vault: &Vault, link_keys: &[LinkKey]) -> edge::NamedVault {
     }
 }
 
-/// Whether a key may read a vault.
+/// Looks up whether an API key may read a vault.
 async fn reads(records: &Records, key: &KeyId, vault: &Vault) -> Result<edge::KeyReads, Refusal> {
     let store = &records.store;
     let Some(key) = store.in_time(store.key(key.as_str())).await? else {
@@ -125,13 +125,13 @@ async fn reads(records: &Records, key: &KeyId, vault: &Vault) -> Result<edge::Ke
     Ok(may_read(&key, vault, &shared, now_ms()))
 }
 
-/// The same, by what the key is, and which vaults are shared with it.
+/// Decides whether a key may read a vault, from its settings and memberships.
 fn may_read(key: &Key, vault: &Vault, shared: &[Membership], now_ms: u64) -> edge::KeyReads {
     let settings = &key.settings;
     let is_good = key.revoked_at_ms == 0
         && (settings.expires_at_ms == 0 || settings.expires_at_ms > now_ms)
         && READ.admits(settings.scopes)
-        // From where it is shown, nobody knows here.
+        // The client address is unknown here.
         && settings.admits(None);
     let is_here = |shared: &&Membership| shared.vault == vault.id && shared.role >= READ.role();
     let until_ms = match Reach::of(settings).has(vault) {

@@ -5,7 +5,7 @@ use prost::Message;
 
 use crate::refusal::Refusal;
 
-/// Entries of a page, if the caller does not say.
+/// Default and maximum number of entries per page.
 const PAGE: u32 = 100;
 const MAX_PAGE: u32 = 1_000;
 

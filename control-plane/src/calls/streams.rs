@@ -1,4 +1,4 @@
-//! Streams to callers, as tasks that end with whoever reads them.
+//! Response streams, each produced by a task that ends when the client disconnects.
 
 use std::{future::Future, sync::Arc, time::Duration};
 
@@ -19,41 +19,41 @@ use crate::{
     refusal::Refusal,
 };
 
-/// Replays and snapshots at once: each holds some megabytes.
+/// Maximum concurrent replays and snapshots. Each holds a few megabytes.
 const MAX_READS: usize = 16;
 
-/// Messages that wait for the reader.
+/// Number of messages buffered for the client.
 const WAITING: usize = 16;
 
-/// How long the last word of a stream may take.
+/// Timeout for sending the error that ends a stream.
 const LAST_WORD: Duration = Duration::from_secs(1);
 
-/// A stream as its reader has it.
+/// The receiving end of a response stream.
 pub(crate) type Responses<T> = ReceiverStream<Result<T, Refusal>>;
 
-/// Begins streams, as many as there may be.
+/// Factory for response streams that enforces their concurrency limits.
 #[derive(Debug)]
 pub(crate) struct Streams {
     records: Records,
     access: Arc<Access>,
     metrics: Arc<Metrics>,
     lifecycle: Lifecycle,
-    /// How long a reader may take nothing.
+    /// How long a client may go without reading a message.
     stall: Duration,
     watches: Arc<Semaphore>,
-    /// The same of each key.
+    /// Limit on open streams per API key.
     watches_of: Arc<ConcurrencyLimits<KeyId>>,
     reads: Arc<Semaphore>,
 }
 
-/// Room for a stream to an operator, until it is dropped.
+/// Permit for one operator stream, released on drop.
 #[derive(Debug)]
 pub(crate) struct StreamPermit {
     _room: OwnedSemaphorePermit,
     _of_key: Permit<KeyId>,
 }
 
-/// The writing end of a stream.
+/// The sending end of a response stream.
 #[derive(Debug)]
 pub(crate) struct Sender<T> {
     sender: mpsc::Sender<Result<T, Refusal>>,
@@ -62,7 +62,7 @@ pub(crate) struct Sender<T> {
 }
 
 impl Streams {
-    /// None has begun.
+    /// Creates a factory with no open streams.
     pub(crate) fn new(
         records: Records,
         access: Arc<Access>,
@@ -82,7 +82,7 @@ impl Streams {
         }
     }
 
-    /// Room for one more stream of events, of a receipt, of pins or of a preload.
+    /// Acquires a permit for an event, receipt, pin or preload stream.
     pub(crate) fn permit(&self, caller: &Caller) -> Result<StreamPermit, Refusal> {
         let of_key = self.watches_of.acquire(caller.key.id.clone());
         let of_key = of_key.ok_or(Refusal::Full { what: "open streams for this API key" })?;
@@ -92,20 +92,20 @@ impl Streams {
         Ok(StreamPermit { _room: room, _of_key: of_key })
     }
 
-    /// Room for one more replay or snapshot.
+    /// Acquires a permit for a replay or snapshot.
     pub(crate) fn read_permit(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let room = Arc::clone(&self.reads).try_acquire_owned();
         room.map_err(|_| Refusal::Full { what: "concurrent replays and snapshots" })
     }
 
-    /// A stream, and its writing end.
+    /// Creates both ends of a stream.
     pub(crate) fn channel<T>(&self) -> (Sender<T>, Responses<T>) {
         let (sender, receiver) = mpsc::channel(WAITING);
         let sender = Sender { sender, stall: self.stall, metrics: Arc::clone(&self.metrics) };
         (sender, ReceiverStream::new(receiver))
     }
 
-    /// Begins a stream to an operator, which ends as any does, and once its caller would not be let in any more.
+    /// Starts an operator stream. Besides the usual conditions, it ends when the caller is no longer authorized.
     pub(crate) fn begin<T, W>(
         &self,
         permit: StreamPermit,
@@ -121,8 +121,8 @@ impl Streams {
         self.begin_until(permit, caller.deadline, expired, work)
     }
 
-    /// Begins a stream that `work` writes, until it is done, the reader is gone, its deadline has passed, there is
-    /// a reason to end it, or the process leaves.
+    /// Starts a stream that `work` writes. It ends when `work` finishes, the client disconnects, `deadline` passes,
+    /// `reason` resolves or the process shuts down.
     pub(crate) fn begin_until<T, W>(
         &self,
         permit: impl Send + 'static,
@@ -157,10 +157,10 @@ impl Streams {
 }
 
 impl<T> Sender<T> {
-    /// Sends a message, once there is room for it.
+    /// Sends a message, waiting for buffer space.
     ///
     /// # Errors
-    /// [`Refusal::Stalled`], if the reader is gone or takes nothing.
+    /// [`Refusal::Stalled`] if the client has disconnected or stopped reading.
     pub(crate) async fn send(&self, message: T) -> Result<(), Refusal> {
         match timeout(self.stall, self.sender.send(Ok(message))).await {
             Ok(Ok(())) => Ok(()),
@@ -168,15 +168,15 @@ impl<T> Sender<T> {
         }
     }
 
-    /// Ends the stream with a reason.
+    /// Ends the stream with an error.
     pub(crate) async fn end(self, refusal: Refusal) {
         self.metrics.refused(refusal.reason());
         let last = self.sender.send(Err(refusal));
-        // Whoever does not take it is gone.
+        // A client that does not read it in time is treated as gone.
         drop(timeout(LAST_WORD, last).await);
     }
 
-    /// Ends when nobody reads any more.
+    /// Waits until the client disconnects.
     pub(crate) async fn abandoned(&self) {
         self.sender.closed().await;
     }

@@ -1,9 +1,9 @@
-//! Files as they are sent: at once, or in parts that go on where they broke off.
+//! Upload operations, both single-request and resumable.
 //!
 //! - `accepted`: the files of one request, until its response is sent
-//! - `head`: what is said of a file
-//! - `parts`: uploads that go on over several requests
-//! - `wait`: waiting until their URLs work
+//! - `head`: validation of the upload's description
+//! - `parts`: resumable uploads
+//! - `wait`: waiting until the files' URLs work
 
 mod accepted;
 mod head;
@@ -48,10 +48,10 @@ use crate::{
     },
 };
 
-/// What ids of uploads follow from that have a token.
+/// Key derivation context for upload IDs that are derived from a token.
 const CONTEXT: &str = "wcdn 2026 upload token";
 
-/// Takes a file in. What is refused is remembered, too.
+/// Receives and stores a file. Rejected uploads are recorded in the audit log.
 pub(crate) async fn take(
     records: &Records,
     intake: &Intake,
@@ -76,8 +76,8 @@ pub(crate) async fn stream(
     Ok(admin::UploadFileResponse { file, terms })
 }
 
-/// A file as whoever uploaded it may see it. There may have been one of its name: those who may read none are not told what
-/// others said of it.
+/// Returns the file as its uploader may see it. The upload may have replaced an existing file, so tags and metadata are
+/// hidden from callers without read access.
 pub(crate) fn shown(view: &View, caller: &Caller, file: &File) -> admin::File {
     let mut shown = view.file(file);
     if caller.needs(Scope::FilesRead).is_err() {
@@ -87,7 +87,7 @@ pub(crate) fn shown(view: &View, caller: &Caller, file: &File) -> admin::File {
     shown
 }
 
-/// How far an upload is that has a token.
+/// Returns the progress of the upload with the given token.
 pub(crate) async fn get(
     records: &Records,
     intake: &Intake,
@@ -105,7 +105,8 @@ pub(crate) async fn get(
     Ok(admin::GetUploadResponse { received: upload.received, file })
 }
 
-/// The file that an upload became, as long as it is what was sent: else the same is to be sent again.
+/// Returns the file of a finished upload. If the file no longer matches, deletes the upload so that the client sends it
+/// again.
 async fn became(
     records: &Records,
     intake: &Intake,
@@ -154,7 +155,7 @@ async fn current_file(
     }
 }
 
-/// Whether a file is where it was sent to, and Walrus has it or will have it.
+/// Returns whether the file is still at the uploaded path, and is on Walrus or queued for it.
 fn is_there(file: &File, said: &admin::UploadHead) -> bool {
     let is_lost = matches!(file.current.stored.state, VersionState::Failed | VersionState::Expired);
     let is_in_vault =
@@ -216,7 +217,7 @@ fn unreadable(status: &Status) -> Refusal {
     parse::entries::from_status(status).unwrap_or(Refusal::UploadBroken)
 }
 
-/// Goes on with the upload of a token, or begins it.
+/// Resumes the upload with this token, or starts it.
 async fn under(
     records: &Records,
     intake: &Intake,
@@ -257,15 +258,15 @@ async fn under(
     };
     let part = intake::Part { at, is_last: true, ..intake::Part::default() };
     match go_on(records, caller, writing, part, bytes).await? {
-        // As it was a moment ago: somebody else may have sent the next version by now.
+        // Return the file as stored: another client may already have uploaded a newer version.
         (_, Some(file)) => Ok(file),
         (upload, None) if upload.became.is_some() => became(records, intake, caller, &upload).await,
-        // It ended before the end that was said.
+        // The stream ended before the declared size.
         (_, None) => Err(Refusal::UploadBroken),
     }
 }
 
-/// The id of the upload that a key began under a token: any control plane finds it, and no other key.
+/// Derives the upload ID from a key and a token, so that any control plane can find the upload but no other key can.
 fn id_of(key: &KeyId, token: &str) -> String {
     let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
     hasher.update(key.as_str().as_bytes()).update(b"\n").update(token.as_bytes());

@@ -1,4 +1,4 @@
-//! Vaults: made, looked at, changed and ended.
+//! Vault operations: create, get, list, update, empty and delete.
 
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -18,24 +18,24 @@ use crate::{
     storing::TuskyEndpoints,
 };
 
-/// The most that one vault may be limited to; more is no limit.
+/// Largest storable quota. Higher values are clamped to it, which is effectively unlimited.
 const MAX_BYTES: u64 = i64::MAX as u64;
 
-/// Seconds of a year, for which browsers keep what never changes.
+/// Maximum `max-age`: one year, as for immutable content.
 const MAX_AGE_S: u32 = 365 * 86_400;
 
-/// A vault that the caller may touch, by its id or its name.
+/// Finds a vault that the caller can access, by ID or name.
 ///
 /// # Errors
-/// [`Refusal::NoVault`], whether there is none or it is another's; [`Refusal::RoleMissing`], if the caller sees it, and may not do
-/// there what it asks for.
+/// [`Refusal::NoVault`], both for a missing vault and for another tenant's; [`Refusal::RoleMissing`] if the caller is a
+/// member whose role is too low.
 pub(crate) async fn find(
     records: &Records,
     caller: &Caller,
     id_or_name: &str,
 ) -> Result<Vault, Refusal> {
     let unknown = || Refusal::NoVault { vault: id_or_name.chars().take(100).collect() };
-    // No database has such a text.
+    // Stored text never contains NUL.
     if id_or_name.contains('\0') {
         return Err(unknown());
     }
@@ -44,7 +44,7 @@ pub(crate) async fn find(
     if caller.touches(&records.store, &vault).await? { Ok(vault) } else { Err(unknown()) }
 }
 
-/// Makes a vault whose backend there is.
+/// Creates a vault after checking that its backend is configured.
 pub(crate) async fn create_at(
     records: &Records,
     tusky: &TuskyEndpoints,
@@ -93,7 +93,7 @@ pub(crate) async fn create(
         bytes: 0,
     };
     let vault = records.store.in_time(records.store.add_vault(&vault, &caller.author())).await??;
-    // Edges may have been asked for its name before.
+    // Edges may have cached that this name does not exist.
     tell(records, caller).await;
     Ok(admin::CreateVaultResponse { vault: Some(vault.to_wire()) })
 }
@@ -129,7 +129,7 @@ pub(crate) async fn list(
     Ok(admin::ListVaultsResponse { vaults, next_page_token })
 }
 
-/// Changes a vault, to a backend that there is if it is to have another one.
+/// Updates a vault after checking that any new backend is configured.
 pub(crate) async fn update_at(
     records: &Records,
     tusky: &TuskyEndpoints,
@@ -172,8 +172,8 @@ pub(crate) async fn update(
     Ok(admin::UpdateVaultResponse { vault: Some(vault.to_wire()), change })
 }
 
-/// Tells edges of names that were moved a moment ago. What was committed is not reported as failed where this is: then edges hear of
-/// it a little later, and there is no receipt.
+/// Notifies edges of name changes that were just committed. A failure does not fail the request: edges are notified
+/// slightly later, and there is no receipt.
 pub(super) async fn tell(records: &Records, caller: &Caller) -> Option<admin::Change> {
     match names::tell(records, caller).await {
         Ok(change) => Some(change),
@@ -234,8 +234,10 @@ async fn emptied(
     Ok(vec![bulk::delete_files(records, caller, deletion, removes).await?])
 }
 
+/// Checks a backend name. An empty name selects Walrus publishers.
+///
 /// # Errors
-/// If there is no Tusky endpoint of this name; publishers of Walrus have none.
+/// No Tusky endpoint has this name.
 fn is_known(tusky: &TuskyEndpoints, backend: &str) -> Result<(), Refusal> {
     if backend.is_empty() || tusky.get(backend).is_some() {
         return Ok(());
@@ -251,7 +253,7 @@ fn is_known(tusky: &TuskyEndpoints, backend: &str) -> Result<(), Refusal> {
 
 fn name(text: String) -> Result<String, Refusal> {
     let name = parse::name(composed(&text))?;
-    // Paths and URLs name a vault, and then a file; they leave out dots alone.
+    // The vault name is a segment of paths and URLs, where "." and ".." are normalized away.
     let is_dots = name == "." || name == "..";
     if is_dots || name.contains('/') || name.parse::<VaultId>().is_ok() {
         let problem = format!(
@@ -275,7 +277,7 @@ fn max_age(seconds: u32) -> Result<u32, Refusal> {
     Err(Refusal::invalid("max_age_s", problem))
 }
 
-/// Whose a new vault is.
+/// Determines the owner of a new vault.
 fn owner(caller: &Caller, asked: String) -> Result<String, Refusal> {
     let settings = &caller.key.settings;
     match (settings.is_bound(), asked.is_empty()) {

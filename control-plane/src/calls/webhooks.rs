@@ -1,4 +1,4 @@
-//! Webhooks: made, looked at, changed and ended, and events of somebody's own.
+//! Webhook operations, and sending of custom events.
 
 mod deliveries;
 
@@ -30,14 +30,14 @@ use crate::{
     },
 };
 
-/// Events and vaults that a webhook may name.
+/// Maximum number of event patterns, and of vaults, per webhook.
 const MAX_NAMED: usize = 100;
 
-/// How long a former secret signs, too, if nothing is said, and at most.
+/// Default and maximum time for which the previous secret also signs deliveries after a rotation.
 const GRACE: Duration = Duration::from_secs(86_400);
 const MAX_GRACE: Duration = Duration::from_secs(30 * 86_400);
 
-/// Bytes of what is said of an event of somebody's own.
+/// Maximum size of a custom event's payload, in bytes.
 const MAX_DATA: usize = 16 << 10;
 
 pub(crate) async fn create(
@@ -172,7 +172,7 @@ pub(crate) async fn send_event(
         return Err(Refusal::invalid("data", "must be an object, such as {\"item\": 7}"));
     }
     let vault = match request.vault.as_str() {
-        // Nobody else may hear of it, and a key that is bound to vaults hears of nothing else.
+        // The event must not reach other tenants, and a restricted key receives only its vaults' events.
         "" if caller.key.settings.is_bound() => {
             let problem = "is required, because this API key is restricted to specific vaults";
             return Err(Refusal::invalid("vault", problem));
@@ -197,9 +197,9 @@ pub(crate) async fn send_event(
     Ok(admin::SendEventResponse { webhooks })
 }
 
-/// A webhook that the caller may touch: of a key that is bound to vaults or owners, its own.
+/// Finds a webhook that the caller can access. A key restricted to vaults or owners sees only its own.
 async fn find(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Webhook, Refusal> {
-    // No database has such a text.
+    // Stored text never contains NUL.
     if id_or_name.contains('\0') {
         return Err(unknown(id_or_name));
     }
@@ -229,7 +229,8 @@ fn refuse(refused: WebhookRefused, webhook: &Webhook) -> Refusal {
     }
 }
 
-/// Whoever could lead another key's webhook elsewhere, or read what it was sent, would hear of what that key may see.
+/// Checks that the caller has the scopes for every event of another key's webhook. Redirecting the webhook or reading
+/// its deliveries would otherwise leak those events.
 fn hears_as_much(caller: &Caller, webhook: &Webhook) -> Result<(), Refusal> {
     if webhook.created_by == caller.key.name {
         return Ok(());
@@ -248,7 +249,7 @@ fn url(sending: &Sending, text: &str) -> Result<Url, Refusal> {
     Ok(url)
 }
 
-/// Events that somebody names, who must be able to see them. Of itself a key hears in any case.
+/// Parses event patterns and checks that the caller may see those events. A key always receives events about itself.
 fn patterns(caller: &Caller, texts: &[String]) -> Result<Vec<Pattern>, Refusal> {
     at_most("events", texts.len())?;
     let pattern = |(n, text): (usize, &String)| {

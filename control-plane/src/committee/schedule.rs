@@ -1,38 +1,38 @@
-//! When storage nodes are read again.
+//! Refresh schedule for the committee.
 
 use std::time::Duration;
 
-/// How often in a row it was not what is waited for.
+/// Backoff state: the number of consecutive reads that failed or did not show the new epoch.
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
     in_vain: u32,
 }
 
-/// While nothing is expected: addresses and keys may change at any time.
+/// Refresh interval within an epoch. Addresses and keys can change at any time.
 const CALM: Duration = Duration::from_secs(3_600);
 
-/// The first time after a failure, or when an epoch should have changed; then twice as long each time.
+/// First delay after a failure or an overdue epoch change. It doubles with each attempt.
 const SOON: Duration = Duration::from_secs(1);
 
-/// The longest while an epoch changes.
+/// Maximum delay during an epoch change.
 const CHANGING: Duration = Duration::from_secs(60);
 
-/// Sooner or later by this share, at random: control planes do not ask all at the same time.
+/// Random fraction added to or subtracted from delays, so that control planes do not poll together.
 const JITTER: f64 = 0.1;
 
 impl Schedule {
-    /// After a reading, by the end of its epoch, if that has begun.
+    /// Returns the delay after a successful read. `ends_at_ms` is `None` during an epoch change.
     pub(super) fn after(&mut self, ends_at_ms: Option<u64>, now_ms: u64) -> Duration {
         let left = ends_at_ms.map_or(0, |end| end.saturating_sub(now_ms));
         if left == 0 {
             return jittered(self.next().min(CHANGING));
         }
         self.in_vain = 0;
-        // Not before the end: that would be in vain.
+        // No jitter on the epoch's end: an earlier read would find nothing new.
         jittered(CALM).min(Duration::from_millis(left))
     }
 
-    /// After a failure.
+    /// Returns the delay after a failed read.
     pub(super) fn after_failure(&mut self) -> Duration {
         jittered(self.next().min(CALM))
     }

@@ -1,4 +1,4 @@
-//! From where storage nodes are read: the chain, or a file in its place.
+//! Sources of the committee: the Sui chain, or a local file.
 
 use std::{
     io,
@@ -13,48 +13,48 @@ use wcdn_walrus::{
 
 use crate::{config::Walrus, store::now_ms};
 
-/// One of both.
+/// The configured source of the committee.
 #[derive(Debug)]
 pub(super) enum Source {
     Chain(Box<Chain>),
     File(PathBuf),
 }
 
-/// A full node, and what is to be asked of it.
+/// A Sui full node and the staking object to read from it.
 #[derive(Debug)]
 pub(super) struct Chain {
     full_node: FullNode,
     staking: ObjectId,
     n_shards: u16,
-    /// Of what was read last.
+    /// Object version seen in the last read.
     version: u64,
 }
 
-/// What was read.
+/// The result of one read.
 #[derive(Debug)]
 pub(super) struct Read {
     pub(super) committee: Committee,
-    /// 0 if it is not known.
+    /// Epoch number; 0 if unknown.
     pub(super) epoch: u32,
-    /// Unix time in milliseconds.
+    /// Time of the data, in Unix milliseconds.
     pub(super) at_ms: u64,
-    /// When there will be another one; none while the epoch changes.
+    /// When the next committee is due; `None` during an epoch change.
     pub(super) ends_at_ms: Option<u64>,
 }
 
-/// Why nothing was.
+/// Failure to read the committee.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SourceError {
-    /// The full node is the reason.
+    /// The request to the full node failed.
     #[error(transparent)]
     FullNode(#[from] FullNodeError),
-    /// Several stand behind one address, and not all are up to date.
+    /// The data is older than before. Several full nodes may share an address, and some may lag.
     #[error("the Sui blockchain node is lagging: it returned older data than it did before")]
     Behind,
-    /// It is of another network.
+    /// The full node belongs to a different network.
     #[error("walrus.n_shards is set to {expected}, but the Walrus network has {found} shards")]
     Shards { found: u16, expected: u16 },
-    /// Nobody in it can be asked.
+    /// The committee has no usable storage node.
     #[error("invalid storage node committee")]
     Committee(#[from] InvalidCommittee),
     /// The file cannot be read.
@@ -64,7 +64,7 @@ pub(super) enum SourceError {
         #[source]
         cause: io::Error,
     },
-    /// It is none.
+    /// The file does not contain a valid committee.
     #[error("invalid committee in {} (walrus.committee_file)", path.display())]
     Content {
         path: PathBuf,
@@ -73,11 +73,11 @@ pub(super) enum SourceError {
     },
 }
 
-/// Between two looks at the file.
+/// Interval between reads of the committee file.
 const LOOK: Duration = Duration::from_secs(60);
 
 impl Source {
-    /// What the configuration names; none if edges are not to be told, or there is nobody to ask.
+    /// Returns the configured source, or `None` if proofs are disabled or there is no source.
     pub(super) fn of(walrus: &Walrus, headers: Headers) -> Option<Self> {
         if !walrus.proofs {
             return None;
@@ -88,7 +88,7 @@ impl Source {
         Some(Self::Chain(Chain::of(walrus, headers)?.into()))
     }
 
-    /// Reads it. Whoever gives an address inside of a private network is left out, unless that is allowed.
+    /// Reads the committee. Nodes with private addresses are omitted unless `allow_private` is set.
     pub(super) async fn read(&mut self, allow_private: bool) -> Result<Read, SourceError> {
         let mut read = match self {
             Self::Chain(chain) => chain.read().await?,
@@ -102,7 +102,7 @@ impl Source {
 }
 
 impl Chain {
-    /// That of the network; none in one of one's own, unless the configuration says whom to ask.
+    /// Returns the network's chain source. A private network has none unless a full node is configured.
     pub(super) fn of(walrus: &Walrus, headers: Headers) -> Option<Self> {
         let (url, staking) = walrus.chain()?;
         let http = HttpClient::new(HttpOptions::default());

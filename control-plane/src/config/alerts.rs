@@ -1,4 +1,4 @@
-//! When somebody is told that something is wrong.
+//! The `[alerts]` configuration section.
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
@@ -6,17 +6,17 @@ use wcdn_proto::Span;
 
 use super::takes_time;
 
-/// When somebody is told that something is wrong. Rules and channels are set by calls.
+/// Alert evaluation and notification settings. Rules and channels are managed through the API.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Alerts {
-    /// Between two looks at all rules.
+    /// Interval between evaluations of all rules.
     pub interval: Span,
-    /// How long an alert waits before somebody is told: others that come meanwhile are told with it.
+    /// Delay before a notification is sent. Alerts that fire meanwhile are grouped with it.
     pub gather: Span,
-    /// How long alerts are kept that have ended.
+    /// Retention of resolved alerts.
     pub retention: Span,
-    /// Whether mail may go by a server that is not in the public internet.
+    /// Whether email may be sent through an SMTP server with a private address.
     pub private_relay: bool,
 }
 

@@ -1,18 +1,18 @@
-//! How long figures are kept.
+//! The `[analytics]` configuration section.
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
 use wcdn_proto::Span;
 
-/// How long figures of viewers are kept: what each vault took in a month, for as long as the store is.
+/// Retention of traffic metrics. Monthly usage per vault is kept indefinitely.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Analytics {
-    /// Of minutes; and what each vault, key and content took in an hour.
+    /// Retention of per-minute metrics, and of hourly metrics per vault, key and content.
     pub minutes: Span,
-    /// Of hours; and what was asked for most in each vault by day.
+    /// Retention of hourly metrics, and of each vault's daily top lists.
     pub hours: Span,
-    /// Of days.
+    /// Retention of daily metrics.
     pub days: Span,
 }
 

@@ -1,21 +1,22 @@
-//! What mends itself, and by what it is switched off.
+//! The `[healing]` configuration section.
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
 
-/// What mends itself. Origins are ejected and returned by `health.eject`.
+/// Self-healing settings. Ejection of origins is controlled separately by `health.eject`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Healing {
-    /// Whether anything below is done.
+    /// Master switch for all the features below.
     pub enabled: bool,
-    /// Whether a node takes no viewers while it errs and others of its region do not.
+    /// Whether to cordon a node that returns errors while others in its region do not.
     pub cordon: bool,
-    /// Whether a node that starts is given what its region is asked for most, before it takes viewers if others do.
+    /// Whether to warm a new node with its region's most requested content. If other nodes are serving, it receives
+    /// traffic only afterwards.
     pub warm: bool,
-    /// Whether it is told how many nodes regions should have.
+    /// Whether to publish the desired number of nodes per region.
     pub scale: bool,
-    /// How busy processors are to be, in percent: so many nodes are wanted.
+    /// Target CPU utilization in percent, from which the desired number of nodes is computed.
     pub target_cpu: u32,
 }
 

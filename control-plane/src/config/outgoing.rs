@@ -1,11 +1,11 @@
-//! Where calls to the servers of others may go.
+//! The `[outgoing]` configuration section.
 
 use serde::{Deserialize, Serialize};
 
-/// Where webhooks and alerts may go.
+/// Restrictions on the destinations of webhooks and alerts.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Outgoing {
-    /// Whether addresses are asked that are not in the public internet, and by `http`, too.
+    /// Whether private addresses and plain `http` are allowed.
     pub allow_private: bool,
 }

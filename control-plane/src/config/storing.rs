@@ -1,4 +1,4 @@
-//! How what was uploaded gets to Walrus.
+//! The `[storing]` configuration section.
 
 use std::{collections::BTreeSet, path::PathBuf};
 
@@ -8,44 +8,45 @@ use wcdn_proto::{ByteSize, OriginName, Span};
 
 use super::{not_zero, takes_time};
 
-/// How what was uploaded gets to Walrus.
+/// Settings for publishing uploads to Walrus.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Storing {
-    /// Files that publishers are given at once; those that share a blob count as one.
+    /// Maximum concurrent requests to publishers. The files of one quilt count as one.
     pub at_once: usize,
-    /// For how many epochs, unless the upload or its vault says: one has two weeks on mainnet, and a day on testnet.
+    /// Storage term in epochs, unless the upload or its vault sets one. An epoch is two weeks on mainnet and a day on
+    /// testnet.
     pub epochs: u32,
-    /// How long a publisher may take, besides five seconds for each MiB.
+    /// Base timeout of a publisher request. Five seconds are added per MiB.
     pub timeout: Span,
-    /// When a file is tried again after the first failure; then twice as late each time, up to half an hour.
+    /// Delay before the first retry. It doubles with each failure, up to half an hour.
     pub retry_after: Span,
-    /// When it is given up.
+    /// Time after which retries stop and the upload fails.
     pub give_up_after: Span,
-    /// How long a small file waits for others to share a blob with, where its vault wants that.
+    /// How long a small file waits for others to share a quilt with, in vaults that enable batching.
     pub quilt_delay: Span,
-    /// Bytes that such files have together at most. A larger one is stored by itself.
+    /// Maximum total size of the files in a quilt. A larger file is stored as its own blob.
     pub quilt_bytes: ByteSize,
-    /// The most that publishers may be made to spend within a day, in FROST (10⁻⁹ WAL); 0 for no limit.
+    /// Daily spending limit across publishers, in FROST (10⁻⁹ WAL); 0 for no limit.
     pub max_frost_per_day: u64,
     /// Whether every region fetches a new upload before its first request.
     pub preload: bool,
     /// Bytes of one owner's uploads that are preloaded per hour; 0 for no limit. The rest is fetched on demand.
     pub preload_per_hour: ByteSize,
-    /// What publishers want to be shown.
+    /// Credentials for publishers that require authentication.
     pub tokens: Vec<PublisherToken>,
 }
 
-/// By what a publisher knows who may store.
+/// Credentials for one publisher.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PublisherToken {
-    /// Its name in the origin pool.
+    /// The publisher's name in the origin pool.
     pub publisher: OriginName,
-    /// The file with the secret that tokens are signed with, as its `--jwt-decode-secret` has it; or with the API key, if
-    /// it is Tusky's.
+    /// File that contains the JWT signing secret, as given to the publisher's `--jwt-decode-secret`, or the API key for
+    /// Tusky.
     pub file: PathBuf,
-    /// How long a token is good: that of its `--jwt-expiring-sec`, if it has one.
+    /// Token lifetime. It should match the publisher's `--jwt-expiring-sec`, if set.
     #[serde(default = "minute")]
     pub lifetime: Span,
 }
@@ -54,10 +55,10 @@ fn minute() -> Span {
     Span::secs(60)
 }
 
-/// Epochs that Walrus takes anything for.
+/// Maximum number of epochs for which Walrus stores a blob.
 const MAX_EPOCHS: u32 = 53;
 
-/// It is in memory several times while it is stored.
+/// Upper limit for `quilt_bytes`. Several copies of a quilt are in memory while it is published.
 const MAX_QUILT: ByteSize = ByteSize::mib(100);
 
 impl Default for Storing {

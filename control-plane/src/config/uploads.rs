@@ -1,4 +1,4 @@
-//! Which files are taken in, and how many at once.
+//! The `[uploads]` configuration section.
 
 use std::{fmt, path::PathBuf, str::FromStr};
 
@@ -8,40 +8,40 @@ use wcdn_proto::{ByteSize, Span};
 
 use super::{not_zero, takes_time};
 
-/// Which files are taken in, and how many at once.
+/// Limits and content filters for uploads.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Uploads {
-    /// Bytes of the largest file.
+    /// Maximum file size.
     pub max_file: ByteSize,
-    /// Bytes of all files together that Walrus does not have yet.
+    /// Maximum total size of the uploads that are not on Walrus yet.
     pub max_spool: ByteSize,
-    /// Files that come in at once; one more is refused.
+    /// Maximum concurrent uploads. Further ones are rejected.
     pub max_at_once: usize,
-    /// How long an upload that broke off can go on.
+    /// How long an interrupted upload can be resumed.
     pub expire_after: Span,
-    /// What files may be, by their content: `image/png`, `image/*`; anything if it is empty.
+    /// Allowed media types, detected from the content: `image/png`, `image/*`. An empty list allows all.
     pub allow: Vec<MediaRange>,
-    /// What they may not be, allowed or not, by their content or by their name.
+    /// Denied media types, matched against the content and the file name. Takes precedence over `allow`.
     pub deny: Vec<MediaRange>,
-    /// The virus scanner that looks at every file; without its word nothing is taken.
+    /// Virus scanner for all uploads. If set, a file is accepted only after the scanner passes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scanner: Option<Scanner>,
-    /// How long it may take for one file.
+    /// Timeout for scanning one file.
     pub scanner_timeout: Span,
 }
 
-/// Media types: one, or all of a kind.
+/// A media type, or a wildcard such as `image/*`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct MediaRange {
-    /// As `image`.
+    /// Top-level type, such as `image`.
     kind: String,
-    /// None stands for each.
+    /// Subtype; `None` matches any.
     subtype: Option<String>,
 }
 
-/// A text that names no media types.
+/// Error for a string that is not a media range.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "invalid media type {text:?}; use a type such as \"image/png\" or a wildcard such as \"image/*\""
@@ -50,17 +50,17 @@ pub struct InvalidMediaRange {
     text: String,
 }
 
-/// Where a virus scanner answers that speaks as `clamd` does.
+/// Address of a virus scanner that speaks the `clamd` protocol.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Scanner {
-    /// `host:port`.
+    /// A TCP address, as `host:port`.
     Tcp(String),
-    /// A socket in a folder.
+    /// Path of a Unix socket.
     Unix(PathBuf),
 }
 
-/// A text that names no scanner.
+/// Error for a string that is not a scanner address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("invalid virus scanner address {text:?}; use tcp://host:port or unix:/path")]
 pub struct InvalidScanner {
@@ -101,7 +101,7 @@ impl Uploads {
 }
 
 impl MediaRange {
-    /// Whether a media type is one of these, whatever its parameters.
+    /// Returns whether `media_type` is in this range, ignoring its parameters.
     pub(crate) fn has(&self, media_type: &str) -> bool {
         let essence = media_type.split(';').next().unwrap_or_default().trim();
         essence.split_once('/').is_some_and(|(kind, subtype)| {
@@ -160,7 +160,7 @@ impl fmt::Display for Scanner {
     }
 }
 
-/// A type that stands in a file as its text.
+/// Implements the `String` conversions through which serde reads and writes a type.
 macro_rules! as_text {
     ($Type:ident, $Error:ident) => {
         impl TryFrom<String> for $Type {

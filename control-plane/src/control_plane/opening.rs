@@ -1,4 +1,4 @@
-//! The store is opened once it is there.
+//! Opening the database at startup, with retries.
 
 use std::time::Duration;
 
@@ -6,8 +6,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::store::{Location, Store, StoreError};
 
-/// Opens the store. A server that is away, as after a power cut in which all begins at once, is waited for; what is
-/// wrong with the configuration is told at once.
+/// Opens the store. Retries while the database server is unreachable, as when all hosts boot after a power cut.
+/// Configuration errors are returned immediately.
 pub(super) async fn opened(
     location: &Location,
     shutdown: &CancellationToken,

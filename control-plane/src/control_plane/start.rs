@@ -1,4 +1,4 @@
-//! A control plane put together from its parts, the lowest first.
+//! Control plane startup: builds the components in dependency order.
 
 use std::{io, sync::Arc, time::Duration};
 
@@ -53,41 +53,41 @@ use crate::{
     storing::{self, Storing, TuskyEndpoints},
 };
 
-/// Why a control plane cannot start.
+/// Failure to start a control plane.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The configuration makes no sense.
+    /// The configuration is invalid.
     #[error("invalid configuration:\n{0}")]
     Config(Problems),
-    /// The store cannot be used.
+    /// The database cannot be used.
     #[error("cannot open the database")]
     Store(#[from] StoreError),
-    /// The Redis of the limits cannot be used.
+    /// The rate limiter's Redis cannot be used.
     #[error("cannot use limits.redis_url")]
     Limits {
-        /// What is wrong with it.
+        /// The Redis error.
         #[source]
         cause: redis::RedisError,
     },
-    /// The system refuses something.
+    /// An operating system call failed.
     #[error("cannot start {what}")]
     System {
-        /// What was being started.
+        /// The component that was being started.
         what: &'static str,
-        /// What the system said.
+        /// The I/O error.
         #[source]
         cause: io::Error,
     },
 }
 
-/// Changes whose receipts go on growing after a restart: of the last ten minutes.
+/// Maximum age and number of changes whose unsettled receipts are reopened after a restart.
 const REOPEN_MS: u64 = 10 * 60 * 1_000;
 const MAX_REOPENED: u32 = 16_384;
 
-/// How often the files of the certificate are looked at.
+/// Interval between checks of the certificate files for changes.
 const CERTIFICATES_EVERY: Duration = Duration::from_secs(10);
 
-/// Starts a control plane on bound sockets; it runs until `shutdown`, then drains.
+/// Starts a control plane on bound sockets. It runs until `shutdown`, then drains.
 ///
 /// # Errors
 /// [`StartError`], before anything is served.
@@ -265,7 +265,7 @@ pub async fn start(
     Ok(plane)
 }
 
-/// Says what the system refused to start.
+/// Returns a closure that wraps an I/O error from starting `what`.
 fn system(what: &'static str) -> impl Fn(io::Error) -> StartError {
     move |cause| StartError::System { what, cause }
 }
@@ -282,7 +282,7 @@ impl Addresses {
     }
 }
 
-/// Knows the nodes of the last run, and waits for them in receipts that were not settled.
+/// Restores the tracker with the previous run's nodes, and reopens unsettled receipts.
 async fn tracker(config: &Config, store: &Store) -> Result<Tracker, StoreError> {
     let now = Instant::now();
     let (head, now_ms) = store.head_and_time().await?;
@@ -295,11 +295,11 @@ async fn tracker(config: &Config, store: &Store) -> Result<Tracker, StoreError> 
     Ok(tracker)
 }
 
-/// Who hears of a commit before it is answered.
+/// Builds the callback that notifies the tracker and gossip of a commit before the caller gets its response.
 fn on_commit(tracker: &Arc<Mutex<Tracker>>, gossip: Option<Gossip>) -> OnCommit {
     let tracker = Arc::clone(tracker);
     Box::new(move |commit| {
-        // Before the frames leave: whoever confirms them must find them open.
+        // Open the receipts before the frames are sent, so that confirmations find them.
         let changes = commit.changes.iter().cloned();
         tracker.lock().committed(changes, commit.head, commit.since, Instant::now());
         let gossip = gossip.as_ref().filter(|_| !commit.frames.is_empty());
@@ -311,7 +311,7 @@ fn on_commit(tracker: &Arc<Mutex<Tracker>>, gossip: Option<Gossip>) -> OnCommit 
     })
 }
 
-/// What callers connect to.
+/// The TCP listeners that clients connect to.
 struct Sockets {
     grpc: TcpListener,
     http: TcpListener,

@@ -1,4 +1,4 @@
-//! What looks at all the others: it mends what it can, and tells somebody of the rest.
+//! Startup of self-healing and alerting, which monitor the other components.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::{
     store::StoreError,
 };
 
-/// What it looks at, and by what it tells.
+/// Dependencies of self-healing and alerting.
 #[derive(Debug)]
 pub(super) struct Parts<'a> {
     pub(super) config: &'a Config,
@@ -34,10 +34,10 @@ pub(super) struct Parts<'a> {
     pub(super) courier: &'a Courier,
 }
 
-/// Begins to look.
+/// Starts self-healing and alerting.
 ///
 /// # Errors
-/// Those of the store.
+/// Database errors.
 pub(super) async fn start(
     parts: Parts<'_>,
     registry: &mut Registry,

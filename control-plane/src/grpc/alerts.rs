@@ -1,4 +1,4 @@
-//! The alert service of `wcdn.admin.v1`: each call, and where it is done.
+//! The gRPC alert service of `wcdn.admin.v1`, which delegates to `calls`.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, alert_service_server::AlertServic
 use super::response::{Answer, answer};
 use crate::{calls::alerts, services::Services};
 
-/// The service.
+/// Implementation of the alert service.
 #[derive(Debug)]
 pub(super) struct Alerts(pub(super) Arc<Services>);
 

@@ -1,4 +1,4 @@
-//! The analytics service of `wcdn.admin.v1`: each call, and where it is done.
+//! The gRPC analytics service of `wcdn.admin.v1`, which delegates to `calls`.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, analytics_service_server::Analyti
 use super::response::{Answer, ResponseStream, answer};
 use crate::{calls::analytics, services::Services};
 
-/// The service.
+/// Implementation of the analytics service.
 #[derive(Debug)]
 pub(super) struct Analytics(pub(super) Arc<Services>);
 

@@ -1,4 +1,4 @@
-//! The file service of `wcdn.admin.v1`: each call, and where it is done.
+//! The gRPC file service of `wcdn.admin.v1`, which delegates to `calls`.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::{
     services::Services,
 };
 
-/// The service.
+/// Implementation of the file service.
 #[derive(Debug)]
 pub(super) struct Files(pub(super) Arc<Services>);
 

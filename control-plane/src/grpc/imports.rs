@@ -1,4 +1,4 @@
-//! The import service of `wcdn.admin.v1`: each call, and where it is done.
+//! The gRPC import service of `wcdn.admin.v1`, which delegates to `calls`.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, import_service_server::ImportServ
 use super::response::{Answer, answer};
 use crate::{calls::imports, services::Services};
 
-/// The service.
+/// Implementation of the import service.
 #[derive(Debug)]
 pub(super) struct Imports(pub(super) Arc<Services>);
 

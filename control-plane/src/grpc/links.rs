@@ -1,4 +1,4 @@
-//! The link service of `wcdn.admin.v1`: each call, and where it is done.
+//! The gRPC service for signed URLs in `wcdn.admin.v1`, which delegates to `calls`.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, link_service_server::LinkService}
 use super::response::{Answer, answer};
 use crate::{calls::links, services::Services};
 
-/// The service.
+/// Implementation of the signed URL service.
 #[derive(Debug)]
 pub(super) struct Links(pub(super) Arc<Services>);
 

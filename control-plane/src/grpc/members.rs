@@ -1,4 +1,4 @@
-//! The member service of `wcdn.admin.v1`: each call, and where it is done.
+//! The gRPC member service of `wcdn.admin.v1`, which delegates to `calls`.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, member_service_server::MemberServ
 use super::response::{Answer, answer};
 use crate::{calls::members, services::Services};
 
-/// The service.
+/// Implementation of the member service.
 #[derive(Debug)]
 pub(super) struct Members(pub(super) Arc<Services>);
 

@@ -1,4 +1,4 @@
-//! How long a call may take until it is answered: one that brings a file takes as long as the file does.
+//! Server-side timeout for gRPC calls. Uploads are exempt, because their duration depends on the file.
 
 use std::{
     future::Future,
@@ -15,14 +15,14 @@ use wcdn_proto::pb::admin::v1::file_service_server::FileServiceServer;
 
 use super::files::Files;
 
-/// Stands before every service of the port.
+/// Middleware that applies the call timeout to every service on the port.
 #[derive(Debug, Clone)]
 pub(super) struct Patience<S> {
     most: Duration,
     inner: S,
 }
 
-/// The call that brings files.
+/// Name of the method that is exempt from the timeout.
 const UPLOAD: &str = "UploadFile";
 
 impl<S> Patience<S> {
@@ -54,7 +54,7 @@ where
         Box::pin(async move {
             match timeout(most, answering).await {
                 Ok(answered) => answered,
-                // As the library says it that ends calls at their own deadline.
+                // The same status that tonic returns when the client's deadline passes.
                 Err(_) => Ok(Status::cancelled("Timeout expired").into_http()),
             }
         })

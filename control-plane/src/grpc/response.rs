@@ -1,34 +1,34 @@
-//! How calls are answered by gRPC.
+//! Conversion of operation results to gRPC responses.
 
 use futures_util::{StreamExt as _, stream::Map};
 use tonic::{Response, Status};
 
 use crate::{calls::streams::Responses, metrics::Metrics, refusal::Refusal};
 
-/// What a call is answered.
+/// Result of a gRPC handler.
 pub(super) type Answer<T> = Result<Response<T>, Status>;
 
-/// A stream as gRPC sends it.
+/// A response stream whose errors are converted to gRPC statuses.
 pub(super) type ResponseStream<T> = Map<Responses<T>, fn(Result<T, Refusal>) -> Result<T, Status>>;
 
-/// What a call is answered, and counted as.
+/// Converts an operation's result to a gRPC response, counting a refusal in the metrics.
 pub(super) fn respond<T>(metrics: &Metrics, outcome: Result<T, Refusal>) -> Answer<T> {
     outcome.map(Response::new).map_err(|refusal| refuse(metrics, refusal))
 }
 
-/// A refusal, as it travels.
+/// Counts a refusal in the metrics and converts it to a gRPC status.
 pub(super) fn refuse(metrics: &Metrics, refusal: Refusal) -> Status {
     metrics.refused(refusal.reason());
     refusal.into()
 }
 
-/// Tells the end of a stream, too.
+/// Converts a stream for gRPC, including the error that ends it.
 pub(super) fn to_stream<T>(responses: Responses<T>) -> ResponseStream<T> {
     responses.map(|message| message.map_err(Status::from))
 }
 
-/// Answers a call of an operator by a function of `calls`, which is given the named parts of the services: one that
-/// takes time, or one that is answered `now`; by a message, or by a `stream` of them.
+/// Implements an operator call with a function from `calls`, passing it the named fields of the services. `now` marks a
+/// synchronous function, and `stream` one that returns a stream.
 macro_rules! answer {
     ($self:ident, $request:ident, stream now $call:path, $($part:ident),+) => {{
         let (caller, request) = $crate::grpc::admit::operator($request)?;

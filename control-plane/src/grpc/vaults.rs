@@ -1,4 +1,4 @@
-//! The vault service of `wcdn.admin.v1`: each call, and where it is done.
+//! The gRPC vault service of `wcdn.admin.v1`, which delegates to `calls`.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::{
     services::Services,
 };
 
-/// The service.
+/// Implementation of the vault service.
 #[derive(Debug)]
 pub(super) struct Vaults(pub(super) Arc<Services>);
 

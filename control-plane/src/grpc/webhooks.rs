@@ -1,4 +1,4 @@
-//! The webhook service of `wcdn.admin.v1`: each call, and where it is done.
+//! The gRPC webhook service of `wcdn.admin.v1`, which delegates to `calls`.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, webhook_service_server::WebhookSe
 use super::response::{Answer, answer};
 use crate::{calls::webhooks, services::Services};
 
-/// The service.
+/// Implementation of the webhook service.
 #[derive(Debug)]
 pub(super) struct Webhooks(pub(super) Arc<Services>);
 

@@ -1,4 +1,4 @@
-//! Nodes that are to take no more viewers, as this control plane knows them, and whoever tells the nodes.
+//! This control plane's view of the cordoned nodes, which must receive no traffic, and delivery of cordons to nodes.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -19,36 +19,36 @@ use crate::{
 
 type Known = Arc<BTreeMap<NodeId, Cordon>>;
 
-/// What is known of them. Clones share it.
+/// Cached set of cordoned nodes. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct Cordons {
     store: Store,
     known: Arc<watch::Sender<Known>>,
-    /// Nodes that do what a cordon says, by how many sessions.
+    /// Number of open sessions per node that supports cordons.
     heeding: Arc<Mutex<HashMap<NodeId, usize>>>,
-    /// Whether nodes are warmed that start.
+    /// Whether new nodes are warmed.
     warms: bool,
 }
 
-/// What one node is to be told.
+/// Subscription to the cordon state of one node.
 #[derive(Debug)]
 pub(crate) struct Told {
     node: NodeId,
     cordons: Cordons,
     known: watch::Receiver<Known>,
-    /// What it hears first, unless it is cordoned already.
+    /// Startup cordon to send first, unless the node is already cordoned.
     greeting: Option<edge::Cordon>,
     last: Option<edge::Cordon>,
 }
 
-/// Between two looks at what other control planes said.
+/// Polling interval for cordons set by other control planes.
 const OTHERS: Duration = Duration::from_secs(1);
 
 impl Cordons {
-    /// Reads them, and again while others may change them.
+    /// Loads the cordons, and keeps polling them if the database is shared.
     ///
     /// # Errors
-    /// Those of the store.
+    /// Database errors.
     pub(crate) async fn start(
         config: &config::Healing,
         store: Store,
@@ -65,7 +65,7 @@ impl Cordons {
         Ok(cordons)
     }
 
-    /// Reads them again: somebody changed one.
+    /// Reloads the cordons from the database.
     pub(crate) async fn refresh(&self) -> Result<(), StoreError> {
         let cordons = self.store.in_time(self.store.cordons()).await?;
         let known: BTreeMap<NodeId, Cordon> =
@@ -83,7 +83,7 @@ impl Cordons {
     async fn follow(&self) {
         loop {
             sleep(OTHERS).await;
-            // While the store does not answer, nodes stay as they are.
+            // While the database is unavailable, nodes keep their current state.
             if let Err(error) = self.refresh().await {
                 tracing::debug!(
                     error = &error as &dyn std::error::Error,
@@ -93,27 +93,27 @@ impl Cordons {
         }
     }
 
-    /// Whether a node is to take no viewers.
+    /// Returns whether `node` is cordoned.
     pub(crate) fn has(&self, node: &NodeId) -> bool {
         self.known.borrow().contains_key(node)
     }
 
-    /// All of them.
+    /// Returns all cordons.
     pub(crate) fn all(&self) -> Vec<Cordon> {
         self.known.borrow().values().cloned().collect()
     }
 
-    /// Why, if so.
+    /// Returns the cordon of `node`, if any.
     pub(crate) fn of(&self, node: &NodeId) -> Option<Cordon> {
         self.known.borrow().get(node).cloned()
     }
 
-    /// Whether a node has said to this control plane that it does what a cordon says.
+    /// Returns whether `node` has declared to this control plane that it supports cordons.
     pub(crate) fn are_heeded_by(&self, node: &NodeId) -> bool {
         self.heeding.lock().contains_key(node)
     }
 
-    /// What a node that knows what cordons are is to be told, in a session: at first this greeting, if nodes are warmed.
+    /// Subscribes the session of a node that supports cordons. `greeting` is sent first if warming is enabled.
     pub(crate) fn tell(&self, node: &NodeId, greeting: Option<edge::Cordon>) -> Told {
         *self.heeding.lock().entry(node.clone()).or_default() += 1;
         let (cordons, known) = (self.clone(), self.known.subscribe());
@@ -123,15 +123,15 @@ impl Cordons {
 }
 
 impl Told {
-    /// The next thing to tell: at first how it is, then whatever changes that. It waits for ever where nothing does.
+    /// Returns the node's current cordon state on the first call, then waits for each change.
     ///
     /// # Cancel safety
-    /// Nothing is lost.
+    /// No update is lost if the future is dropped.
     pub(crate) async fn next(&mut self) -> edge::Cordon {
         loop {
             let cordon = self.known.borrow_and_update().get(&self.node).map(Cordon::to_wire);
             if let Some(greeting) = self.greeting.take().filter(|_| cordon.is_none()) {
-                // It ends by itself.
+                // The startup cordon expires on its own.
                 self.last = Some(edge::Cordon::default());
                 return greeting;
             }

@@ -1,5 +1,5 @@
-//! What a node is told first. One that has just started is ready before anybody knows whether it is to be warmed: beside others that can do
-//! its work it takes no viewers until then.
+//! The startup cordon. A new node is ready before the warm-up decision is made, so it is cordoned until then if other
+//! nodes can handle its traffic.
 
 use tokio::time::Instant;
 use wcdn_proto::pb::edge::v1 as edge;
@@ -11,18 +11,20 @@ use crate::{
     nodes::{Nodes, tracker::State},
 };
 
-/// Another node of its region.
+/// Another node in the same region.
 #[derive(Debug, Clone, Copy)]
 struct Neighbour {
     serves: bool,
-    /// Whether it is known to run for long.
+    /// Whether the node is known to be past its startup period.
     is_old: bool,
 }
 
-/// By then it was looked at, or nobody looks. Milliseconds.
+/// Duration of the startup cordon in milliseconds. By then the warm-up check has run, or no control plane is running
+/// it.
 const LOOKED_AT_MS: u64 = 10_000;
 
-/// The word for a node that registers, before its registration is known; none if it is as others are.
+/// Returns the startup cordon for a registering node, or `None` if it may serve immediately. Call it before the
+/// registration is recorded.
 pub(crate) fn greeting(
     cordons: &Cordons,
     nodes: &Nodes,
@@ -53,7 +55,7 @@ pub(crate) fn greeting(
     })
 }
 
-/// Whether it may be told to wait by whoever warms it, which follows the same bounds.
+/// Returns whether the region can spare the node. Warming applies the same limits.
 fn waits(neighbours: &[Neighbour]) -> bool {
     let out = neighbours.iter().filter(|other| !other.serves).count();
     let others_serve = neighbours.iter().any(|other| other.serves && other.is_old);

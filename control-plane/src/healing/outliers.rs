@@ -1,7 +1,9 @@
-//! Nodes that err while others of their region do not: which of them takes no viewers for a while, and when it is tried again. Pure.
+//! Outlier detection: decides when to cordon a node that returns errors while others in its region do not, and when to
+//! restore it. Performs no I/O.
 //!
-//! A node is taken out only where the others can do its work: never more than a third of a region is out, and never the last one. It is tried
-//! again after five minutes, then after twice as long each time within a day, and at once if the others have too much to do.
+//! A node is cordoned only if the others can handle its traffic: never more than a third of a region, and never the
+//! last node. It is restored after five minutes, doubling with each cordon within a day, or immediately if the others
+//! are overloaded.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -10,66 +12,66 @@ use std::{
 
 use wcdn_proto::{NodeId, Region};
 
-/// A node as it is seen now.
+/// The current observed state of a node.
 #[derive(Debug, Clone)]
 pub(crate) struct Seen {
     pub(crate) node: NodeId,
     pub(crate) region: Region,
-    /// Whether it is there, and follows the log.
+    /// Whether the node is connected and following the log.
     pub(crate) is_up: bool,
-    /// Whether it is to take no viewers, for whatever reason.
+    /// Whether the node is cordoned, for any reason.
     pub(crate) is_out: bool,
-    /// Since when it is, because it erred: Unix time in milliseconds.
+    /// When the node was cordoned for errors, in Unix milliseconds.
     pub(crate) erring_since_ms: Option<u64>,
-    /// Whether it does what a cordon says.
+    /// Whether the node supports cordons.
     pub(crate) heeds: bool,
-    /// What viewers asked lately, and how much of that was answered with 5xx.
+    /// Recent requests, and how many of them got a 5xx response.
     pub(crate) requests: u64,
     pub(crate) errors: u64,
-    /// How busy its processors are: 1 is all of them.
+    /// CPU utilization; 1 means all cores are busy.
     pub(crate) cpu: f64,
 }
 
-/// What is to be done.
+/// A decision of the outlier detector.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Action {
-    /// It takes no viewers for a while.
+    /// Stop sending traffic to the node for a while.
     Cordon { node: NodeId, reason: String },
-    /// It takes them again.
+    /// Send traffic to the node again.
     Return { node: NodeId, reason: &'static str },
 }
 
-/// What is remembered of nodes.
+/// Outlier detector, with the recent history of each node.
 #[derive(Debug, Default)]
 pub(crate) struct Outliers {
-    /// Since when they err, while others do not.
+    /// When each node became an outlier.
     errs_since_ms: HashMap<NodeId, u64>,
-    /// When they were taken out within the last day.
+    /// When each node was cordoned during the last day.
     out_at_ms: HashMap<NodeId, Vec<u64>>,
 }
 
-/// Fewer requests say nothing.
+/// Minimum number of requests for a meaningful error rate.
 const LEAST: u64 = 20;
 
-/// Shares of requests with which a node errs, and with which the others do not.
+/// Error rates at which a node counts as failing, and up to which its peers count as healthy.
 const ERRS: f64 = 0.2;
 const WELL: f64 = 0.05;
 
-/// For how long a node must err.
+/// How long a node must be an outlier before it is cordoned.
 const LASTS_MS: u64 = 30_000;
 
-/// How long a node is out at first, and at most.
+/// Initial and maximum duration of a cordon.
 const REST: Duration = Duration::from_secs(300);
 const LONGEST: Duration = Duration::from_secs(3_600);
 
 const DAY_MS: u64 = 86_400_000;
 
-/// How busy the others may be: with the work of one more, and before all return.
+/// CPU limits for the other nodes: the projected load that prevents a cordon, and the load at which cordons are lifted.
 const WITH_MORE: f64 = 0.8;
 const TOO_BUSY: f64 = 0.85;
 
 impl Outliers {
-    /// What follows from what is seen now. At most one node of a region is taken out at a time.
+    /// Returns the actions for the observed state. Each call cordons at most one node per region.
     pub(crate) fn look(&mut self, nodes: &[Seen], now_ms: u64) -> Vec<Action> {
         let mut regions: BTreeMap<&Region, Vec<&Seen>> = BTreeMap::new();
         nodes.iter().for_each(|node| regions.entry(&node.region).or_default().push(node));
@@ -118,7 +120,7 @@ impl Outliers {
         vec![Action::Cordon { node: worst.node.clone(), reason }]
     }
 
-    /// Whether a node errs for long enough, while the others do not.
+    /// Returns whether the node has been failing long enough while its peers are healthy.
     fn errs(&mut self, node: &Seen, serving: &[&Seen], now_ms: u64) -> bool {
         let others = serving.iter().filter(|other| other.node != node.node && other.makes_sense());
         let (requests, errors) = others.fold((0_u64, 0_u64), |(requests, errors), other| {
@@ -137,7 +139,7 @@ impl Outliers {
         now_ms.saturating_sub(since) >= LASTS_MS
     }
 
-    /// How long a node stays out.
+    /// Returns how long the node stays cordoned.
     fn rest(&self, node: &NodeId) -> Duration {
         let times = self.out_at_ms.get(node).map_or(1, Vec::len);
         let doublings = u32::try_from(times.saturating_sub(1)).unwrap_or(u32::MAX);
@@ -146,7 +148,7 @@ impl Outliers {
 }
 
 impl Seen {
-    /// Whether what it says may be true.
+    /// Returns whether the reported counts are possible.
     fn makes_sense(&self) -> bool {
         self.errors <= self.requests
     }

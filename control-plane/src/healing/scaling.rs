@@ -1,17 +1,17 @@
-//! How many nodes a region should have, by how busy their processors are: for whatever adds nodes and takes them away. Pure.
+//! Recommended number of nodes per region, based on CPU usage, for an external autoscaler. Performs no I/O.
 
 use std::{cmp::Ordering, collections::BTreeMap, time::Duration};
 
 use wcdn_proto::Region;
 
-/// What each region should have.
+/// The recommended node count of each region.
 #[derive(Debug, Default)]
 pub(crate) struct Scaling(BTreeMap<Region, Wanted>);
 
 #[derive(Debug)]
 struct Wanted {
     nodes: u32,
-    /// Another number, if one has been wanted for a while.
+    /// A different count that is waiting out its stabilization window.
     other: Option<Other>,
 }
 
@@ -19,19 +19,19 @@ struct Wanted {
 struct Other {
     order: Ordering,
     since_ms: u64,
-    /// The one nearest to what was wanted before: all others went further.
+    /// The count closest to the current recommendation seen during the window.
     nodes: u32,
 }
 
-/// For how long more must be wanted, and fewer.
+/// Stabilization windows for scaling up and down.
 const RISES: Duration = Duration::from_secs(120);
 const FALLS: Duration = Duration::from_secs(1_800);
 
 const MOST: u32 = 1_000;
 
 impl Scaling {
-    /// Notes how busy a region is: 1 is all processors of one node, of which `target` are to be. Gives how many nodes it should have
-    /// from now on, if that is another number.
+    /// Records a region's total CPU load, where 1 is one fully busy node and `target` is the desired load per node.
+    /// Returns the new recommendation if it changed.
     pub(crate) fn note(
         &mut self,
         region: &Region,
@@ -47,7 +47,7 @@ impl Scaling {
         wanted.note(nodes, now_ms).then_some(wanted.nodes)
     }
 
-    /// How many each region should have; those that are gone are forgotten.
+    /// Returns the recommendation for each region, and drops regions that no longer exist.
     pub(crate) fn wanted(&mut self, is_there: impl Fn(&Region) -> bool) -> Vec<(Region, u32)> {
         self.0.retain(|region, _| is_there(region));
         self.0.iter().map(|(region, wanted)| (region.clone(), wanted.nodes)).collect()

@@ -1,8 +1,8 @@
-//! A week of faults, with and without healing: viewers are never served worse with it.
+//! Simulation of a week of faults, showing that self-healing never lowers availability.
 //!
-//! Three regions have a day and a night, noise, nodes that err for a while, flap or crash, regions that are lost, and nodes whose figures are
-//! not true: too many errors, none at all, or numbers that cannot be. Nodes that start again are cold, and the clock of the control plane
-//! jumps by hours. Both runs have the same faults.
+//! Three regions have daily traffic cycles, noise and regional outages. Nodes return errors, flap, crash or report
+//! false metrics: too many errors, none, or impossible numbers. Restarted nodes are cold, and the control plane's clock
+//! jumps by hours. The runs with and without self-healing have the same faults.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -13,25 +13,25 @@ use super::{
     warming::{self, Started, Warming},
 };
 
-/// Seconds between two looks, and of a week.
+/// Length of a simulation step and of a week, in seconds.
 const STEP: u64 = 20;
 const WEEK: u64 = 7 * 86_400;
 
-/// What one node can answer in a step, and how much of that while it is cold.
+/// Requests that a node can serve per step, and the fraction of that while it is cold.
 const CAPACITY: f64 = 1_000.0;
 const COLD: f64 = 0.5;
 
-/// Seconds for which one is cold that nobody warms, and that it takes to warm it.
+/// Seconds that a node stays cold without and with warming.
 const WARM_AFTER: u64 = 300;
 const WARMED_AFTER: u64 = 40;
 
-/// A node is tried again ever later: it is taken out so often in a day at the most, though clocks jump.
+/// Maximum cordons per node and day. Backoff must keep it under this even when the clock jumps.
 const MOST_A_DAY: u32 = 30;
 
-/// When the simulation begins, in seconds of Unix time.
+/// Start of the simulation, in Unix seconds.
 const BEGIN: u64 = 1_800_000_000;
 
-/// SplitMix64: the same numbers everywhere.
+/// A `SplitMix64` generator, which gives the same numbers on every platform.
 struct Chance(u64);
 
 impl Chance {
@@ -43,7 +43,7 @@ impl Chance {
         z ^ (z >> 31)
     }
 
-    /// From `least` on, below `most`.
+    /// Returns a random number in `least..most`.
     fn between(&mut self, least: f64, most: f64) -> f64 {
         least + (most - least) * ((self.next() >> 11) as f64 / (1_u64 << 53) as f64)
     }
@@ -51,16 +51,16 @@ impl Chance {
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Fault {
-    /// It answers this share of requests with an error.
+    /// The node fails this fraction of requests.
     Errs(f64),
-    /// The same in every other step.
+    /// The node fails this fraction of requests in every other step.
     Flaps(f64),
     Crashed,
-    /// It errs, and says that it does not.
+    /// The node fails requests but reports no errors.
     Hides(f64),
-    /// It says that it errs, and does not.
+    /// The node reports errors that do not occur.
     Pretends(f64),
-    /// What it says cannot be.
+    /// The node reports impossible numbers.
     Babbles,
 }
 
@@ -68,19 +68,19 @@ struct Node {
     id: NodeId,
     name: Region,
     region: usize,
-    /// From when to when, in seconds, one after the other.
+    /// Consecutive faults, each with its start and end in seconds.
     faults: Vec<(u64, u64, Fault)>,
 }
 
 struct World {
     nodes: Vec<Node>,
-    /// Regions that are lost for a while.
+    /// Regional outages: region, start and end.
     lost: Vec<(usize, u64, u64)>,
-    /// From when on the clock is right but for so many seconds: two hours are taken away, and so many are added.
+    /// Clock jumps by start time. The clock's offset is the value minus two hours, in seconds.
     clock: BTreeMap<u64, u64>,
 }
 
-/// How a node is since it started last.
+/// State of a node since its last start.
 #[derive(Debug, Clone, Copy, Default)]
 struct Start {
     is_up: bool,
@@ -131,16 +131,16 @@ impl World {
         world
     }
 
-    /// What the control plane takes for Unix time, in milliseconds.
+    /// Returns the control plane's skewed clock, in Unix milliseconds.
     fn clock_ms(&self, now: u64) -> u64 {
         let ahead = self.clock.range(..=now).next_back().map_or(7_200, |(_, ahead)| *ahead);
         (BEGIN + now + ahead - 7_200) * 1_000
     }
 
-    /// The share of requests that are answered as they should be.
+    /// Runs the simulation and returns the fraction of requests served successfully.
     fn availability(&self, heals: bool, mut noise: Chance) -> f64 {
         let (mut outliers, mut warming) = (Outliers::default(), Warming::default());
-        // Nodes that take no viewers, since they err and since they are cold.
+        // Nodes cordoned for errors, and nodes cordoned for a cold cache.
         let (mut out, mut cold) = (BTreeMap::new(), BTreeMap::new());
         let mut cordoned: BTreeMap<(usize, u64), u32> = BTreeMap::new();
         let mut starts = vec![Start { is_up: true, ..Start::default() }; self.nodes.len()];
@@ -182,7 +182,7 @@ impl World {
             let serving = |region: usize| {
                 ready.iter().filter(|n| self.nodes[**n].region == region).count() as f64
             };
-            // Viewers of a region that serves nobody go to the others.
+            // Traffic of a region without serving nodes fails over to the other regions.
             let regions = [0, 1, 2].map(|region| serving(region) > 0.0);
             let served = regions.iter().filter(|serves| **serves).count() as f64;
             let homeless: f64 =
@@ -246,7 +246,7 @@ impl World {
                 node: self.nodes[n].id.clone(),
                 region: self.nodes[n].name.clone(),
                 incarnation: starts[n].incarnation,
-                // All have run for long when the week begins.
+                // All nodes have a long uptime when the week begins.
                 uptime_s: Some(if starts[n].incarnation == 0 {
                     WEEK
                 } else {

@@ -1,4 +1,4 @@
-//! The work of whoever has the job.
+//! The self-healing controller, which runs on the control plane that holds the job.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -35,28 +35,28 @@ use crate::{
     },
 };
 
-/// A turn.
+/// One run of the controller, for as long as this control plane holds the job.
 #[derive(Debug)]
 pub(super) struct Turn {
     shared: Arc<Shared>,
     fence: Fence,
 }
 
-/// Between two looks at who errs, who has started, and how busy regions are.
+/// Intervals of the outlier, warm-up and scaling loops.
 const MEND: Duration = Duration::from_secs(5);
 const WARM: Duration = Duration::from_secs(1);
 const SCALE: Duration = Duration::from_secs(10);
 
-/// Of how many seconds errors are counted.
+/// Window over which errors are counted, in seconds.
 const WINDOW: u64 = 30;
 
-/// How long a node that is lost counts as one of its region.
+/// How long a lost node still counts toward its region's size.
 const LOST: Duration = Duration::from_secs(3_600);
 
-/// No cordon that is set here lasts so long.
+/// Age at which an automatic cordon is stale. None should last this long.
 const STALE_MS: u64 = 2 * 3_600_000;
 
-/// Blobs that a node is given before it takes viewers, and the time in which they were asked for most.
+/// Number of popular blobs preloaded on a new node, and the period over which popularity is measured.
 const HOT: usize = 300;
 const HOT_MS: u64 = 24 * 3_600_000;
 
@@ -69,7 +69,7 @@ impl Turn {
         tokio::join!(self.mend(), self.warm(), self.scale());
     }
 
-    /// Nodes of the cluster, without those that are long gone.
+    /// Returns the cluster's nodes, except those lost long ago.
     fn nodes(&self) -> Vec<NodeStatus> {
         let mut nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
         nodes.retain(|node| node.state != State::Lost || node.confirmed_ago < LOST);
@@ -96,7 +96,7 @@ impl Turn {
         }
     }
 
-    /// Ends cordons that nobody looks after any more: what set them was switched off since, or the node is gone.
+    /// Lifts orphaned cordons: the feature that set them was disabled, or the node is gone.
     async fn lift(&self) {
         for cordon in self.shared.cordons.all() {
             let is_stale =
@@ -141,7 +141,7 @@ impl Turn {
             return pending().await;
         }
         let (mut round, mut warming) = (every(WARM), Warming::default());
-        // What nodes are given, by the names of the jobs.
+        // Name of each warming node's preload job.
         let mut given: HashMap<NodeId, String> = HashMap::new();
         loop {
             round.tick().await;
@@ -155,12 +155,12 @@ impl Turn {
                                         "the edge just started and its cache is still empty";
                                     report("warm", self.cordon(&node, Cause::Cold, reason).await);
                                 }
-                                // What an earlier start of it did not come to is over.
+                                // Cancel the unfinished preload from the node's previous start.
                                 if let Some(former) = given.insert(node, job) {
                                     self.shared.nodes.preloads.lock().forget(&former);
                                 }
                             }
-                            // Nobody asked for anything yet, or it is asked too much.
+                            // There is no traffic history yet, or too many preloads are running.
                             Ok(None) => {}
                             Err(error) => report("warm", Err(error)),
                         }
@@ -201,8 +201,8 @@ impl Turn {
         nodes.into_iter().map(started).collect()
     }
 
-    /// Has a node fetch what its region was asked for most within the last day; a region without a past, what all were. Gives the
-    /// name of the job, if there is something to fetch.
+    /// Makes a node preload its region's most requested blobs of the last day, or those of all regions if its own has
+    /// no history. Returns the name of the preload job, if one started.
     async fn give(&self, node: &NodeId, region: &Region) -> Result<Option<String>, StoreError> {
         let mut ids = self.hot(Some(region)).await?;
         if ids.is_empty() {
@@ -233,7 +233,7 @@ impl Turn {
             taken.iter().filter_map(|taken| ContentId::try_from(&taken.content[..]).ok());
         let (mut ids, log) = (Vec::<BlobId>::new(), self.shared.records.log.state().read());
         for id in contents.map(|content| content.blob()) {
-            // What somebody removed from caches is not brought back unasked.
+            // Do not restore content that was removed from caches on purpose.
             if ids.len() < HOT && !ids.contains(&id) && !log.was_removed(&id) {
                 ids.push(id);
             }
@@ -272,7 +272,7 @@ impl Turn {
         }
     }
 
-    /// Tells the audit log what was done.
+    /// Records an action in the audit log.
     fn note(&self, action: &str, target: String, detail: Value) {
         let done = Draft::system(action, target, detail);
         let author = Author::program(super::BY);
@@ -305,7 +305,7 @@ fn by_node(live: Vec<LiveNode>) -> HashMap<String, LiveNode> {
     live.into_iter().map(|node| (node.node.clone(), node)).collect()
 }
 
-/// 1 is all of its processors.
+/// Returns CPU utilization; 1 means all cores are busy.
 fn busy(load: &NodeLoad) -> f64 {
     f64::from(load.cpu.min(1_000)) / 1_000.0
 }

@@ -1,56 +1,57 @@
-//! Nodes that have just started, whose caches are empty: which of them takes no viewers until it is warm. Pure.
+//! Decides which newly started nodes to warm, and which to cordon until their caches are filled. Performs no I/O.
 
 use std::collections::HashMap;
 
 use wcdn_proto::{NodeId, Region};
 
-/// A node as it is seen now.
+/// The current observed state of a node.
 #[derive(Debug, Clone)]
 pub(crate) struct Started {
     pub(crate) node: NodeId,
     pub(crate) region: Region,
-    /// Of this start of it.
+    /// Identifier of this run of the node's process.
     pub(crate) incarnation: u64,
-    /// For how long it runs; `None` if it does not say.
+    /// Uptime in seconds; `None` if not reported.
     pub(crate) uptime_s: Option<u64>,
-    /// Whether it is there, and takes viewers.
+    /// Whether the node is connected and receives traffic.
     pub(crate) serves: bool,
-    /// Whether it does what a cordon says.
+    /// Whether the node supports cordons.
     pub(crate) heeds: bool,
-    /// Since when it takes none, because it is cold: Unix time in milliseconds.
+    /// When the node was cordoned for a cold cache, in Unix milliseconds.
     pub(crate) cold_since_ms: Option<u64>,
-    /// Whether all is there that it was given.
+    /// Whether the node's preload has finished.
     pub(crate) is_warm: bool,
 }
 
-/// What is to be done.
+/// A warm-up decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Action {
-    /// It is given what its region is asked for most, and takes no viewers until then if others can.
+    /// Preload the region's most requested content. `cordon` holds back traffic until then, if other nodes can serve
+    /// it.
     Warm { node: NodeId, region: Region, cordon: bool },
-    /// It takes viewers.
+    /// Send traffic to the node.
     Return(NodeId),
 }
 
-/// Which start of a node was warmed.
+/// Warm-up state: the incarnation of each node that was last warmed.
 #[derive(Debug, Default)]
 pub(crate) struct Warming(HashMap<NodeId, u64>);
 
-/// How long a node is young.
+/// Uptime below which a node counts as newly started, in seconds.
 pub(super) const YOUNG_S: u64 = 90;
 
-/// How long a cold one takes no viewers at most.
+/// Maximum time for which a cold node stays cordoned.
 const PATIENCE_MS: u64 = 60_000;
 
 impl Warming {
-    /// What follows from what is seen now.
+    /// Returns the actions for the observed state.
     pub(crate) fn look(&mut self, nodes: &[Started], now_ms: u64) -> Vec<Action> {
         let mut actions = Vec::new();
         let mut cordoned: HashMap<&Region, usize> = HashMap::new();
         for node in nodes {
             let of_region = || nodes.iter().filter(|other| other.region == node.region);
             let others_serve = of_region().any(|other| other.node != node.node && other.is_old());
-            // In a small region nobody waits: while nodes are replaced one by one, the next one goes as soon as this one was ready.
+            // Never cordon in a small region: a rolling update stops the next node as soon as this one is ready.
             let most = of_region().count() / 3;
             let out = of_region().filter(|other| !other.serves).count();
             if let Some(since) = node.cold_since_ms {

@@ -1,4 +1,4 @@
-//! Versions of what Walrus has: none of their bytes is moved.
+//! File versions that refer to content already on Walrus. No bytes are transferred.
 
 use wcdn_proto::ContentId;
 use wcdn_site::media_type::MediaType;
@@ -21,7 +21,7 @@ use crate::{
 pub(crate) struct Linkable {
     pub(crate) content: ContentId,
     pub(crate) bytes: u64,
-    /// The epoch at whose beginning it expires; 0 if that is unknown, or the vault does not renew.
+    /// The epoch at whose start the content expires; 0 if that is unknown, or the vault does not renew.
     pub(crate) end_epoch: u32,
     /// Estimated cost of the purchase that follows the import, in FROST; 0 if none is due.
     pub(crate) renewal_cost_frost: u64,
@@ -31,7 +31,7 @@ impl Importing {
     /// Looks up content that a vault is to link to.
     ///
     /// # Errors
-    /// [`Refusal::NotEncrypted`]; [`Refusal::NoContent`]; [`Refusal::NoSource`], if nobody can tell now.
+    /// [`Refusal::NotEncrypted`]; [`Refusal::NoContent`]; [`Refusal::NoSource`] if no edge or aggregator responds.
     pub(crate) async fn look(
         &self,
         vault: &Vault,
@@ -52,11 +52,11 @@ impl Importing {
         Ok(Linkable { content, bytes, end_epoch, renewal_cost_frost })
     }
 
-    /// Adds a version of what Walrus has, unless the file of this name is that, or was: a list that was sent before changes
-    /// nothing.
+    /// Adds a version that refers to content on Walrus, unless the file has or had that content. Sending the same list
+    /// again therefore changes nothing.
     ///
     /// # Errors
-    /// Whatever refuses an upload.
+    /// The same refusals as an upload.
     pub(crate) async fn link(
         &self,
         head: &Head,
@@ -104,7 +104,7 @@ impl Shared {
         Price::default().estimate(encoded, renewal_epochs(epochs))
     }
 
-    /// Adds a version of so many bytes.
+    /// Adds a linked version of `bytes` bytes.
     pub(super) async fn link(&self, head: &Head, link: Link, bytes: u64) -> Result<File, Refusal> {
         admits(&head.vault)?;
         let new = NewVersion {
@@ -128,7 +128,7 @@ impl Shared {
     }
 }
 
-/// Whether a vault may have links: what is on Walrus for everybody to read does not go where all is encrypted.
+/// Rejects encrypted vaults, which must not link to publicly readable content.
 fn admits(vault: &Vault) -> Result<(), Refusal> {
     match vault.settings.is_encrypted {
         true => Err(Refusal::NotEncrypted { vault: vault.name.clone() }),

@@ -1,4 +1,4 @@
-//! File after file: what Walrus has is only noted, and what only the account has comes over.
+//! The transfer phase of an import: files on Walrus are linked, and the others are copied from the account.
 
 use std::{pin::pin, time::Duration};
 
@@ -15,22 +15,22 @@ use crate::{
     refusal::Refusal,
 };
 
-/// Files that come at once: an account is asked for no more than that.
+/// Maximum concurrent file transfers from an account.
 const AT_ONCE: u32 = 8;
 
-/// How often a file is tried that breaks off on its way.
+/// Attempts for a file whose transfer is interrupted.
 const TRIES: u32 = 5;
 
-/// Before a file is tried again.
+/// Delay before a file is retried.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The same where there is no room until others are on Walrus.
+/// Delay before a retry when the spool is full.
 const LONG_PAUSE: Duration = Duration::from_secs(15);
 
 const MOVING: ImportState = ImportState::Moving;
 
 impl Turn {
-    /// Brings all that is left. What came is noted, whatever befell the others.
+    /// Transfers all remaining files. Finished files are recorded even if others in the batch halt the import.
     pub(super) async fn move_all(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
         loop {
             let next = || self.store().next_import_files(self.fence, import, AT_ONCE);
@@ -49,7 +49,7 @@ impl Turn {
             }
             self.surely(|| self.store().note_import_files(self.fence, import, &moved)).await;
             halted?;
-            // Whoever stopped it waits for no more than these.
+            // Check for a stop request after each batch.
             self.note(import, MOVING, "").await?;
         }
     }
@@ -82,9 +82,9 @@ impl Turn {
         };
         let bytes = match self.shared.sources.look(&content).await {
             Presence::There { bytes } => bytes,
-            // The account has said so.
+            // Trust the size that the account reported.
             Presence::Unknown => file.bytes,
-            // It may have kept what Walrus has forgotten.
+            // Tusky may still have content that has expired on Walrus.
             Presence::Absent => return self.copy(account, import, file, head).await,
         };
         let end_epoch = self.shared.ends.of(file.end_epoch, file.expires_at_ms).await;
@@ -97,7 +97,7 @@ impl Turn {
         }
     }
 
-    /// Takes the bytes of a file in, as if they were uploaded.
+    /// Downloads a file and ingests it as an upload.
     async fn copy(
         &self,
         account: &Tusky,
@@ -118,7 +118,7 @@ impl Turn {
             let taken = self.shared.intake.take(&head, pin!(pieces(content))).await;
             match taken {
                 Ok(file) => return Ok(Moved::Copied(file.id)),
-                // Files leave as publishers store them.
+                // Space is freed as publishers store files.
                 Err(refusal @ Refusal::SpoolFull) => {
                     self.note(import, MOVING, &refusal.message()).await?;
                     sleep(LONG_PAUSE).await;
@@ -133,12 +133,12 @@ impl Turn {
     }
 }
 
-/// Whether the same file may be taken in a moment.
+/// Returns whether a retry of the same file may succeed.
 fn may_pass(refusal: &Refusal) -> bool {
     matches!(refusal, Refusal::UploadBroken) || refusal.retry_after().is_some()
 }
 
-/// The bytes of a file as they come.
+/// Streams the bytes of a download.
 fn pieces(content: Content) -> impl Stream<Item = Result<Bytes, Refusal>> {
     stream::unfold(content, |mut content| async move {
         let piece = content.chunk().await.map_err(|_| Refusal::UploadBroken).transpose()?;

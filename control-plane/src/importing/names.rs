@@ -1,8 +1,8 @@
-//! What the vaults, folders and files of an account are called here: pure.
+//! Local names for an account's vaults, folders and files. Performs no I/O.
 //!
-//! Folders are parts of names, as with uploads. What has no name that can be one here, or an encrypted one, has its id for a
-//! name, and the name itself in the file's metadata. Where nobody tells in which folder a file is, files of one name have their ids
-//! in it: they may be different ones.
+//! Folders become path segments, as with uploads. A file whose name is invalid or encrypted is named by its ID, and the
+//! original name goes into its metadata. If the API does not report folders, files that share a name get their IDs
+//! added, because they may be different files.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -10,14 +10,14 @@ use wcdn_tusky::{RemoteFile, RemoteFolder, RemoteId, RemoteVault};
 
 use crate::model::{file::FileName, key::is_legible, vault::VaultId};
 
-/// The folders of a vault.
+/// The folder tree of a remote vault.
 #[derive(Debug, Default)]
 pub(super) struct Folders(HashMap<RemoteId, (Option<RemoteId>, String)>);
 
-/// Folders in folders: more are a circle.
+/// Maximum folder depth. Anything deeper is treated as a cycle.
 const DEEPEST: usize = 64;
 
-/// Characters of an id that tell vaults of one name apart.
+/// Number of ID characters appended to distinguish vaults with the same name.
 const SHORT: usize = 8;
 
 impl Folders {
@@ -29,7 +29,7 @@ impl Folders {
         self.0.len()
     }
 
-    /// Names of the folders around something, the outermost first.
+    /// Returns the names of `folder` and its ancestors, outermost first.
     fn around(&self, folder: Option<&RemoteId>) -> Vec<&str> {
         let (mut names, mut at) = (Vec::new(), folder);
         while let Some((parent, name)) = at.and_then(|id| self.0.get(id))
@@ -43,7 +43,7 @@ impl Folders {
     }
 }
 
-/// What each vault is called, in their order. Those that share a name have a part of their ids behind it.
+/// Returns the local name of each vault, in order. Duplicate names get an ID prefix appended.
 pub(super) fn vaults(vaults: &[RemoteVault], prefix: &str) -> Vec<String> {
     let mut counts: HashMap<String, usize> = HashMap::new();
     for vault in vaults {
@@ -63,7 +63,7 @@ pub(super) fn vaults(vaults: &[RemoteVault], prefix: &str) -> Vec<String> {
     vaults.iter().map(named).collect()
 }
 
-/// A name without what no vault may have in its own; none of one that is encrypted.
+/// Returns the vault's name with slashes and whitespace normalized, or its ID if it is encrypted.
 fn plain(vault: &RemoteVault) -> String {
     if vault.is_encrypted {
         return vault.id.to_string();
@@ -76,13 +76,13 @@ fn is_vault(name: &str) -> bool {
     is_legible(name) && name.parse::<VaultId>().is_err()
 }
 
-/// Names that several of these files have.
+/// Returns the names that occur more than once in `files`.
 pub(super) fn shared(files: &[RemoteFile]) -> HashSet<&str> {
     let mut seen = HashSet::new();
     files.iter().map(|file| file.name.as_str()).filter(|name| !seen.insert(*name)).collect()
 }
 
-/// A name with the id in it, before what tells of which kind a file is.
+/// Returns the file's name with its ID inserted before the extension.
 pub(super) fn apart(file: &RemoteFile) -> String {
     let RemoteFile { name, id, .. } = file;
     match name.rsplit_once('.') {
@@ -91,7 +91,7 @@ pub(super) fn apart(file: &RemoteFile) -> String {
     }
 }
 
-/// What a file of this name is called, and what is noted of it.
+/// Returns the local name and metadata of a file called `name`.
 pub(super) fn file(
     file: &RemoteFile,
     name: &str,

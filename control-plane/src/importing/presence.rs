@@ -1,4 +1,4 @@
-//! Whether Walrus has something: asked of an edge, which proves what it serves, and then of aggregators.
+//! Checks whether content is on Walrus, by querying an edge, which verifies what it serves, and then aggregators.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -13,29 +13,29 @@ use crate::{
     origin::target::{Kind, Target},
 };
 
-/// Who can tell.
+/// The edges and aggregators that can be queried.
 pub(super) struct Sources {
     nodes: Arc<Nodes>,
     health: Monitor,
     http: HttpClient,
 }
 
-/// What they say.
+/// Result of a presence check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Presence {
-    /// It is there, and has so many bytes.
+    /// The content exists and has this size.
     There { bytes: u64 },
-    /// It is not, by all who answered.
+    /// Every source that responded reported it missing.
     Absent,
-    /// Nobody answered in time.
+    /// No source responded in time.
     Unknown,
 }
 
-/// Edges and aggregators that are asked of one thing.
+/// Number of edges and of aggregators queried per check.
 const EDGES: usize = 1;
 const AGGREGATORS: usize = 2;
 
-/// How long all of them may take together: whoever sends a list waits for that of two files.
+/// Total timeout of one check. A client that sends a list waits for up to two checks.
 const PATIENCE: Duration = Duration::from_secs(4);
 
 impl Sources {
@@ -43,7 +43,7 @@ impl Sources {
         Self { nodes, health, http: HttpClient::new(HttpOptions::default()) }
     }
 
-    /// Whether Walrus has it. One who says so suffices.
+    /// Checks whether the content is on Walrus. One positive response is enough.
     pub(super) async fn look(&self, content: &ContentId) -> Presence {
         look(&self.all(), content).await
     }
@@ -66,7 +66,8 @@ impl Sources {
     }
 }
 
-/// Asks one after the other. Each has its share of the time that is left, so that one who says nothing hides no other.
+/// Queries the sources in turn. Each gets a share of the remaining time, so an unresponsive one does not starve the
+/// others.
 async fn look(sources: &[Aggregator], content: &ContentId) -> Presence {
     let (mut said, end) = (Presence::Unknown, Instant::now() + PATIENCE);
     for (source, left) in sources.iter().zip((1..=sources.len()).rev()) {

@@ -1,4 +1,4 @@
-//! What an account has, noted before any of it comes.
+//! The listing phase of an import: records the account's files before any is transferred.
 
 use std::collections::BTreeMap;
 
@@ -19,42 +19,42 @@ use crate::{
     store::now_ms,
 };
 
-/// Vaults of an account, and folders of a vault: they are held in memory.
+/// Maximum vaults per account and folders per vault. They are held in memory.
 const MAX_VAULTS: usize = 10_000;
 const MAX_FOLDERS: usize = 200_000;
 
-/// Files that are held in memory to find out which of them share a name.
+/// Maximum number of files held in memory to detect duplicate names.
 const MAX_HELD: usize = 100_000;
 
-/// Files that are noted at once.
+/// Number of files recorded per database write.
 const NOTED: usize = 1_000;
 
-/// Where Tusky sends the keys of an encrypted vault, each sealed to its owner.
+/// Header in which Tusky returns an encrypted vault's keys, each encrypted to its owner.
 const VAULT_KEYS: HeaderName = HeaderName::from_static("encrypted-vault-keys");
 
-/// Files of a vault that are asked for its keys: some may be gone.
+/// Number of files to try when fetching a vault's keys, because some may be gone.
 const KEY_TRIES: usize = 3;
 
-/// What ciphertext is.
+/// Media type of ciphertext.
 const UNKNOWN: &str = "application/octet-stream";
 
-/// What is told of files that would get between those of somebody else.
+/// Error for files whose destination vault belongs to another tenant.
 const ANOTHERS: &str =
     "a vault with this name belongs to another tenant; run the import again with --vault-prefix";
 
-/// A vault of an account, as it is to be here.
+/// The local destination of a remote vault.
 struct Shelf<'a> {
     name: &'a str,
     folders: Folders,
-    /// What it takes to open its files, if it is encrypted.
+    /// Keys needed to decrypt the files, if the vault is encrypted.
     keys: BTreeMap<String, String>,
-    /// Whether files of the account may go there.
+    /// Whether the import may write to the vault.
     is_open: bool,
     is_dry: bool,
 }
 
 impl Turn {
-    /// Notes everything. After a crash all is read once more, and what was noted stays.
+    /// Lists the account and records every file. After a crash the listing restarts, and recorded files are kept.
     pub(super) async fn read(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
         let (mut vaults, mut after) = (Vec::new(), None::<String>);
         loop {
@@ -111,7 +111,7 @@ impl Turn {
         vault: &RemoteVault,
         mut shelf: Shelf<'_>,
     ) -> Result<(), Halt> {
-        // The second dialect does not tell in which folder a file is.
+        // Version 2 of the API does not report a file's folder.
         let are_mixed = account.endpoint().dialect == Dialect::V2 && shelf.folders.count() > 0;
         let (mut files, mut are_many, mut after) = (Vec::new(), false, None::<String>);
         loop {
@@ -126,7 +126,7 @@ impl Turn {
                 self.plan(import, &shelf, &files, |_| false).await;
                 files.clear();
             } else if are_many {
-                // Any of so many may share its name with one that is still to come.
+                // Too many to hold: any of them may share its name with a later file.
                 self.plan(import, &shelf, &files, |_| true).await;
                 files.clear();
             } else if after.is_none() {
@@ -139,7 +139,7 @@ impl Turn {
         }
     }
 
-    /// Notes files, and puts the id into the names of those that are to be told apart.
+    /// Records files, adding the ID to the names of those for which `is_apart` is true.
     async fn plan(
         &self,
         import: &Import,
@@ -154,8 +154,8 @@ impl Turn {
         }
     }
 
-    /// What it takes to open the files of an encrypted vault, besides the key of its owner. Once the account is gone, nobody
-    /// else has it.
+    /// Fetches the keys that, with the owner's key, decrypt a vault's files. They would be lost when the account is
+    /// closed.
     async fn keys(
         &self,
         account: &Tusky,
@@ -180,7 +180,7 @@ impl Turn {
         Ok(BTreeMap::new())
     }
 
-    /// Asks for a part of a list, without which there is no import.
+    /// Requests one page of a listing. A permanent error halts the import.
     async fn ask<T, W>(&self, import: &Import, ask: impl Fn() -> W) -> Result<T, Halt>
     where
         W: Future<Output = Result<T, TuskyError>>,
@@ -189,19 +189,19 @@ impl Turn {
     }
 }
 
-/// Where a list goes on; nowhere if that would be the same page for ever.
+/// Returns the next page cursor, or `None` if it repeats the previous one and would loop forever.
 fn further(before: Option<String>, next: Option<String>) -> Option<String> {
     next.filter(|next| before.as_ref() != Some(next))
 }
 
-/// What a vault is to be here, unless there is one of its name.
+/// Builds the local vault to create if none has this name.
 fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
     let now = now_ms();
     let tags = vault.tags.iter().filter(|tag| !tag.contains(char::is_control));
     let settings = VaultSettings {
         owner: import.by.name.clone(),
         tags: tags.cloned().collect(),
-        // Only who had the account could read its names.
+        // Only the account holder could see its file names.
         access: Access::Private,
         ..VaultSettings::default()
     };
@@ -217,7 +217,8 @@ fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
     }
 }
 
-/// A file as it is to be here; with its id in its name, if it is not to be taken for a version of another one.
+/// Builds the import record of a file. With `is_apart` the name includes the ID, so that it does not become a version
+/// of another file.
 fn planned(file: &RemoteFile, shelf: &Shelf<'_>, is_apart: bool) -> ImportFile {
     let called = if is_apart { names::apart(file) } else { file.name.clone() };
     let (name, mut metadata) = names::file(file, &called, &shelf.folders);

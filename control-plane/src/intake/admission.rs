@@ -1,4 +1,4 @@
-//! What is looked at once a file is there as a whole, and its way into a vault.
+//! Checks on a completely received file, and its addition to a vault.
 
 use bytes::BytesMut;
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
@@ -18,12 +18,12 @@ use crate::{
 const SCAN_CHUNK: usize = 1 << 20;
 
 impl Intake {
-    /// Adds the file whose bytes are kept under this name to its vault, if such are taken. The bytes stay only as
-    /// long as somebody needs them. If an upload came in parts, it is over with that, or nothing is added.
+    /// Checks the spooled file `name` and adds it to its vault. The spooled data is kept only if it is still needed. A
+    /// resumable upload is completed in the same step, or nothing is added.
     ///
     /// # Errors
-    /// Why it is not taken. Then the bytes are the caller's to remove, unless the store failed: it may be taken all the
-    /// same.
+    /// The reason for the rejection. The caller must then remove the data, except after a database failure, when the
+    /// version may still have been added.
     pub(super) async fn admit(
         &self,
         head: &Head,
@@ -108,7 +108,7 @@ impl Intake {
         Ok(scan.finish())
     }
 
-    /// As much as tells what a file is.
+    /// Reads enough of the spooled file to detect its media type.
     async fn beginning(&self, name: &str) -> Result<BytesMut, Refusal> {
         let mut beginning = BytesMut::new();
         while beginning.len() < media::BEGINNING {

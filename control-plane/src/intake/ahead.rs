@@ -1,4 +1,4 @@
-//! What is computed of an upload before its last byte, and kept from one of its requests to the next.
+//! Hashing of an upload while it arrives, with the state kept between its requests.
 
 use std::collections::HashMap;
 
@@ -9,22 +9,24 @@ use super::{
     identity::{Arrived, Following},
 };
 
-/// Whether the identity of an upload is computed while it arrives.
+/// Whether an upload is being hashed while it arrives.
 #[derive(Debug)]
 pub(super) enum Ahead {
-    /// All of it has come to this control plane: it may begin, once it is worth it and there is room.
+    /// All data so far came through this control plane. Hashing can start once the file is large enough and disk space
+    /// is available.
     Possible,
     Begun(Following),
-    /// Others have had some of it. Were each of them to catch up, all would be computed once for each.
+    /// Other control planes received part of the data. If each caught up, the file would be hashed once per control
+    /// plane.
     Impossible,
 }
 
-/// That of uploads to which nobody writes just now, by the names of their bytes. Few have [room](super::identity) for it.
+/// Hashing state of uploads between requests, by spool name. The [disk budget](super::identity) limits their number.
 #[derive(Debug, Default)]
 pub(super) struct Paused(Mutex<HashMap<String, Following>>);
 
 impl Ahead {
-    /// Tells it how the bytes stand that are kept under this name.
+    /// Reports how much of the spooled file `name` has arrived, starting the hashing if possible.
     pub(super) fn tell(&mut self, intake: &Intake, name: &str, arrived: Arrived) {
         let shared = &intake.0;
         match self {
@@ -38,7 +40,7 @@ impl Ahead {
         }
     }
 
-    /// Takes out what was begun.
+    /// Takes the running hash task, if any.
     pub(super) fn take(&mut self) -> Option<Following> {
         match std::mem::replace(self, Self::Impossible) {
             Self::Begun(following) => Some(following),
@@ -48,7 +50,7 @@ impl Ahead {
 }
 
 impl Paused {
-    /// Keeps it for the next request, if it has seen nothing but what was acknowledged: other bytes may yet be replaced.
+    /// Keeps the task for the next request if it has seen only acknowledged bytes. Other bytes may still be replaced.
     pub(super) fn keep(&self, name: &str, following: Following, received: u64) {
         let mut paused = self.0.lock();
         paused.retain(|_, following| !following.is_over());
@@ -57,7 +59,7 @@ impl Paused {
         }
     }
 
-    /// What an upload goes on with of which so many bytes are there.
+    /// Returns the state with which an upload resumes at offset `received`.
     pub(super) fn take(&self, name: &str, received: u64) -> Ahead {
         match self.0.lock().remove(name) {
             Some(following) if following.there() == received => Ahead::Begun(following),

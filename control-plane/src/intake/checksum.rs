@@ -1,9 +1,9 @@
-//! Checksums of parts of an upload, as clients send them.
+//! Verification of the checksums that clients send with upload parts.
 
 use aws_lc_rs::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY, SHA256};
 use md5::{Digest as _, Md5};
 
-/// What a part should be, and what came of it so far.
+/// The expected checksum of a part, and the running hash of its bytes.
 pub(crate) struct Checksum {
     expected: Vec<u8>,
     found: Found,
@@ -15,10 +15,10 @@ enum Found {
 }
 
 impl Checksum {
-    /// Names of those that are known.
+    /// Names of the supported algorithms, separated by commas.
     pub(crate) const ALGORITHMS: &str = "sha1,sha256,md5";
 
-    /// Of a part of which nothing came yet; none if nobody knows the algorithm.
+    /// Starts a checksum. Returns `None` if the algorithm is not supported.
     pub(crate) fn new(algorithm: &str, expected: Vec<u8>) -> Option<Self> {
         let found = match algorithm {
             "sha1" => Found::Sha(Context::new(&SHA1_FOR_LEGACY_USE_ONLY)),
@@ -29,7 +29,7 @@ impl Checksum {
         Some(Self { expected, found })
     }
 
-    /// Takes what came.
+    /// Adds received bytes to the hash.
     pub(crate) fn update(&mut self, bytes: &[u8]) {
         match &mut self.found {
             Found::Sha(context) => context.update(bytes),
@@ -37,7 +37,7 @@ impl Checksum {
         }
     }
 
-    /// Whether what came is what it should be.
+    /// Returns whether the received bytes match the expected checksum.
     pub(crate) fn fits(self) -> bool {
         match self.found {
             Found::Sha(context) => context.finish().as_ref() == self.expected,

@@ -1,9 +1,9 @@
-//! The id that a file will have on Walrus, what IPFS calls it, and the digest of its bytes, in bounded memory.
+//! Computation of a file's Walrus blob ID, IPFS CID and digest, in bounded memory.
 //!
-//! Small files are held while they are hashed. Of others rows and columns are read from where they are kept, and what
-//! extends them, half as much again, is written beside them. What needs no later byte is computed while they arrive
-//! (`following`): digest, CID, and, if the length was said, the rows of the file itself. The rows that extend it depend
-//! on all of its bytes, so two thirds of the id are left for the end.
+//! Small files are hashed in memory. For larger ones, rows and columns are read from the spool, and the erasure-coded
+//! rows, up to 1.5 times the file's size, go to a temporary file. The digest, the CID and, if the length was declared,
+//! the source rows are computed while the file arrives. The erasure-coded rows depend on every byte, so two thirds of
+//! the work on the blob ID is left for the end.
 
 mod disk;
 mod following;
@@ -27,31 +27,31 @@ use crate::{
     spool::{Spool, SpoolError, blocking},
 };
 
-/// Computes ids on threads that may block, as many at once as there are cores. Clones share them.
+/// Computes content IDs on blocking threads, at most one per core. Clones share the limit.
 #[derive(Debug, Clone)]
 pub(crate) struct Identifier {
     encoding: Encoding,
     cores: u32,
     threads: Arc<Semaphore>,
-    /// For files that are whole, and for those that arrive: these take as long as their clients like.
+    /// Separate disk budgets for complete files and for files still arriving, whose duration the client controls.
     disk: Disk,
     disk_ahead: Disk,
 }
 
-/// What the bytes of a file are.
+/// The hashes that identify a file's content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Identity {
     pub(crate) id: BlobId,
-    /// BLAKE3.
+    /// BLAKE3 digest.
     pub(crate) digest: [u8; 32],
-    /// What IPFS calls them, added by `ipfs add --cid-version=1`.
+    /// The CID that `ipfs add --cid-version=1` would give.
     pub(crate) cid: Cid,
 }
 
-/// The longest file that is held.
+/// Largest file that is hashed in memory.
 const HELD: u64 = 8 << 20;
 
-/// Memory of all threads together: each takes a fifteenth of its file.
+/// Total memory budget of all threads. Each uses a fifteenth of its file's size.
 const MEMORY: u64 = 256 << 20;
 
 impl Identifier {
@@ -63,10 +63,10 @@ impl Identifier {
         Self { encoding, cores, threads, disk, disk_ahead }
     }
 
-    /// What the bytes are that are kept under this name, of which there are so many.
+    /// Computes the identity of the spooled file `name`, which has `length` bytes.
     ///
     /// # Errors
-    /// If Walrus takes no files of this length, or the bytes cannot be read.
+    /// The file is too large for Walrus, or cannot be read.
     pub(crate) async fn identify(
         &self,
         spool: &Spool,
@@ -76,7 +76,7 @@ impl Identifier {
         self.go_on(spool, name, length, None).await
     }
 
-    /// The same, from where somebody is who has followed them.
+    /// Computes the identity of a spooled file, continuing from the progress of `following` if given.
     pub(super) async fn go_on(
         &self,
         spool: &Spool,
@@ -100,7 +100,7 @@ impl Identifier {
         };
         progress.fill(length).await?;
         let mut threads = vec![self.thread(length).await];
-        // Cores that would be idle.
+        // Also use any idle cores.
         threads.extend(std::iter::from_fn(|| self.another_thread(length)));
         progress.finish(length, threads.len()).await
     }
@@ -131,7 +131,7 @@ impl Identifier {
         identifying.await?.map_err(too_large)
     }
 
-    /// How many of the permits a thread takes: more than one, if its memory would be that of several.
+    /// Returns the number of permits per thread: more than one if it needs more than one core's share of memory.
     fn permits(&self, length: u64) -> u32 {
         let share = (MEMORY / u64::from(self.cores)).max(1);
         let needed = u32::try_from((length / 15).div_ceil(share)).unwrap_or(u32::MAX);
@@ -152,7 +152,7 @@ fn too_large(error: BlobTooLarge) -> Refusal {
     Refusal::FileTooLarge { most: error.most }
 }
 
-/// Takes all steps that are left, on so many threads.
+/// Runs the remaining hashing steps on `threads` threads.
 async fn hashes(hashing: Arc<Hashing>, threads: usize) -> Result<SliverHashes, SpoolError> {
     loop {
         let turns = (0..threads).map(|_| {
@@ -165,12 +165,12 @@ async fn hashes(hashing: Arc<Hashing>, threads: usize) -> Result<SliverHashes, S
     }
 }
 
-/// Takes turns until there is nothing to do now. Whoever takes the last one has the hashes.
+/// Runs hashing steps until none is available. The thread that runs the last step gets the hashes.
 fn take_turns(hashing: &Hashing) -> Option<SliverHashes> {
     loop {
         match hashing.turn(&mut || {}) {
             Turn::Took => {}
-            // The others have left when the last rows were taken: all come again for the columns.
+            // Other threads have returned by the time the last rows are done, so all are restarted for the columns.
             Turn::Wait | Turn::Opened => return None,
             Turn::Done(hashes) => return Some(hashes),
         }

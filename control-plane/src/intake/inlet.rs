@@ -1,4 +1,4 @@
-//! Bytes on their way to the spool: gathered into pieces, lest each that comes be a write.
+//! Buffering of incoming bytes into chunks, so that not every small read becomes a write to the spool.
 
 use std::{pin::Pin, time::Duration};
 
@@ -12,31 +12,31 @@ use crate::{
     store::uploads::Turn,
 };
 
-/// What brings bytes: a body, a part of a form, messages. An error says why they break off.
+/// The bytes of an upload, from a request body, a form part or gRPC messages. An error says why they stopped.
 pub(crate) type Bringing<'a> = Pin<&'a mut (dyn Stream<Item = Result<Bytes, Refusal>> + Send + 'a)>;
 
-/// Bytes from which on a piece is written, and the most of one.
+/// Buffered size at which a chunk is written, and the maximum size of a chunk.
 const PIECE: usize = 256 << 10;
 const LARGEST: usize = 1 << 20;
 
-/// The way to one place.
+/// Buffered writer for one spooled file.
 pub(super) struct Inlet<'a> {
     spool: &'a Spool,
     name: &'a str,
-    /// Whose turn it is, if others may write there.
+    /// The write lease, if other writers may compete for the file.
     turn: Option<&'a Turn>,
-    /// Bytes that are there.
+    /// Bytes written to the spool.
     written: u64,
     held: BytesMut,
 }
 
-/// What comes next; none at the end.
+/// Returns the next chunk, or `None` at the end of the stream.
 ///
 /// # Errors
-/// [`Refusal::UploadBroken`], also if nothing comes for too long.
+/// [`Refusal::UploadBroken`], also if no data arrives before the timeout.
 ///
 /// # Cancel safety
-/// It keeps nothing.
+/// No data is lost if the future is dropped.
 pub(super) async fn next(
     bytes: &mut Bringing<'_>,
     patience: Duration,
@@ -48,7 +48,7 @@ pub(super) async fn next(
 }
 
 impl<'a> Inlet<'a> {
-    /// To a place that has so many bytes.
+    /// Creates a writer for a file that already has `written` bytes.
     pub(super) fn new(
         spool: &'a Spool,
         name: &'a str,
@@ -58,35 +58,35 @@ impl<'a> Inlet<'a> {
         Self { spool, name, turn, written, held: BytesMut::new() }
     }
 
-    /// Bytes that are there.
+    /// Returns the number of bytes written to the spool.
     pub(super) fn written(&self) -> u64 {
         self.written
     }
 
-    /// With those that are still on their way.
+    /// Returns the total length, including buffered bytes.
     pub(super) fn length(&self) -> u64 {
         self.written + self.held.len() as u64
     }
 
-    /// The beginning of the file, as long as none of it was written.
+    /// Returns the start of the file, as long as nothing has been written yet.
     pub(super) fn beginning(&self) -> Option<&[u8]> {
         (self.written == 0).then_some(&self.held[..])
     }
 
     pub(super) fn take(&mut self, bytes: &[u8]) {
         if self.held.is_empty() {
-            // Of a piece and what comes with its end: growing step by step would take twice as much of each upload.
+            // Reserve a whole chunk plus the overflow: growing gradually would double the memory per upload.
             self.held.reserve(PIECE + bytes.len());
         }
         self.held.extend_from_slice(bytes);
     }
 
-    /// Writes what is on its way, once it is a piece.
+    /// Writes the buffer if it holds a full chunk.
     pub(super) async fn write(&mut self) -> Result<(), SpoolError> {
         if self.held.len() < PIECE { Ok(()) } else { self.flush().await }
     }
 
-    /// Writes all that is on its way. A file without bytes is there from then on, too.
+    /// Writes all buffered bytes. This also creates the file if it is empty.
     pub(super) async fn flush(&mut self) -> Result<(), SpoolError> {
         while !self.held.is_empty() || self.written == 0 {
             let piece = self.held.split_to(self.held.len().min(LARGEST)).freeze();
@@ -95,7 +95,7 @@ impl<'a> Inlet<'a> {
                 Some(turn) => self.spool.append_in_turn(turn, name, at, piece).await,
                 None => self.spool.append(name, at, piece).await,
             };
-            // What follows must not stand where it should be.
+            // Drop the buffer on failure, so that later bytes are not written at the wrong offset.
             added.inspect_err(|_| self.held.clear())?;
             self.written += count;
             if count == 0 {

@@ -10,14 +10,14 @@ use crate::{
     refusal::Refusal,
 };
 
-/// What files may be.
+/// The configured allow and deny lists of media types.
 #[derive(Debug)]
 pub(super) struct MediaRules {
     allow: Vec<MediaRange>,
     deny: Vec<MediaRange>,
 }
 
-/// Bytes at the beginning of a file that decide: licences and comments stand before the first tag of many pictures.
+/// Number of leading bytes used to detect the type. Many SVG images have licences and comments before their first tag.
 pub(super) const BEGINNING: usize = 4 << 10;
 
 /// The type of an accepted upload, before its charset is checked against all of its bytes.
@@ -32,7 +32,7 @@ const UNKNOWN: &str = "application/octet-stream";
 const TEXT: &str = "text/plain; charset=utf-8";
 const JSON: &str = "application/json";
 
-/// First elements that make browsers take a text for a page (WHATWG MIME Sniffing §7.1).
+/// First elements that make browsers treat text as HTML (WHATWG MIME Sniffing §7.1).
 const PAGE: [&str; 15] = [
     "html", "head", "script", "iframe", "h1", "div", "font", "table", "a", "style", "title", "b",
     "body", "br", "p",
@@ -112,7 +112,7 @@ impl MediaRules {
         Ok(())
     }
 
-    /// Whether what is `media` by its content may be called so: to whoever gets it by its name it may be something else.
+    /// Checks that content of type `media` may have this name, which can change the type it is served as.
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
@@ -155,7 +155,7 @@ fn is_kind_of_text(essence: &str) -> bool {
         || [JSON, "application/javascript"].contains(&essence)
 }
 
-/// What bytes that begin so are: markup first, for that is what must not be missed.
+/// Detects the media type from the first bytes. Markup is checked first, because it must not be missed.
 fn sniff(beginning: &[u8]) -> &'static str {
     let beginning = &beginning[..beginning.len().min(BEGINNING)];
     if let Some(found) = markup(beginning) {
@@ -166,7 +166,7 @@ fn sniff(beginning: &[u8]) -> &'static str {
     }
     let text = match std::str::from_utf8(beginning) {
         Ok(text) => text,
-        // The last character may have been cut in two.
+        // The last character may have been truncated.
         Err(error) if error.error_len().is_none() => {
             std::str::from_utf8(&beginning[..error.valid_up_to()]).unwrap_or_default()
         }
@@ -179,13 +179,13 @@ fn sniff(beginning: &[u8]) -> &'static str {
     if text.trim_start().starts_with(['{', '[']) { JSON } else { TEXT }
 }
 
-/// The kind of markup that bytes are, if they are some, by their first element.
+/// Detects SVG, XML or HTML from the first element.
 fn markup(beginning: &[u8]) -> Option<&'static str> {
     let text = beginning.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(beginning).trim_ascii_start();
     let is_xml = text.get(..5).is_some_and(|start| start.eq_ignore_ascii_case(b"<?xml"));
     let name = match first_element(text) {
         Some(name) => String::from_utf8_lossy(name).to_ascii_lowercase(),
-        // What stands before it has no end here: browsers take that for a page, too.
+        // The leading comment does not end within these bytes. Browsers treat that as HTML too.
         None if text.starts_with(b"<!--") => "html".to_owned(),
         None => String::new(),
     };
@@ -198,7 +198,7 @@ fn markup(beginning: &[u8]) -> Option<&'static str> {
     }
 }
 
-/// The name of the first element, or of the one that a `DOCTYPE` says.
+/// Returns the name of the first element, or the one that a `DOCTYPE` declares.
 fn first_element(mut text: &[u8]) -> Option<&[u8]> {
     loop {
         text = text.trim_ascii_start().strip_prefix(b"<")?;

@@ -1,10 +1,10 @@
-//! A virus scanner that is asked as `clamd` is.
+//! Client for virus scanners that speak the `clamd` protocol.
 //!
 //! ```text
 //! zINSTREAM\0   length (u32, big-endian) ‖ bytes   …   0 (u32)   →   stream: OK\0 | stream: NAME FOUND\0 | … ERROR\0
 //! ```
 //!
-//! One that has been shown more than it takes (`StreamMaxLength`) says so at once, and hangs up.
+//! A scanner that receives more than its `StreamMaxLength` replies immediately and closes the connection.
 
 use std::{io, time::Duration};
 
@@ -20,34 +20,34 @@ use crate::{
     spool::{Spool, SpoolError},
 };
 
-/// A scanner, and how long it may take.
+/// A virus scanner's address and timeout.
 #[derive(Debug)]
 pub(super) struct Scanner {
     place: config::Scanner,
     patience: Duration,
 }
 
-/// What a scanner says of a file.
+/// A scanner's verdict on a file.
 #[derive(Debug, PartialEq, Eq)]
 enum Word {
     Harmless,
-    /// What it is.
+    /// Malware was found, with this signature name.
     Found(String),
     /// Part of the file was skipped because it exceeds the named clamd limit.
     LimitExceeded(String),
-    /// It takes no files as large.
+    /// The file exceeds the scanner's size limit.
     TooLarge,
-    /// What the scanner says instead.
+    /// An unrecognized reply, with its text.
     None(String),
 }
 
-/// Bytes of one piece: as many as are kept together, so that none is read twice.
+/// Chunk size. It matches the spool's, so that no chunk is read twice.
 const PIECE: usize = 1 << 20;
 
-/// Bytes of an answer.
+/// Maximum size of a reply, in bytes.
 const ANSWER: u64 = 4 << 10;
 
-/// How an answer begins to a file that is too large.
+/// Prefix of the reply for a file that is too large.
 const TOO_LARGE: &str = "INSTREAM size limit exceeded";
 
 /// Prefix of the finding that clamd reports for skipped content when `AlertExceedsMax` is set.
@@ -57,7 +57,7 @@ const LIMIT_EXCEEDED: &str = "Heuristics.Limits.Exceeded";
 pub(super) const MAX_SCANNABLE: u64 = (2 << 30) - 3;
 
 impl Scanner {
-    /// The one that is configured, if one is.
+    /// Returns the configured scanner, if any.
     pub(super) fn new(config: &Uploads) -> Option<Self> {
         let place = config.scanner.clone()?;
         if config.max_file.bytes() > MAX_SCANNABLE {
@@ -70,10 +70,10 @@ impl Scanner {
         Some(Self { place, patience: config.scanner_timeout.duration() })
     }
 
-    /// Shows it a file.
+    /// Scans the spooled file `name`.
     ///
     /// # Errors
-    /// [`Refusal::Infected`], [`Refusal::Unscannable`], [`Refusal::TooLargeToScan`], or that it does not answer.
+    /// [`Refusal::Infected`], [`Refusal::Unscannable`], [`Refusal::TooLargeToScan`], or a scanner failure.
     pub(super) async fn admit(&self, spool: &Spool, name: &str) -> Result<(), Refusal> {
         let asked = timeout(self.patience, self.ask(spool, name)).await;
         let failed = |problem: &dyn std::fmt::Display| {
@@ -83,7 +83,7 @@ impl Scanner {
         match asked.unwrap_or_else(|_| Err(io::Error::from(io::ErrorKind::TimedOut).into())) {
             Ok((Word::Harmless, _)) => Ok(()),
             Ok((Word::Found(found), _)) => Err(Refusal::Infected { found }),
-            // It does not say how much it takes: what came before the last piece is close to it.
+            // The scanner does not report its limit. The bytes sent before the last chunk approximate it.
             Ok((Word::TooLarge, most)) => Err(Refusal::TooLargeToScan { most }),
             Ok((Word::LimitExceeded(finding), _)) => Err(Refusal::Unscannable { finding }),
             Ok((Word::None(said), _)) => Err(failed(&said)),
@@ -104,7 +104,7 @@ impl Scanner {
     }
 }
 
-/// What it says, and how many bytes it was shown before the last piece.
+/// Streams the file to the scanner. Returns the verdict and the number of bytes sent before the last chunk.
 async fn show<S>(mut stream: S, spool: &Spool, name: &str) -> Result<(Word, u64), SpoolError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
@@ -121,16 +121,16 @@ where
             stream.write_all(&length.to_be_bytes()).await?;
             stream.write_all(&piece).await
         };
-        // One that has heard enough says why, and closes.
+        // A scanner that stops early sends its reason and closes the connection.
         if piece.is_empty() || sent.await.is_err() {
             break;
         }
     }
-    // Without it the scanner waits for more.
+    // The zero length ends the stream; without it the scanner waits for more.
     drop(stream.write_all(&0_u32.to_be_bytes()).await);
     let mut answer = Vec::new();
     let heard = stream.take(ANSWER).read_to_end(&mut answer).await;
-    // Whoever hangs up before all was sent breaks the line behind the answer.
+    // A scanner that closes early resets the connection after its reply, so ignore that error.
     if answer.is_empty() {
         heard?;
     }

@@ -1,4 +1,4 @@
-//! What was begun, and will not be ended: forgotten from time to time.
+//! Periodic cleanup of abandoned uploads.
 
 use std::time::Duration;
 
@@ -7,15 +7,15 @@ use tokio::time::{MissedTickBehavior, interval};
 use super::Intake;
 use crate::{spool::SpoolError, store::now_ms};
 
-/// Between two looks.
+/// Interval between sweeps.
 const ROUND: Duration = Duration::from_secs(60);
 
-/// How long bytes are left alone that nothing refers to. Somebody may be at them: what is stored again before its end is
-/// kept here, too, as long as publishers refuse it.
+/// Grace period for unreferenced spool data. It may still be in use: content being renewed stays in the spool for as
+/// long as publishers reject it.
 const LEFT_MS: u64 = 24 * 3_600 * 1_000;
 
 impl Intake {
-    /// Looks again and again. What one control plane forgets no other one misses: each does so for all.
+    /// Sweeps periodically. Every control plane sweeps all uploads; no other depends on what one deletes.
     pub(super) async fn sweep(self) {
         let mut round = interval(ROUND);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);

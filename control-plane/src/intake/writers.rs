@@ -1,4 +1,5 @@
-//! Who writes to which upload in this process, so that whoever takes over finds the one before gone.
+//! Tracking of each upload's writer in this process, so that a new writer starts only after the previous one has
+//! stopped.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -6,19 +7,19 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-/// Those who write.
+/// The active writer of each upload.
 #[derive(Debug, Default)]
 pub(super) struct Writers(Mutex<HashMap<String, Writer>>);
 
 #[derive(Debug, Clone, Default)]
 struct Writer {
-    /// It is to leave.
+    /// Cancelled to ask the writer to stop.
     stop: CancellationToken,
-    /// It has left.
+    /// Cancelled once the writer has stopped.
     gone: CancellationToken,
 }
 
-/// A writer's place, until it is dropped.
+/// Exclusive write access to an upload, released on drop.
 #[derive(Debug)]
 pub(super) struct Seat {
     writers: Arc<Writers>,
@@ -26,11 +27,11 @@ pub(super) struct Seat {
     writer: Writer,
 }
 
-/// How long a writer may take to leave: what it is writing to the disk it writes to the end.
+/// How long to wait for the previous writer to stop. It first finishes any write in progress.
 const LEAVING: Duration = Duration::from_secs(5);
 
 impl Writers {
-    /// Has whoever writes to an upload leave, and takes the place; none if they do not leave.
+    /// Stops the upload's current writer and takes over. Returns `None` if it does not stop in time.
     pub(super) async fn follow(self: &Arc<Self>, upload: &str) -> Option<Seat> {
         let writer = Writer::default();
         let former = self.0.lock().insert(upload.to_owned(), writer.clone());
@@ -47,7 +48,7 @@ impl Writers {
 }
 
 impl Seat {
-    /// Ends when somebody else wants the place.
+    /// Waits until another writer wants to take over.
     pub(super) async fn is_wanted(&self) {
         self.writer.stop.cancelled().await;
     }
@@ -57,7 +58,7 @@ impl Drop for Seat {
     fn drop(&mut self) {
         self.writer.gone.cancel();
         let mut writers = self.writers.0.lock();
-        // The next one may have the place already.
+        // The next writer may already have replaced this entry.
         if writers.get(&self.upload).is_some_and(|writer| writer.gone.is_cancelled()) {
             writers.remove(&self.upload);
         }

@@ -1,4 +1,4 @@
-//! An upload that comes in parts: it goes on where it broke off, at any control plane.
+//! Resumable uploads, which a client can continue from the last acknowledged offset on any control plane.
 
 use std::{pin::pin, time::Duration};
 
@@ -23,37 +23,37 @@ use crate::{
     },
 };
 
-/// An upload that is to begin.
+/// Parameters of a new resumable upload.
 #[derive(Debug)]
 pub(crate) struct NewUpload {
-    /// Nobody else's.
+    /// A unique upload ID.
     pub(crate) id: String,
-    /// The id of the key that begins it.
+    /// ID of the API key that creates the upload.
     pub(crate) key: String,
     pub(crate) head: admin::UploadHead,
-    /// The same as a header had it.
+    /// The metadata as it appeared in the request header.
     pub(crate) metadata: String,
     pub(crate) length: Option<u64>,
     /// [`Kind::Whole`] or [`Kind::Part`].
     pub(crate) kind: Kind,
-    /// As [`Head::max_file`].
+    /// See [`Head::max_file`].
     pub(crate) max_file: u64,
 }
 
-/// What a request brings of an upload.
+/// Parameters of one request that appends to an upload.
 #[derive(Default)]
 pub(crate) struct Part {
-    /// Where it begins.
+    /// Offset of the first byte.
     pub(crate) at: u64,
-    /// Of the whole, if that was not known before.
+    /// Total length of the upload, if this request declares it.
     pub(crate) length: Option<u64>,
-    /// Whether the whole ends with it.
+    /// Whether this part ends the upload.
     pub(crate) is_last: bool,
-    /// What its bytes must be: else none of them is kept.
+    /// Expected checksum. On a mismatch the whole part is discarded.
     pub(crate) checksum: Option<Checksum>,
 }
 
-/// The right to write to an upload. It is given back by [`Writing::leave`], else after some seconds.
+/// Exclusive write access to an upload. Released by [`Writing::leave`], or expires after a few seconds.
 #[derive(Debug)]
 pub(crate) struct Writing {
     intake: Intake,
@@ -61,22 +61,21 @@ pub(crate) struct Writing {
     turn: Turn,
     seat: Seat,
     ahead: Ahead,
-    /// As [`Head::max_file`].
+    /// See [`Head::max_file`].
     max_file: u64,
 }
 
-/// Between two notes of how far an upload is, and that somebody writes to it: often enough for its turn.
+/// Interval between progress checkpoints. Each one also renews the write lease.
 const RENEW: Duration = Duration::from_secs(2);
 
-/// How long space is kept free for the rest of an upload that nobody goes on with: longer than a client is away whose
-/// line broke.
+/// How long spool space stays reserved for an idle upload. Longer than a client needs to reconnect.
 const EXPECTED_MS: u64 = 10 * 60 * 1_000;
 
 impl Intake {
-    /// Begins an upload; none if there is one of its id.
+    /// Creates an upload. Returns `None` if the ID already exists.
     ///
     /// # Errors
-    /// If it is too large, or others need the space.
+    /// If the upload is too large, or the spool has no space for it.
     pub(crate) async fn begin(&self, new: NewUpload) -> Result<Option<Writing>, Refusal> {
         let NewUpload { id, key, head, metadata, length, kind, max_file } = new;
         self.is_small(max_file, length.unwrap_or(0))?;
@@ -105,10 +104,10 @@ impl Intake {
         }
     }
 
-    /// Takes the turn to write to an upload. It goes on behind what was acknowledged, or before, if some of that is gone.
+    /// Acquires the write lease. The upload resumes at the acknowledged offset, or earlier if spooled bytes were lost.
     ///
     /// # Errors
-    /// [`Refusal::UploadBusy`], if somebody else writes to it, and is there.
+    /// [`Refusal::UploadBusy`] if another live writer holds the lease.
     pub(crate) async fn resume(&self, id: &str, max_file: u64) -> Result<Writing, Refusal> {
         let taking = self.0.store.take_upload(id, self.expiry());
         let (turn, upload) = self.0.store.in_time(taking).await?.ok_or(Refusal::UploadBusy)?;
@@ -127,7 +126,7 @@ impl Intake {
         Ok(Writing { intake: self.clone(), upload, turn, seat, ahead: Ahead::Possible, max_file })
     }
 
-    /// An upload that this key began.
+    /// Returns an upload that `key` created.
     ///
     /// # Errors
     /// [`Refusal::NoUpload`], [`Refusal::UploadExpired`].
@@ -141,24 +140,24 @@ impl Intake {
         Err(Refusal::UploadExpired)
     }
 
-    /// Notes an upload that was made of others, and has become a file.
+    /// Records an upload that was concatenated from partial uploads and is already a file.
     pub(crate) async fn note_joined(&self, upload: Upload) -> Result<Upload, Refusal> {
         let upload = Upload { expires_at_ms: self.expiry(), ..upload };
         self.0.store.in_time(self.0.store.add_upload(&upload, None)).await?;
         Ok(upload)
     }
 
-    /// Forgets an upload, with all that came of it. What it became stays.
+    /// Deletes an upload and its spooled bytes. A file created from it is kept.
     ///
     /// # Errors
-    /// [`Refusal::UploadBusy`], if it is becoming a file.
+    /// [`Refusal::UploadBusy`] if the upload is being turned into a file.
     pub(crate) async fn forget(&self, id: &str) -> Result<(), Refusal> {
-        // Whoever writes to it has nothing to write to.
+        // Preempt the current writer, whose upload is about to disappear.
         let _seat = self.0.writers.follow(id).await.ok_or(Refusal::UploadBusy)?;
         self.erase(id, None).await
     }
 
-    /// The same, unless somebody else than `by` writes to it.
+    /// Deletes an upload, unless a writer other than `by` holds its lease.
     async fn erase(&self, id: &str, by: Option<&Turn>) -> Result<(), Refusal> {
         if let Some(name) = self.0.store.in_time(self.0.store.remove_upload(id, by)).await? {
             self.remove(&name).await;
@@ -166,7 +165,7 @@ impl Intake {
         Ok(())
     }
 
-    /// Bytes of an upload from `at` on; none at its end.
+    /// Reads a chunk of an upload at offset `at`. The result is empty at the end.
     pub(crate) async fn bytes_of(&self, upload: &Upload, at: u64) -> Result<Bytes, Refusal> {
         match at < upload.received {
             true => Ok(self.0.spool.read(&upload.spool, at, 1 << 20).await?),
@@ -174,7 +173,7 @@ impl Intake {
         }
     }
 
-    /// Until when an upload that is written to now can go on: Unix time in milliseconds.
+    /// Returns the expiry time of an upload that is written to now, as Unix time in milliseconds.
     fn expiry(&self) -> u64 {
         let after = self.0.config.expire_after.duration().as_millis();
         now_ms().saturating_add(u64::try_from(after).unwrap_or(u64::MAX))
@@ -182,21 +181,21 @@ impl Intake {
 }
 
 impl Writing {
-    /// How it stands.
+    /// Returns the upload's current state.
     pub(crate) fn upload(&self) -> &Upload {
         &self.upload
     }
 
-    /// Whether all of it is there.
+    /// Whether all bytes have been received.
     pub(crate) fn is_whole(&self) -> bool {
         self.upload.length == Some(self.upload.received)
     }
 
-    /// Takes a part in. As much as came is kept, though it breaks off, unless it has a checksum; it is noted when the
-    /// turn ends.
+    /// Appends a part. If the body is interrupted, the received bytes are kept unless the part has a checksum. The
+    /// final offset is saved when the lease is released.
     ///
     /// # Errors
-    /// Why it is not taken, or not all of it.
+    /// If the part is rejected or incomplete.
     pub(crate) async fn receive(
         &mut self,
         part: Part,
@@ -235,7 +234,7 @@ impl Writing {
             }
             self.tell_ahead(inlet.written());
             if noted.elapsed() >= RENEW {
-                // Bytes that may yet be refused are not noted.
+                // Do not checkpoint bytes that may still fail the checksum.
                 if checksum.is_none() {
                     inlet.flush().await?;
                     spool.sync(&name).await?;
@@ -250,7 +249,7 @@ impl Writing {
         if let Some(checksum) = checksum {
             let fits = checksum.fits();
             if ended.is_err() || !fits {
-                // It may have seen them.
+                // The background hasher may have read the discarded bytes.
                 self.ahead = Ahead::Impossible;
                 spool.cut(&turn, &name, at).await?;
                 return ended.and(Err(Refusal::ChecksumDiffers));
@@ -265,11 +264,11 @@ impl Writing {
         ended
     }
 
-    /// Makes it a file, once all of it is there. What cannot be one is forgotten; where the same may succeed later it
-    /// stays.
+    /// Turns the complete upload into a file. After a permanent failure the upload is deleted; after a retryable one it
+    /// is kept.
     ///
     /// # Errors
-    /// Why it is none.
+    /// If the file cannot be created.
     pub(crate) async fn finish(mut self, head: &Head) -> Result<(Upload, File), Refusal> {
         let following = self.ahead.take();
         let Upload { spool, received, .. } = &self.upload;
@@ -293,17 +292,18 @@ impl Writing {
         }
     }
 
-    /// Lets others write to it, and says how it stands.
+    /// Releases the write lease and returns the upload's state.
     pub(crate) async fn leave(mut self) -> Result<Upload, Refusal> {
         self.note(false).await?;
-        // Whoever comes next waits for the seat, and so finds it.
+        // The next writer waits for this one's slot, so it will find the paused hasher.
         if let Some(following) = self.ahead.take() {
             self.intake.0.paused.keep(&self.upload.spool, following, self.upload.received);
         }
         Ok(self.upload)
     }
 
-    /// Has the identity go on with the bytes that are there. Parts have none: the whole that is made of them has.
+    /// Notifies the background hasher of newly spooled bytes. Partial uploads are skipped: only their concatenation
+    /// needs an ID.
     fn tell_ahead(&mut self, there: u64) {
         let Upload { kind, spool, length, .. } = &self.upload;
         if *kind == Kind::Whole {
@@ -312,8 +312,8 @@ impl Writing {
         }
     }
 
-    /// Waits for something, and keeps others away meanwhile. It goes on while the turn is renewed: both may need the one
-    /// connection that writes.
+    /// Runs `work` while renewing the lease. `work` is polled during a renewal, because both may need the single write
+    /// connection.
     async fn hold<T>(&self, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
@@ -324,16 +324,16 @@ impl Writing {
         }
     }
 
-    /// Has the turn for longer, in a moment.
+    /// Waits one interval, then renews the lease.
     async fn renew(&self) {
         sleep(RENEW).await;
         let store = &self.intake.0.store;
         let upload = Upload { expires_at_ms: self.intake.expiry(), ..self.upload.clone() };
-        // Whoever has taken over comes to the same end.
+        // Errors are ignored: a writer that has taken over reaches the same result.
         drop(store.in_time(store.note_upload(&self.turn, &upload, true)).await);
     }
 
-    /// Learns how long the whole is, if that is said now.
+    /// Validates and records the total length, if the request declares one.
     fn settle_length(&mut self, said: Option<u64>) -> Result<(), Refusal> {
         let Some(said) = said else { return Ok(()) };
         let received = self.upload.received;
@@ -353,7 +353,7 @@ impl Writing {
         }
     }
 
-    /// Whether it may have so many bytes.
+    /// Checks that the upload may grow to `length` bytes.
     fn has_place(&self, length: u64) -> Result<(), Refusal> {
         self.intake.is_small(self.max_file, length)?;
         match self.upload.length {
@@ -364,7 +364,7 @@ impl Writing {
         }
     }
 
-    /// Notes how it stands; whether this one `goes_on` writing.
+    /// Saves the upload's progress. Keeps the lease if `goes_on`, and releases it otherwise.
     async fn note(&mut self, goes_on: bool) -> Result<(), Refusal> {
         let store = &self.intake.0.store;
         self.upload.expires_at_ms = self.intake.expiry();
@@ -373,7 +373,7 @@ impl Writing {
     }
 }
 
-/// The length of the whole is another one than was said. What came of it before is kept.
+/// Builds the error for a conflict with the declared length. Bytes received earlier are kept.
 fn other_length(problem: String) -> Refusal {
     Refusal::invalid("Upload-Length", problem)
 }

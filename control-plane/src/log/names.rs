@@ -1,7 +1,7 @@
-//! Names that moved, and of which nobody has told edges.
+//! Background publishing of name changes that edges have not received yet.
 //!
-//! Whoever moves names and waits for a receipt has the log tell of them at once. Some do not wait, and some end before they come to
-//! that: what they leave is told here, by whichever control plane looks next.
+//! A caller that waits for a receipt publishes its name changes immediately. Other callers do not wait, or stop before
+//! they publish. The next control plane to poll publishes what they left.
 
 use std::time::Duration;
 
@@ -16,21 +16,21 @@ use crate::{
     store::{Store, names::MOST_MOVED},
 };
 
-/// Between two looks of each control plane. What moves meanwhile is told together.
+/// Polling interval of each control plane. Changes within one interval are published together.
 const LOOK: Duration = Duration::from_secs(1);
 
 /// Maximum number of batches that one caller waits for, in case others move names faster than they are published.
 const MAX_DRAINED: usize = 40;
 
 impl Log {
-    /// Looks again and again.
+    /// Polls for pending name changes and publishes them, forever.
     pub(crate) async fn tell_of_names(self, store: Store) {
         let (mut round, mut fails) = (interval(LOOK), false);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             round.tick().await;
             let told = self.tell_of_waiting(&store).await;
-            // Told once, and not each second.
+            // Log only the first of consecutive failures.
             if let Err(error) = &told
                 && !fails
             {
@@ -64,7 +64,7 @@ impl Log {
             if waiting > 0 {
                 self.publish_name_batch().await?;
             }
-            // What is too much for one change does not wait for the next look.
+            // After a full batch, continue without waiting for the next poll.
             if waiting < u64::from(MOST_MOVED) {
                 return Ok(());
             }

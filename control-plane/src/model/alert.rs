@@ -1,4 +1,4 @@
-//! What a look at all rules changes: alerts that begin and end, and who hears of it.
+//! Results of evaluating alert rules: alerts that fire or resolve, and their notifications.
 
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -14,59 +14,59 @@ id! {
     SilenceId, "sil"
 }
 
-/// A rule, and a thing that it is on: empty for all together.
+/// A rule and the subject that it is evaluated for. The subject is empty for an aggregate rule.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct Watched {
     pub(crate) rule: String,
     pub(crate) subject: String,
 }
 
-/// What a look changes: all of it is written at once, or none.
+/// Changes from one evaluation of all rules. They are written atomically.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct AlertChanges {
-    /// How rules stand, as JSON; none where there is nothing to remember.
+    /// Evaluation state of each rule and subject as JSON; `None` if there is no state to keep.
     pub(crate) standings: Vec<(Watched, Option<String>)>,
     pub(crate) begun: Vec<admin::Alert>,
     pub(crate) ended: Vec<EndedAlert>,
-    /// Of which alert which channels are to hear, from now on.
+    /// Alert IDs, each with the channels to notify from now on.
     pub(crate) told: Vec<(String, Vec<String>)>,
 }
 
-/// An alert that is over.
+/// A resolved alert.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EndedAlert {
     pub(crate) id: String,
     pub(crate) watched: Watched,
-    /// For people.
+    /// Human-readable reason.
     pub(crate) why: &'static str,
 }
 
-/// What one channel is to hear.
+/// A notification queued for one channel.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Notice {
-    /// As it was when this was read.
+    /// The alert's state when the notification was loaded.
     pub(crate) alert: admin::Alert,
-    /// Whether it is told that it ended; else that it began.
+    /// Whether the notification reports the alert as resolved rather than firing.
     pub(crate) is_end: bool,
     /// Unix time in milliseconds.
     pub(crate) queued_at_ms: u64,
 }
 
-/// When something is written down.
+/// Timestamps for writing alert changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Moment {
     /// Unix time in milliseconds.
     pub(crate) now_ms: u64,
-    /// When whoever is to hear of it is told: until then, more may join it.
+    /// When notifications are due. Until then, further alerts can join the same message.
     pub(crate) tell_ms: u64,
 }
 
-/// What became of a notice.
+/// The next step for a notification after a delivery attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fate {
     /// No recipient is left to retry.
     Done,
-    /// It is tried again then: Unix time in milliseconds.
+    /// Retry at this Unix time in milliseconds.
     Later(u64),
 }
 

@@ -1,4 +1,4 @@
-//! Entries of the audit log: who did what, from where, and what came of it.
+//! Audit log entries: actor, action, source address and outcome.
 
 pub(crate) mod detail;
 
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{author::Author, webhook::Involved};
 
-/// What is to be written down.
+/// An audit entry that has not been written yet.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Draft {
     pub(crate) class: Class,
@@ -14,28 +14,28 @@ pub(crate) struct Draft {
     pub(crate) action: String,
     pub(crate) outcome: Outcome,
     pub(crate) author: Author,
-    /// What it was done to.
+    /// The object of the action.
     pub(crate) target: String,
-    /// How many such things it stands for.
+    /// Number of occurrences that the entry represents.
     pub(crate) count: u64,
-    /// More: an object.
+    /// Further details as a JSON object.
     pub(crate) detail: Value,
-    /// Files that it is about, beside its target: they are not written down, but webhooks hear of each.
+    /// Affected files other than the target. They are not stored in the entry, but each produces a webhook event.
     pub(crate) files: Vec<Involved>,
 }
 
-/// What kind of thing happened.
+/// The category of an audit entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Class {
-    /// Somebody showed a key.
+    /// A caller presented an API key.
     Authentication,
-    /// Somebody asked for something.
+    /// A caller requested an operation.
     Operation,
-    /// Something happened by itself.
+    /// The system acted on its own.
     System,
 }
 
-/// What came of it.
+/// The result of an audited action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Outcome {
     Done,
@@ -43,7 +43,7 @@ pub(crate) enum Outcome {
     Failed,
 }
 
-/// What is written down, for whoever looks for it. A later version may have written something else.
+/// Known audit actions, for use in filters. Entries written by a later version may have others.
 pub(crate) const ACTIONS: [&str; 84] = [
     "alert.begin",
     "alert.end",
@@ -132,7 +132,7 @@ pub(crate) const ACTIONS: [&str; 84] = [
 ];
 
 impl Class {
-    /// As one word.
+    /// Returns the lowercase name.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Authentication => "authentication",
@@ -143,7 +143,7 @@ impl Class {
 }
 
 impl Outcome {
-    /// As one word.
+    /// Returns the lowercase name.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Done => "done",
@@ -154,7 +154,7 @@ impl Outcome {
 }
 
 impl Draft {
-    /// Something that was done.
+    /// Creates an entry for a successful action.
     pub(crate) fn done(class: Class, action: &str, author: Author) -> Self {
         Self {
             class,
@@ -168,7 +168,7 @@ impl Draft {
         }
     }
 
-    /// Something that happened by itself.
+    /// Creates an entry for an action of the control plane itself.
     pub(crate) fn system(action: &str, target: impl Into<String>, detail: Value) -> Self {
         let done = Self::done(Class::System, action, Author::program("control-plane"));
         Self { target: target.into(), detail, ..done }

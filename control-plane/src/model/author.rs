@@ -1,6 +1,6 @@
-//! Who did something.
+//! The actor behind an operation.
 
-/// Names of parts of the program, which change things, too: no key may have one.
+/// Names of internal components that act as authors. API keys cannot use these names.
 pub(crate) const PROGRAM: [&str; 7] = [
     "command line",
     "configuration",
@@ -11,20 +11,20 @@ pub(crate) const PROGRAM: [&str; 7] = [
     "storing",
 ];
 
-/// Who did something, as it is remembered.
+/// The actor recorded for an operation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Author {
-    /// Of the key; empty if there was none.
+    /// ID of the API key; empty if none was used.
     pub(crate) key_id: String,
-    /// Of the key, or of the part of the program that did it.
+    /// Name of the API key or internal component.
     pub(crate) name: String,
-    /// From where; empty if it was the program.
+    /// Client address; empty for an internal component.
     pub(crate) address: String,
     pub(crate) request_id: String,
 }
 
 impl Author {
-    /// A part of the program.
+    /// Creates the author for an internal component.
     pub(crate) fn program(name: &str) -> Self {
         debug_assert!(cfg!(test) || PROGRAM.contains(&name), "a key could be called {name:?}");
         Self { name: name.to_owned(), ..Self::default() }

@@ -1,33 +1,33 @@
-//! Nodes that are to take no more viewers, and why.
+//! Cordons, which take nodes out of traffic, and their causes.
 
 use wcdn_proto::{NodeId, pb::edge::v1 as edge};
 
-/// A node that is to take no more viewers.
+/// A record that a node must not receive viewer traffic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Cordon {
     pub(crate) node: NodeId,
     pub(crate) cause: Cause,
-    /// For people.
+    /// Human-readable reason.
     pub(crate) reason: String,
-    /// The name of the key, or the part of the program.
+    /// Name of the API key or internal component that set the cordon.
     pub(crate) by: String,
     /// Unix time in milliseconds.
     pub(crate) since_ms: u64,
 }
 
-/// Why a node takes no viewers. Whoever says so by hand ends it by hand.
+/// The cause of a cordon. A manual cordon is only lifted manually.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Cause {
-    /// Somebody said so.
+    /// An operator requested it.
     Hand,
-    /// Its cache is empty yet.
+    /// The node's cache is still empty.
     Cold,
-    /// It errs, and others of its region do not.
+    /// The node returns errors while others in its region do not.
     Erring,
 }
 
 impl Cause {
-    /// As it is stored.
+    /// Returns the value stored in the database.
     pub(crate) fn stored(self) -> i64 {
         match self {
             Self::Hand => 1,
@@ -36,14 +36,14 @@ impl Cause {
         }
     }
 
-    /// Reads what [`stored`](Self::stored) says.
+    /// Parses a value returned by [`stored`](Self::stored).
     pub(crate) fn read(stored: i64) -> Option<Self> {
         [Self::Hand, Self::Cold, Self::Erring].into_iter().find(|cause| cause.stored() == stored)
     }
 }
 
 impl Cordon {
-    /// As the node is told. What is not said by hand ends without a control plane, too.
+    /// Converts to the message for the node. Automatic cordons carry a TTL, so they expire without a control plane.
     pub(crate) fn to_wire(&self) -> edge::Cordon {
         let for_ms = match self.cause {
             Cause::Hand => 0,

@@ -1,4 +1,4 @@
-//! A file: a name in a vault, and the versions that it has had.
+//! Files and their versions.
 
 mod name;
 
@@ -22,7 +22,7 @@ id! {
     FileId, "fil"
 }
 
-/// A file as it is stored.
+/// A stored file record: a name in a vault, and its current version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct File {
     pub(crate) id: FileId,
@@ -33,24 +33,24 @@ pub(crate) struct File {
     pub(crate) metadata: BTreeMap<String, String>,
     pub(crate) current: Version,
     pub(crate) versions: u32,
-    /// Unix time in milliseconds, as all times here; 0 for never.
+    /// Unix time in milliseconds, like all times here; 0 means unset.
     pub(crate) created_at_ms: u64,
     pub(crate) changed_at_ms: u64,
     pub(crate) trashed_at_ms: u64,
     pub(crate) revision: u64,
 }
 
-/// What a file is, or was. Its content never changes.
+/// One immutable version of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Version {
-    /// From 1.
+    /// Starts at 1.
     pub(crate) number: u32,
-    /// Of its own bytes.
+    /// Blob ID of the version's own bytes.
     pub(crate) blob: BlobId,
     pub(crate) size: u64,
-    /// BLAKE3; none if no byte of it was here.
+    /// BLAKE3 hash; `None` if the bytes never passed through WCDN.
     pub(crate) digest: Option<[u8; 32]>,
-    /// What IPFS calls the same bytes; none if no byte of it was here, or none was since this is noted.
+    /// IPFS CID; `None` if the bytes never passed through WCDN, or only before CIDs were recorded.
     pub(crate) cid: Option<Cid>,
     pub(crate) media_type: String,
     pub(crate) created_at_ms: u64,
@@ -58,31 +58,31 @@ pub(crate) struct Version {
     pub(crate) stored: StoredState,
 }
 
-/// What became of uploaded bytes.
+/// Storage status of uploaded bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StoredState {
     pub(crate) state: VersionState,
-    /// Where edges have it; none while a small file waits for others.
+    /// The ID that edges serve the bytes under; `None` while a small file waits for its quilt.
     pub(crate) content: Option<ContentId>,
-    /// Why it is not stored, for people.
+    /// Human-readable reason why the bytes are not stored.
     pub(crate) problem: String,
-    /// When it is tried again, after it was in vain; 0 if it is not.
+    /// Time of the next retry after a failure; 0 if none is scheduled.
     pub(crate) next_try_at_ms: u64,
-    /// Whether that is in vain until somebody has changed something.
+    /// Whether retries will fail until an operator intervenes.
     pub(crate) needs_operator: bool,
-    /// The publisher that has it, or had it last.
+    /// The current or most recent publisher.
     pub(crate) publisher: String,
-    /// The epoch at whose beginning it ends; 0 if it is not known.
+    /// The epoch at whose start the storage expires; 0 if unknown.
     pub(crate) end_epoch: u32,
     /// In FROST.
     pub(crate) cost_frost: u64,
     /// The part of `cost_frost` that is an estimate.
     pub(crate) estimated_cost_frost: u64,
-    /// Regions that have fetched it.
+    /// Regions that have fetched the content.
     pub(crate) served: Vec<String>,
 }
 
-/// A file that was received whole and checked: a version more, or the first one.
+/// A complete, validated upload to add as a file's first or next version.
 #[derive(Debug, Clone)]
 pub(crate) struct NewVersion {
     pub(crate) vault: VaultId,
@@ -94,17 +94,17 @@ pub(crate) struct NewVersion {
     pub(crate) by: Author,
 }
 
-/// Bytes that were received whole, and are kept until Walrus has them.
+/// Fully received bytes, which stay in the spool until Walrus stores them.
 #[derive(Debug, Clone)]
 pub(crate) struct ReceivedBlob {
     pub(crate) id: BlobId,
     pub(crate) length: u64,
-    /// BLAKE3.
+    /// BLAKE3 hash.
     pub(crate) digest: [u8; 32],
-    /// What IPFS calls them; none if none of them was here.
+    /// IPFS CID; `None` if the bytes never passed through WCDN.
     pub(crate) cid: Option<Cid>,
-    /// Where they are kept.
+    /// Name of the spool entry.
     pub(crate) spool: String,
-    /// For how many epochs; 0 for what the vault has.
+    /// Storage duration in epochs; 0 uses the vault's setting.
     pub(crate) epochs: u32,
 }

@@ -1,4 +1,4 @@
-//! What becomes of files that edges must hear of, and what the log says of it.
+//! File changes that must reach edges through the event log.
 
 use std::fmt;
 
@@ -12,10 +12,10 @@ use super::{
     vault::{Reach, VaultId},
 };
 
-/// Files that end for good, with all their versions.
+/// A set of files to delete permanently, with all their versions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Deletion {
-    /// These.
+    /// The files with these IDs.
     Files(Vec<FileId>),
     /// The files of a vault. One transaction deletes one batch of them.
     OfVault(VaultId),
@@ -23,19 +23,19 @@ pub(crate) enum Deletion {
     LongTrashed(u64),
 }
 
-/// Files by what they have in common.
+/// A filter that selects files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Selector {
-    /// Its id or name.
+    /// Vault ID or name.
     pub(crate) vault: Option<String>,
     pub(crate) owner: Option<String>,
-    /// Of a file, or of its vault.
+    /// A tag of the file or of its vault.
     pub(crate) tag: Option<String>,
-    /// What names begin with.
+    /// File name prefix.
     pub(crate) prefix: Option<String>,
-    /// What names look like: `*` stands for any characters, `?` for one.
+    /// Glob for file names: `*` matches any characters, `?` matches one.
     pub(crate) pattern: Option<String>,
-    /// And the caller may touch them.
+    /// Restricts the selection to vaults that the caller can access.
     pub(crate) reach: Reach,
 }
 
@@ -56,36 +56,36 @@ impl Selector {
     }
 }
 
-/// Uploaded bytes that Walrus has by now.
+/// A record that Walrus has certified uploaded bytes.
 #[derive(Debug, Clone)]
 pub(crate) struct Certification {
-    /// Each of them: one, or those that share a quilt.
+    /// One blob, or all blobs that share a quilt.
     pub(crate) blobs: Vec<Certified>,
-    /// What edges are told of: the blob that Walrus has.
+    /// The blob on Walrus, as announced to edges.
     pub(crate) told: CertifiedBlob,
     pub(crate) publisher: String,
-    /// The Sui object; empty if Walrus had it already.
+    /// The Sui object ID; empty if the blob was already on Walrus.
     pub(crate) object: String,
-    /// For how many they were stored.
+    /// Number of epochs purchased.
     pub(crate) epochs: u32,
-    /// For how many whoever left that open wants them.
+    /// The default number of epochs, for uploads that specify none.
     pub(crate) configured_epochs: u32,
     pub(crate) end_epoch: u32,
     /// The ID of the vault that ordered the storage. Rows of other vaults get the end epoch at no cost.
     pub(crate) payer: String,
-    /// In FROST, for all of them.
+    /// Total cost in FROST.
     pub(crate) cost_frost: u64,
     /// The part of `cost_frost` that is an estimate.
     pub(crate) estimated_cost_frost: u64,
-    /// By whom: one control plane at a time stores.
+    /// Fencing token of the publishing job, which runs on one control plane at a time.
     pub(crate) fence: Fence,
 }
 
-/// One of them.
+/// One blob of a certification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Certified {
     pub(crate) id: BlobKey,
-    /// Where edges have it.
+    /// The ID that edges serve the bytes under.
     pub(crate) content: ContentId,
 }
 

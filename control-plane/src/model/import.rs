@@ -1,4 +1,4 @@
-//! Files that come over from elsewhere: how far that is, and what each of them is.
+//! Imports from external accounts: progress and per-file records.
 
 use std::collections::BTreeMap;
 
@@ -18,83 +18,83 @@ id! {
     ImportId, "imp"
 }
 
-/// The import of an account.
+/// A job that imports one account.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Import {
     pub(crate) id: ImportId,
-    /// By whose address and key the account is read.
+    /// The publisher whose URL and API key are used to read the account.
     pub(crate) publisher: String,
-    /// What names of vaults begin with here.
+    /// Prefix for the names of imported vaults.
     pub(crate) prefix: String,
-    /// Whether it only tells what would be done.
+    /// Whether this is a dry run.
     pub(crate) is_dry: bool,
     pub(crate) state: ImportState,
-    /// Why it failed, or what it waits for, for people.
+    /// Human-readable reason why the import failed or is waiting.
     pub(crate) problem: String,
-    /// Unix time in milliseconds; 0 while it goes on.
+    /// Unix time in milliseconds. The end time is 0 while the import runs.
     pub(crate) begun_at_ms: u64,
     pub(crate) ended_at_ms: u64,
     pub(crate) by: Author,
     pub(crate) counts: Counts,
 }
 
-/// Files of an import, and their bytes, by what became of them.
+/// File and byte counts of an import, by outcome.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Counts(BTreeMap<ImportOutcome, (u64, u64)>);
 
-/// A file of an account, and what it is to be here.
+/// A file in the source account, and its local destination.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ImportFile {
-    /// Its id there.
+    /// The file's ID in the source account.
     pub(crate) remote: String,
     /// The name of the vault.
     pub(crate) vault: String,
     pub(crate) name: FileName,
     pub(crate) media_type: String,
     pub(crate) bytes: u64,
-    /// What Walrus has it under; none if only the account has it.
+    /// The file's ID on Walrus; `None` if only the account has it.
     pub(crate) content: Option<ContentId>,
     pub(crate) metadata: BTreeMap<String, String>,
-    /// Unix time in milliseconds; 0 if it is not known.
+    /// Unix time in milliseconds; 0 if unknown.
     pub(crate) created_at_ms: u64,
     pub(crate) expires_at_ms: u64,
-    /// The epoch at whose beginning that is, if the account tells it; 0 if not.
+    /// The epoch at whose start the file expires; 0 if the account does not report it.
     pub(crate) end_epoch: u32,
     pub(crate) outcome: ImportOutcome,
-    /// Why it does not come, for people.
+    /// Human-readable reason why the file is not imported.
     pub(crate) problem: String,
 }
 
-/// What became of a file that was to come.
+/// The result of importing one file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Moved {
-    /// Walrus has it: none of its bytes was moved.
+    /// The content is already on Walrus, so no bytes were copied.
     Linked(FileId),
-    /// Its bytes came over.
+    /// The bytes were copied.
     Copied(FileId),
-    /// It does not come, and this is why.
+    /// The import failed for this reason.
     Failed(String),
 }
 
-/// Content that Walrus has, and of which no byte was ever here.
+/// A reference to content on Walrus whose bytes never passed through WCDN.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Link {
     pub(crate) content: ContentId,
-    /// The epoch at whose beginning it ends; 0 if it is not known.
+    /// The epoch at whose start the storage expires; 0 if unknown.
     pub(crate) end_epoch: u32,
 }
 
-/// What ids of files follow from whose own blob id nobody has computed.
+/// Key derivation context for the IDs of quilt patches whose own blob ID was never computed.
 const CONTEXT: &str = "wcdn 2026 linked file of a quilt";
 
 impl Counts {
-    /// Counts some more.
+    /// Adds files and bytes to an outcome's totals.
     pub(crate) fn add(&mut self, outcome: ImportOutcome, files: u64, bytes: u64) {
         let count = self.0.entry(outcome).or_default();
         *count = (count.0 + files, count.1 + bytes);
     }
 
-    /// Those that came to this.
+    /// Returns the totals for one outcome.
     pub(crate) fn of(&self, outcome: ImportOutcome) -> admin::ImportCount {
         let (files, bytes) = self.0.get(&outcome).copied().unwrap_or_default();
         admin::ImportCount { files, bytes }
@@ -138,8 +138,8 @@ impl ImportFile {
 }
 
 impl Link {
-    /// By which the bytes are known here. That of a quilt's file follows from where it lies: what accounts say of its own
-    /// id nobody can check, and two files under one id would be one.
+    /// Returns the local ID of the content. For a quilt patch it is derived from the patch ID: the blob ID that an
+    /// account reports cannot be verified, and two files with the same ID would be treated as identical.
     pub(crate) fn id(&self) -> BlobId {
         match self.content {
             ContentId::Blob(id) => id,

@@ -1,34 +1,34 @@
-//! The keys that links to what is in a vault are signed under.
+//! Per-vault signing keys for signed URLs.
 
 use std::{
     fmt::{self, Write as _},
     str::FromStr,
 };
 
-/// A key of a vault. Its secret follows from its number, and is kept nowhere.
+/// A signing key of a vault. Its secret is derived from its number and never stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LinkKey {
-    /// From 1.
+    /// Starts at 1.
     pub(crate) number: u32,
-    /// Until when links under it are good: Unix time in milliseconds; 0 for no end.
+    /// Expiry of URLs signed with this key, as Unix time in milliseconds; 0 for no expiry.
     pub(crate) until_ms: u64,
 }
 
-/// The keys of a vault. The last one has no end: links are signed under it.
+/// A vault's signing keys. The last one has no expiry and signs new URLs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LinkKeys(Vec<LinkKey>);
 
-/// Keys of one vault: edges are told all of them.
+/// Maximum number of signing keys per vault. Edges receive all of them.
 pub(crate) const MAX_LINK_KEYS: usize = 8;
 
 impl LinkKeys {
-    /// Each, the latest last.
+    /// Returns the keys, oldest first.
     pub(crate) fn into_vec(self) -> Vec<LinkKey> {
         self.0
     }
 
-    /// The same with another key for links to come. Former ones are good for this long, or less where that was said before; what
-    /// has ended is left out. `None` if there would be more than [`MAX_LINK_KEYS`].
+    /// Returns the set with a new signing key. Older keys expire after `grace_ms`, or at their existing expiry if that
+    /// is earlier; expired keys are dropped. Returns `None` if there would be more than [`MAX_LINK_KEYS`].
     pub(crate) fn rotated(&self, now_ms: u64, grace_ms: u64) -> Option<Self> {
         let end = now_ms.saturating_add(grace_ms);
         let ended = |key: &LinkKey| {
@@ -43,7 +43,7 @@ impl LinkKeys {
     }
 }
 
-/// As they are stored: each in a line.
+/// The stored form: one key per line.
 impl fmt::Display for LinkKeys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (n, LinkKey { number, until_ms }) in self.0.iter().enumerate() {

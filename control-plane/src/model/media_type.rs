@@ -36,7 +36,7 @@ pub(crate) fn exact(media: &str, name: &str) -> String {
     if named(media, name) == media { media.to_owned() } else { format!("{media}{EXACT}") }
 }
 
-/// Whether no text is of this type.
+/// Whether the media type is never text.
 fn is_binary(media: &str) -> bool {
     let kinds = ["image/", "audio/", "video/", "font/"];
     kinds.into_iter().any(|kind| media.starts_with(kind)) && !media.ends_with("+xml")

@@ -1,4 +1,4 @@
-//! Who a vault is shared with, and the keys of one that is encrypted.
+//! Vault members, invitations, and the keys of encrypted vaults.
 
 use wcdn_proto::{
     KeyId,
@@ -8,31 +8,31 @@ use wcdn_proto::{
 use super::vault::{VaultId, id};
 
 id! {
-    /// The id of an invitation; it opens nothing.
+    /// The ID of an invitation. It is not a secret and grants no access.
     InvitationId, "inv"
 }
 
-/// What a member may do in a vault: each may what those before it may.
+/// A member's permissions in a vault. Each role includes the preceding ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Role {
-    /// See files, and get them.
+    /// Can list and download files.
     Viewer,
-    /// Upload, change and trash them.
+    /// Can also upload, update and trash files.
     Contributor,
-    /// Everything.
+    /// Has full access.
     Owner,
 }
 
-/// A key that a vault is shared with.
+/// An API key that a vault is shared with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Member {
     pub(crate) key: KeyId,
     /// The name of the key.
     pub(crate) name: String,
     pub(crate) role: Role,
-    /// Unix time in milliseconds, as all times here; 0 for never.
+    /// Unix time in milliseconds, like all times here; 0 for no expiry.
     pub(crate) until_ms: u64,
-    /// What secrets are sealed to for it; empty if that is not known.
+    /// Public key that vault secrets are encrypted to for this member; empty if unknown.
     pub(crate) recipient: String,
     pub(crate) created_at_ms: u64,
     pub(crate) created_by: String,
@@ -43,32 +43,32 @@ pub(crate) struct Member {
 pub(crate) struct Membership {
     pub(crate) vault: VaultId,
     pub(crate) role: Role,
-    /// 0 for never.
+    /// 0 for no expiry.
     pub(crate) until_ms: u64,
     pub(crate) recipient: String,
 }
 
-/// What lets keys become members by themselves.
+/// An invitation that lets API keys join a vault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Invitation {
     pub(crate) id: InvitationId,
     pub(crate) vault: VaultId,
     pub(crate) role: Role,
-    /// Of the membership; 0 for never.
+    /// Expiry of the resulting membership; 0 for none.
     pub(crate) until_ms: u64,
     pub(crate) expires_at_ms: u64,
-    /// How many keys may accept it yet.
+    /// Number of remaining uses.
     pub(crate) uses: u32,
-    /// What secrets are sealed to for whoever has the code; empty if nothing is.
+    /// Public key that vault secrets are encrypted to for holders of the code; empty if there is none.
     pub(crate) recipient: String,
     pub(crate) created_at_ms: u64,
     pub(crate) created_by: String,
 }
 
-/// A pair of keys of a vault, without the private half.
+/// The public part of a vault's key pair.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct VaultSecret {
-    /// From 1.
+    /// Starts at 1.
     pub(crate) number: u32,
     pub(crate) recipient: String,
     /// The public half of the recovery key.
@@ -77,7 +77,7 @@ pub(crate) struct VaultSecret {
     pub(crate) created_by: String,
 }
 
-/// The private half of one, sealed to a public key.
+/// A vault's private key, encrypted to one recipient's public key.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct SealedCopy {
     pub(crate) number: u32,
@@ -85,13 +85,13 @@ pub(crate) struct SealedCopy {
     pub(crate) sealed: Vec<u8>,
 }
 
-/// Whether bytes begin as an encrypted file does (age-encryption.org/v1).
+/// Whether the bytes start with the header of an encrypted file (age-encryption.org/v1).
 pub(crate) fn is_sealed(beginning: &[u8]) -> bool {
     beginning.starts_with(b"age-encryption.org/v1\n-> ")
 }
 
 impl Role {
-    /// The role that a number stands for, in messages and in the store.
+    /// Parses the role number used in messages and in the database.
     pub(crate) fn of(number: i64) -> Option<Self> {
         match MemberRole::try_from(i32::try_from(number).ok()?).ok()? {
             MemberRole::Unspecified => None,
@@ -101,7 +101,7 @@ impl Role {
         }
     }
 
-    /// The other way round.
+    /// Converts to the protobuf enum.
     pub(crate) fn wire(self) -> MemberRole {
         match self {
             Self::Viewer => MemberRole::Viewer,
@@ -110,7 +110,7 @@ impl Role {
         }
     }
 
-    /// As people say it.
+    /// Returns the lowercase name.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Viewer => "viewer",
@@ -149,7 +149,7 @@ impl Invitation {
 }
 
 impl VaultSecret {
-    /// As callers see it, with who it is sealed to, and the copy that they asked for.
+    /// Converts to the API message, with the list of recipients and the encrypted copy that the caller requested.
     pub(crate) fn to_wire(&self, sealed_to: Vec<String>, sealed: Vec<u8>) -> admin::VaultSecret {
         admin::VaultSecret {
             number: self.number,
@@ -162,7 +162,7 @@ impl VaultSecret {
         }
     }
 
-    /// As those see it who may upload, and read nothing: what files are encrypted to.
+    /// Converts to the API message for upload-only callers, who need just the public keys.
     pub(crate) fn to_uploaders(&self) -> admin::VaultSecret {
         admin::VaultSecret {
             number: self.number,

@@ -4,29 +4,29 @@ use std::time::Duration;
 
 use wcdn_proto::{NodeId, Position, Region};
 
-/// Who a node says it is.
+/// The identity that a node reports when it registers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Registered {
     pub(crate) node: NodeId,
     pub(crate) region: Region,
-    /// Of this start of it: larger is newer.
+    /// Identifies this start of the node; larger is newer.
     pub(crate) incarnation: u64,
-    /// Of its program.
+    /// The node's software version.
     pub(crate) version: String,
-    /// Where viewers reach it.
+    /// The URL at which viewers reach the node.
     pub(crate) edge_url: String,
     /// Whether it stops serving when it cannot confirm the head.
     pub(crate) strict: bool,
-    /// How long the head counts as confirmed there; zero if it has not said.
+    /// How long the node treats a confirmed head as current; zero if not reported.
     pub(crate) lease: Duration,
 }
 
-/// A node of an earlier run of the control plane.
+/// A node's record, persisted by an earlier run of the control plane.
 #[derive(Debug)]
 pub(crate) struct Known {
     pub(crate) who: Registered,
     pub(crate) applied: Position,
-    /// Since when it is lost, if it is.
+    /// Time since the node was lost, if it is lost.
     pub(crate) lost_ago: Option<Duration>,
     /// Set if it left on purpose; `lost_ago` then says when.
     pub(crate) departure: Option<Departure>,
@@ -42,7 +42,7 @@ pub(crate) enum Departure {
 }
 
 impl Registered {
-    /// A node that confirms, and has not said yet who it is besides.
+    /// Creates a partial identity for a node that confirms the head before it has registered.
     pub(crate) fn unnamed(node: NodeId, region: Region, strict: bool, lease: Duration) -> Self {
         let (version, edge_url) = (String::new(), String::new());
         Self { node, region, incarnation: 0, version, edge_url, strict, lease }

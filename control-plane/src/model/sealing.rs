@@ -1,6 +1,7 @@
-//! Secrets of others, sealed before they are stored: whoever has a copy of the database reads none of them.
+//! Encryption at rest for third-party secrets, so that a copy of the database does not reveal them.
 //!
-//! The key follows from that of the cluster, which lies in a file. While that one is changed, what is sealed with either is read.
+//! The key is derived from the cluster key, which is stored in a file. During a rotation, both cluster keys can
+//! decrypt.
 
 use std::{fmt, sync::Arc};
 
@@ -8,20 +9,20 @@ use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKe
 
 const CONTEXT: &str = "wcdn 2026 secrets in the store";
 
-/// What they are sealed with. Clones share it.
+/// Encrypts and decrypts stored secrets. Clones share the keys.
 #[derive(Clone)]
 pub(crate) struct Sealer(Arc<[LessSafeKey]>);
 
-/// A secret that was read.
+/// A decrypted secret.
 #[derive(PartialEq, Eq)]
 pub(crate) struct Unsealed {
     pub(crate) bytes: Vec<u8>,
-    /// Whether it should be sealed anew, since the key is another one by now.
+    /// Whether an older key decrypted the secret, so that it should be re-encrypted.
     pub(crate) is_old: bool,
 }
 
 impl Sealer {
-    /// Of the cluster's keys: the first one seals, and each of them opens.
+    /// Derives the keys from the cluster keys. The first one encrypts, and any of them can decrypt.
     pub(crate) fn new<'a>(keys: impl IntoIterator<Item = &'a [u8; 32]>) -> Self {
         let key = |key: &[u8; 32]| {
             let derived = blake3::derive_key(CONTEXT, key);
@@ -31,10 +32,10 @@ impl Sealer {
         Self(keys.into_iter().map(key).collect())
     }
 
-    /// Seals what opens under the same name alone.
+    /// Encrypts a secret and binds it to `name`, which is required to decrypt it.
     ///
     /// # Panics
-    /// Without a key: a control plane that runs has one.
+    /// If there is no key. A running control plane always has one.
     pub(crate) fn seal(&self, name: &str, secret: &[u8]) -> Vec<u8> {
         let key = self.0.first().expect("a control plane that runs has the cluster's key");
         let nonce = rand::random::<[u8; NONCE_LEN]>();
@@ -45,7 +46,7 @@ impl Sealer {
         [&nonce[..], &sealed].concat()
     }
 
-    /// What was sealed under this name; `None` if it was with another key, or is damaged.
+    /// Decrypts a secret bound to `name`. Returns `None` if no key matches or the data is corrupt.
     pub(crate) fn open(&self, name: &str, sealed: &[u8]) -> Option<Unsealed> {
         let (nonce, sealed) = sealed.split_first_chunk::<NONCE_LEN>()?;
         self.0.iter().enumerate().find_map(|(n, key)| {

@@ -1,6 +1,6 @@
-//! A turn at a job that only one control plane does at a time.
+//! Fencing tokens for jobs that run on one control plane at a time.
 
-/// A turn. Its number is higher than that of everybody who had the job before.
+/// A fencing token. Its number is higher than that of every previous holder of the job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Fence {
     pub(crate) job: &'static str,

@@ -1,4 +1,4 @@
-//! A vault: whose files are in it, and what is true of all of them.
+//! Vaults, their settings and their access rules.
 
 use wcdn_proto::pb::{
     admin::v1::{self as admin, VaultAccess},
@@ -7,7 +7,7 @@ use wcdn_proto::pb::{
 
 use crate::model::key::Settings;
 
-/// Names something that is kept: a word for what it is, and digits that cannot be guessed.
+/// Defines an ID type: a prefix for the kind of record, followed by unguessable digits.
 macro_rules! id {
     ($(#[$doc:meta])* $Name:ident, $prefix:literal) => {
         $(#[$doc])*
@@ -15,7 +15,7 @@ macro_rules! id {
         pub(crate) struct $Name(String);
 
         impl $Name {
-            /// A new one. They sort by time.
+            /// Generates an ID. IDs sort by creation time.
             pub(crate) fn new(now_ms: u64) -> Self {
                 let mut bytes = rand::random::<[u8; 15]>();
                 bytes[..6].copy_from_slice(&now_ms.to_be_bytes()[2..]);
@@ -53,7 +53,7 @@ id! {
     VaultId, "vlt"
 }
 
-/// A vault as it is stored.
+/// A stored vault record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Vault {
     pub(crate) id: VaultId,
@@ -64,62 +64,62 @@ pub(crate) struct Vault {
     pub(crate) created_at_ms: u64,
     pub(crate) created_by: String,
     pub(crate) revision: u64,
-    /// Those in the trash included.
+    /// Number of files, including those in the trash.
     pub(crate) files: u64,
-    /// Of all versions.
+    /// Total size of all versions.
     pub(crate) bytes: u64,
 }
 
-/// What whoever may write to a vault can change.
+/// Settings that a caller with write access to the vault can change.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct VaultSettings {
-    /// Whose it is.
+    /// The tenant that owns the vault.
     pub(crate) owner: String,
     pub(crate) tags: Vec<String>,
-    /// For how many epochs files are stored; 0 for as many as the control plane is configured to.
+    /// Storage duration in epochs; 0 uses the control plane's default.
     pub(crate) epochs: u32,
-    /// Whether current versions are stored again before their end.
+    /// Whether current versions are renewed before they expire.
     pub(crate) renews: bool,
-    /// Whether small files share a blob.
+    /// Whether small files are batched into quilts.
     pub(crate) batches: bool,
-    /// Of all versions; 0 for no limit.
+    /// Quota for all versions together; 0 for no limit.
     pub(crate) max_bytes: u64,
-    /// The Tusky endpoint that stores its files; empty for publishers of Walrus.
+    /// The Tusky endpoint that stores the files; empty to use Walrus publishers.
     pub(crate) backend: String,
-    /// Whether its files are encrypted before they come. It stays as it was made.
+    /// Whether clients encrypt files before upload. Fixed at creation.
     pub(crate) is_encrypted: bool,
-    /// Who gets its files by their names.
+    /// Access policy for named URLs.
     pub(crate) access: Access,
-    /// For how many seconds browsers keep what they got by a name; 0 to have them ask each time.
+    /// Browser cache TTL of named URLs in seconds; 0 to revalidate every time.
     pub(crate) max_age_s: u32,
-    /// Whether its folders have pages, and its rules are heeded.
+    /// Whether the vault is served as a website, with index pages and site rules.
     pub(crate) is_site: bool,
 }
 
-/// Who gets files by their names. By its id a blob is everybody's: Walrus is public.
+/// Access policy for named URLs. Blob URLs are always public, because Walrus is public.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// Everybody.
+    /// No credentials are required.
     #[default]
     Public,
-    /// Whoever shows a key that may read the vault, or has a link.
+    /// Requires an API key with read access to the vault, or a signed URL.
     Key,
-    /// Whoever has a link.
+    /// Requires a signed URL.
     Private,
 }
 
-/// Why a vault has no other settings where Tusky stores its files.
+/// Error text for storage settings on a vault that Tusky stores.
 pub(crate) const LEFT_TO_TUSKY: &str = "is a Tusky endpoint, which controls retention and batching itself; omit epochs, renew and batch";
 
 impl VaultSettings {
-    /// Whether they say what Tusky decides by itself.
+    /// Whether the vault uses Tusky but sets options that Tusky controls.
     pub(crate) fn ask_too_much(&self) -> bool {
         !self.backend.is_empty() && (self.epochs > 0 || self.renews || self.batches)
     }
 }
 
 impl Access {
-    /// The one that a number stands for, in messages and in the store.
+    /// Parses the number used in messages and in the database.
     pub(crate) fn of(number: i64) -> Option<Self> {
         match VaultAccess::try_from(i32::try_from(number).ok()?).ok()? {
             VaultAccess::Unspecified => None,
@@ -129,12 +129,12 @@ impl Access {
         }
     }
 
-    /// The other way round.
+    /// Returns the number used in messages and in the database.
     pub(crate) fn number(self) -> i64 {
         i64::from(i32::from(VaultAccess::from(self)))
     }
 
-    /// As people say it.
+    /// Returns the lowercase name.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Public => "public",
@@ -164,7 +164,7 @@ impl From<Access> for edge::Access {
     }
 }
 
-/// What a caller may touch: everything, or the vaults of some owners and some vaults.
+/// The vaults that a caller can access: all of them, or those selected by owner or ID.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum Reach {
     All,
@@ -172,17 +172,17 @@ pub(crate) enum Reach {
 }
 
 impl Reach {
-    /// What a key may touch.
+    /// Returns the scope of an API key with these settings.
     pub(crate) fn of(settings: &Settings) -> Self {
         if !settings.is_bound() {
             return Self::All;
         }
-        // What is no id is of a time without vaults. One that is called so today is another's.
+        // Entries that are not IDs predate vaults. A vault with such a name today belongs to someone else.
         let vaults = settings.vaults.iter().filter_map(|text| text.parse().ok()).collect();
         Self::Only { owners: settings.owners.clone(), vaults }
     }
 
-    /// Whether a vault is within it.
+    /// Whether the scope includes `vault`.
     pub(crate) fn has(&self, vault: &Vault) -> bool {
         match self {
             Self::All => true,
@@ -230,7 +230,7 @@ impl Vault {
         }
     }
 
-    /// Whether edges know something else of it if it was this one: what it is called, who may read it, and how it is shown.
+    /// Whether a field that edges use differs from `before`: the name, owner, access policy or serving options.
     pub(crate) fn is_news_to_edges(&self, before: &Self) -> bool {
         let known = |vault: &Self| {
             let VaultSettings { access, max_age_s, is_site, .. } = vault.settings;

@@ -1,6 +1,6 @@
-//! Webhooks: where events go, which of them, and what became of each.
+//! Outbound webhooks, their events and their deliveries.
 //!
-//! - `events`: which there are, and what of the audit log each of them is
+//! - `events`: event types, and how audit entries map to them
 
 pub(crate) mod events;
 
@@ -20,94 +20,94 @@ id! {
 }
 
 id! {
-    /// The id of a delivery, by which a receiver knows it again.
+    /// The ID of a delivery, which receivers use for deduplication.
     DeliveryId, "msg"
 }
 
-/// A webhook as it is stored.
+/// A stored webhook record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Webhook {
     pub(crate) id: WebhookId,
     /// Unique.
     pub(crate) name: String,
     pub(crate) url: Url,
-    /// None for all.
+    /// Event filter; empty matches all events.
     pub(crate) events: Vec<Pattern>,
-    /// Only of these; none for all.
+    /// Vault filter; empty matches all vaults.
     pub(crate) vaults: Vec<VaultId>,
     pub(crate) enabled: bool,
-    /// Why it was disabled by itself; empty if it was not.
+    /// Why the webhook was disabled automatically; empty otherwise.
     pub(crate) disabled_reason: String,
-    /// Unix time in milliseconds, as all times here; 0 for never.
+    /// Unix time in milliseconds, like all times here; 0 means unset.
     pub(crate) created_at_ms: u64,
-    /// The name of the key that made it: it hears what that may see, and nothing once that has ended.
+    /// Name of the creating API key. The webhook receives only events that this key may see, and none once the key is
+    /// invalid.
     pub(crate) created_by: String,
     pub(crate) last_success_at_ms: u64,
-    /// Since then, and when the first of them was.
+    /// Number of failures since the last success, and the time of the first one.
     pub(crate) failures: u32,
     pub(crate) failing_since_ms: u64,
-    /// Deliveries that wait, where somebody has counted them.
+    /// Number of pending deliveries, if the query counted them.
     pub(crate) waiting: u64,
-    /// The number of its secret, from 1, and until when the one before signs, too.
+    /// Version of the signing secret, starting at 1, and the time until which the previous secret also signs.
     pub(crate) secret: u32,
     pub(crate) former_until_ms: u64,
 }
 
-/// Where something is posted to: a whole `http` or `https` URL. What it has in its path may be a secret, so `Debug` shows the host
-/// alone.
+/// An absolute `http` or `https` URL to post to. The path may contain a secret, so `Debug` shows only the host.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Url(Uri);
 
-/// A text that is no [`Url`].
+/// The reason why a string is not a valid [`Url`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct InvalidUrl(&'static str);
 
-/// Something that happened, as webhooks hear of it.
+/// An event to deliver to webhooks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Event {
     /// Such as "file.certified".
     pub(crate) kind: String,
-    /// What it is about. Events of one file or key leave in their order; empty where there is none to keep.
+    /// Ordering key: events for the same file or API key are delivered in order. Empty if order does not matter.
     pub(crate) subject: String,
-    /// The id of the vault that it is of, and whose that is; empty for none.
+    /// ID and owner of the event's vault; empty if there is none.
     pub(crate) vault: String,
     pub(crate) owner: String,
-    /// The id of the key that it is about, which hears of it whatever else that may see; empty for none.
+    /// ID of the API key that the event concerns, which receives it regardless of scope; empty if there is none.
     pub(crate) key: String,
-    /// As it is sent.
+    /// The request body to send.
     pub(crate) body: String,
 }
 
-/// A file that an entry of the audit log is about, where its target is something else.
+/// A file affected by an audit entry whose target is something else.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Involved {
-    /// One that is gone.
+    /// A deleted file.
     Gone { id: String, vault: String, name: String },
-    /// Whichever are the bytes of this id.
+    /// Any file whose content has this ID.
     Of(Vec<u8>),
-    /// One of its versions.
+    /// One version of a file.
     Version { id: String, number: i64 },
 }
 
-/// What became of an event at a webhook.
+/// The delivery of one event to one webhook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Delivery {
     pub(crate) id: DeliveryId,
     pub(crate) webhook: WebhookId,
     pub(crate) kind: String,
-    /// What the event is about.
+    /// The event's ordering key.
     pub(crate) subject: String,
     pub(crate) state: DeliveryState,
     pub(crate) tries: u32,
     pub(crate) created_at_ms: u64,
-    /// 0 if it waits for another one about the same thing.
+    /// Time of the next attempt; 0 while an earlier delivery with the same subject is pending.
     pub(crate) next_at_ms: u64,
     pub(crate) body: String,
     pub(crate) last: Tried,
 }
 
-/// How far a delivery is.
+/// The status of a delivery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DeliveryState {
     Waiting,
@@ -115,20 +115,20 @@ pub(crate) enum DeliveryState {
     Failed,
 }
 
-/// What came of the last try.
+/// The result of a delivery attempt.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Tried {
     pub(crate) at_ms: u64,
     pub(crate) took_ms: u32,
-    /// 0 if there was no answer.
+    /// HTTP status; 0 if there was no response.
     pub(crate) status: u16,
-    /// How the answer began.
+    /// The start of the response body.
     pub(crate) answer: String,
-    /// Why it is no success; empty if it is one.
+    /// The reason for the failure; empty on success.
     pub(crate) problem: String,
 }
 
-/// What webhooks are sent, as Standard Webhooks have it.
+/// The request body, in the Standard Webhooks format.
 #[derive(Serialize)]
 struct Message<'a> {
     #[serde(rename = "type")]
@@ -150,21 +150,21 @@ pub(crate) struct Origin<'a> {
     pub(crate) sender_id: &'a str,
 }
 
-/// Bytes of a URL.
+/// Maximum URL length in bytes.
 const MAX_URL: usize = 2_048;
 
 impl Url {
-    /// As requests have it.
+    /// Returns the URL as a request URI.
     pub(crate) fn uri(&self) -> &Uri {
         &self.0
     }
 
-    /// The host, without the brackets of an address.
+    /// Returns the host, without the brackets of an IPv6 address.
     pub(crate) fn host(&self) -> &str {
         self.0.host().unwrap_or_default().trim_start_matches('[').trim_end_matches(']')
     }
 
-    /// Whether nobody reads it on its way.
+    /// Whether the scheme is `https`.
     pub(crate) fn is_encrypted(&self) -> bool {
         self.0.scheme() == Some(&Scheme::HTTPS)
     }
@@ -191,7 +191,7 @@ impl FromStr for Url {
         } else if uri.port_u16().is_none() && authority.len() > host.len() {
             Err(InvalidUrl("the port must be a number up to 65535"))
         } else if text.contains('#') {
-            // The library leaves it out.
+            // `Uri` would silently drop the fragment.
             Err(InvalidUrl("the URL must not contain a fragment (#)"))
         } else {
             Ok(Self(uri))
@@ -211,7 +211,7 @@ impl std::fmt::Debug for Url {
     }
 }
 
-/// The text that webhooks are sent of something that happened then. What is said of it goes out as it is written.
+/// Builds the JSON body of an event that occurred at `at_ms`. `data` is embedded verbatim.
 pub(crate) fn message(kind: &str, at_ms: u64, data: &RawValue) -> String {
     message_from(None, kind, at_ms, data)
 }
@@ -229,12 +229,12 @@ pub(crate) fn message_from(
 }
 
 impl DeliveryState {
-    /// The one that a number stands for in the store.
+    /// Parses the number stored in the database.
     pub(crate) fn of(number: i64) -> Option<Self> {
         [Self::Waiting, Self::Delivered, Self::Failed].into_iter().find(|it| it.number() == number)
     }
 
-    /// As it is stored, which is as it travels.
+    /// Returns the number used both in the database and in messages.
     pub(crate) fn number(self) -> i64 {
         i64::from(i32::from(self.wire()))
     }

@@ -1,4 +1,5 @@
-//! Edges that hold more of the log than there is: the store was brought back, or they are wrong.
+//! Detection of database rollbacks. If an edge is ahead of the log, either the database is an old copy or the edge is
+//! faulty.
 
 use std::time::Duration;
 
@@ -12,36 +13,36 @@ use wcdn_proto::Position;
 
 use crate::{records::Records, refusal::Refusal, store::Store};
 
-/// Between two logs that are begun because of what edges say.
+/// Minimum interval between new log epochs triggered by edge reports.
 const BETWEEN_EPOCHS: Duration = Duration::from_secs(10);
 
 /// How long a registration waits for the store to compare the edge's frame. Edges must be able to register while it is down.
 const COMPARE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Finds out whether the store is an older one than edges know.
+/// A check for whether the database is older than the log that edges have seen.
 #[derive(Debug)]
 pub(crate) struct RollbackCheck {
-    /// Of the control planes of this cluster: what they signed, they wrote.
+    /// Keys of this cluster's control planes. A frame that they signed was once in the log.
     issuers: IssuerKeys,
-    /// When a log was begun because of what an edge said; held while one is.
+    /// When an edge report last started a new epoch. Locked while one is being started.
     raised: Mutex<Option<Instant>>,
 }
 
 impl RollbackCheck {
-    /// By frames that these have signed.
+    /// Creates a check that trusts frames signed by `issuers`.
     pub(crate) fn new(issuers: IssuerKeys) -> Self {
         Self { issuers, raised: Mutex::new(None) }
     }
 
-    /// Takes what an edge says it has applied, and a frame that it holds. A frame that was signed by us
-    /// and lies beyond the log proves that the file of the store is an older one that was put back by
-    /// hand: positions would mean two things. So a new log begins, above that frame.
+    /// Verifies an edge's reported position, using a frame that it holds as proof. A frame signed by this cluster
+    /// beyond the end of the log proves that the database was replaced by an older copy. Positions would be ambiguous,
+    /// so a new log epoch starts above that frame.
     ///
-    /// Without such a frame nothing begins: any edge can claim to be ahead, and a new log makes all of
-    /// them fetch everything again. It is dear when it is due, too, so it is bounded in how often.
+    /// A claim without such a frame never starts an epoch: any edge can claim to be ahead, and a new epoch makes all
+    /// edges refetch everything. Because of that cost, even justified epoch changes are rate limited.
     ///
     /// # Errors
-    /// [`Refusal::Unproven`], if the edge claims more than there is, and has not proven it.
+    /// [`Refusal::Unproven`] if the edge claims a position beyond the log without proof.
     pub(crate) async fn believe(
         &self,
         records: &Records,
@@ -114,8 +115,8 @@ impl RollbackCheck {
         Some(last)
     }
 
-    /// How far a log reached that was written by us, by a frame of it. Most frames are old ones, and
-    /// need no look at their signature.
+    /// Returns the position beyond `head` that a signed frame proves, or the origin if it proves none. Most frames are
+    /// not ahead, and skip the signature check.
     fn proven(&self, frame: Bytes, head: Position) -> Position {
         match Frame::peek(&frame) {
             Ok((_, last)) if last > head => {

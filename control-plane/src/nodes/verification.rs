@@ -1,28 +1,28 @@
-//! How edges check blobs, as they report: by the hashes of storage nodes, or by computing ids.
+//! Edge-reported counts of blobs verified by storage node hashes and by recomputing the blob ID.
 
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
 use wcdn_proto::{NodeId, pb::edge::v1::Checks};
 
-/// What each edge with a session has done since it started.
+/// Verification counters of each connected edge since it started.
 #[derive(Debug, Default)]
 pub(crate) struct Verification {
-    /// With the number of the session that told it.
+    /// Counters by node, with the number of the session that reported them.
     of: Mutex<HashMap<NodeId, (u64, Checks)>>,
 }
 
 impl Verification {
-    /// An edge reports.
+    /// Records an edge's counters.
     pub(crate) fn heard(&self, node: &NodeId, session: u64, checks: Checks) {
         let mut of = self.of.lock();
-        // What an older session still has to say is older.
+        // Ignore late reports from an older session.
         if of.get(node).is_none_or(|(by, _)| *by <= session) {
             of.insert(node.clone(), (session, checks));
         }
     }
 
-    /// Its session is over.
+    /// Removes an edge's counters when the session that reported them ends.
     pub(crate) fn left(&self, node: &NodeId, session: u64) {
         let mut of = self.of.lock();
         if of.get(node).is_some_and(|(by, _)| *by == session) {
@@ -30,7 +30,7 @@ impl Verification {
         }
     }
 
-    /// All together.
+    /// Returns the totals across all edges.
     pub(crate) fn sum(&self) -> Checks {
         self.of.lock().values().fold(Checks::default(), |sum, (_, of)| Checks {
             by_proof: sum.by_proof.saturating_add(of.by_proof),

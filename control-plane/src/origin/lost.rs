@@ -1,7 +1,7 @@
-//! Whether an origin answers nobody any more, by the last words of edges and of probes: pure.
+//! Pure logic that detects an unreachable origin from the latest edge reports and probes.
 //!
-//! Edges tell at once of a request that failed, where probes come in minutes. Its state follows from much more, and later: from how it did
-//! for a while.
+//! Edges report a failed request immediately, while probes are minutes apart. The origin's health state reacts later,
+//! because it is based on a longer history.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -13,7 +13,7 @@ use wcdn_proto::OriginName;
 
 use super::{counts::Counts, fault::FaultKind, probe::Probe};
 
-/// What edges said last of each origin.
+/// The latest request outcomes that edges reported for each origin.
 #[derive(Debug, Default)]
 pub(crate) struct Words(HashMap<OriginName, Last>);
 
@@ -21,19 +21,19 @@ pub(crate) struct Words(HashMap<OriginName, Last>);
 struct Last {
     heard: Instant,
     served: Option<Instant>,
-    /// When requests failed since: the last few.
+    /// Times of the last few failures since the last success.
     failed: VecDeque<Instant>,
 }
 
-/// So many questions in a row that nobody answered: one may be lost, whoever is asked.
+/// Number of consecutive failures after which an origin is unreachable. Any origin can drop a single request.
 const LEAST: usize = 3;
 
-/// Origins that are remembered, and for how long at the least.
+/// Maximum number of tracked origins, and the minimum time for which each is kept.
 const MOST: usize = 10_000;
 const KEPT: Duration = Duration::from_secs(3_600);
 
 impl Words {
-    /// Takes in what is new in a report of an edge.
+    /// Records the new request counts from an edge's report.
     pub(crate) fn hear(&mut self, origin: &OriginName, new: &Counts, now: Instant) {
         if !self.0.contains_key(origin) && self.0.len() >= MOST {
             self.0.retain(|_, last| now.saturating_duration_since(last.heard) < KEPT);
@@ -47,7 +47,7 @@ impl Words {
             last.served = Some(now);
             last.failed.clear();
         } else {
-            // Who has too much to do is there.
+            // An origin that throttles is still reachable.
             let failed = new.failures().saturating_sub(new.throttled);
             (0..failed).take(LEAST).for_each(|_| last.failed.push_back(now));
             let old = last.failed.len().saturating_sub(LEAST);
@@ -56,8 +56,8 @@ impl Words {
         last.heard = now;
     }
 
-    /// Whether an origin answers nobody; `None` while too few were asked since it answered, as after a restart. Its last probes come with
-    /// the latest first; `now_ms` is Unix time in milliseconds.
+    /// Whether an origin is unreachable. Returns `None` if too few requests have failed since its last success to
+    /// decide, as after a restart. `probes` is ordered newest first; `now_ms` is Unix time in milliseconds.
     pub(crate) fn is_lost(
         &self,
         origin: &OriginName,

@@ -1,4 +1,4 @@
-//! What people are told: what is wrong, and the remedy.
+//! User-facing error messages.
 
 use wcdn_proto::{ByteSize, Region};
 
@@ -6,7 +6,7 @@ use super::{Refusal, Violation};
 use crate::{limits::whole_seconds, store::pins::Spared};
 
 impl Refusal {
-    /// For people: what is wrong, and the remedy.
+    /// Returns a human-readable message with the cause and the remedy.
     pub(crate) fn message(&self) -> String {
         match self {
             Self::NoCall { name } => format!("unknown method {name:?}"),
@@ -345,7 +345,7 @@ fn pinned(Spared { some, count }: &Spared) -> String {
     )
 }
 
-/// The first few; all are in the details.
+/// Summarizes the first few violations. The error details list all of them.
 fn summary(violations: &[Violation]) -> String {
     let mut told: Vec<String> = violations
         .iter()

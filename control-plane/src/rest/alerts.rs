@@ -1,4 +1,4 @@
-//! Alerts, the rules that make them, who is told, and nodes that take no viewers.
+//! REST handlers for alerts, rules, channels, silences and cordons.
 
 use axum::{Json, body::Body};
 use http::StatusCode;
@@ -26,7 +26,7 @@ use crate::{
     services::Services,
 };
 
-/// Which alerts.
+/// Query parameters for listing alerts.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]

@@ -1,4 +1,4 @@
-//! What viewers took: as JSON, as tables, and as it happens.
+//! REST handlers for traffic analytics, as JSON, CSV or a live stream.
 
 use std::convert::Infallible;
 
@@ -34,10 +34,10 @@ use crate::{
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Contents and vaults of a report.
+/// Number of top content items and vaults in a daily report.
 const REPORTED: u32 = 10;
 
-/// Of when and of what: of one region, node, vault, content or key at most.
+/// Query parameters for traffic: a time range, and at most one of region, node, vault, content or key.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -76,7 +76,7 @@ pub(super) struct TrafficQuery {
     format: String,
 }
 
-/// Of what kind, when, and where.
+/// Query parameters for a traffic ranking.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -113,7 +113,7 @@ pub(super) struct TopQuery {
     format: String,
 }
 
-/// Of which month.
+/// Query parameters for monthly usage.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -132,7 +132,7 @@ pub(super) struct UsageQuery {
     format: String,
 }
 
-/// Of which day.
+/// Query parameters for the daily report.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -168,7 +168,7 @@ pub(super) async fn traffic(call: ApiCall) -> Result<Response, Problem> {
     Ok(told(is_table, "traffic", traffic, Traffic::table))
 }
 
-/// Between two points, in milliseconds; 0 for as a chart needs it.
+/// Parses the interval between data points into milliseconds. An empty value gives 0, which selects it automatically.
 fn step(text: &str) -> Result<u64, Problem> {
     if text.is_empty() {
         return Ok(0);
@@ -249,7 +249,7 @@ pub(super) async fn report(call: ApiCall) -> Result<Json<DailyReport>, Problem> 
     Ok(Json(DailyReport { day, total, before, contents, vaults }))
 }
 
-/// What was asked for most on a day.
+/// Returns the most requested items of one day.
 async fn first(
     services: &Services,
     caller: &Caller,
@@ -302,12 +302,12 @@ async fn asked(
     Ok(analytics::traffic(records, nodes, keeps, caller, request).await?.into())
 }
 
-/// The format, if none is asked for.
+/// Returns the default response format.
 fn json() -> String {
     "json".to_owned()
 }
 
-/// Whether a table is wanted.
+/// Parses `format`, and returns whether it selects CSV.
 fn is_table(format: &str) -> Result<bool, Problem> {
     match format {
         "json" => Ok(false),
@@ -316,7 +316,7 @@ fn is_table(format: &str) -> Result<bool, Problem> {
     }
 }
 
-/// An answer, or a table of it as a file of this name.
+/// Renders a response as JSON, or as a CSV attachment called `name`.
 fn told<T: Serialize>(
     is_table: bool,
     name: &str,

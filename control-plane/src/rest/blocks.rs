@@ -1,4 +1,4 @@
-//! What is withheld, one by one or by a denylist.
+//! REST handlers for blocking content, individually or from a denylist.
 
 use axum::{
     Json,
@@ -71,7 +71,7 @@ pub(super) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> 
     Ok(changed(done.change))
 }
 
-/// How a list is taken.
+/// Query parameters for a denylist import.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]

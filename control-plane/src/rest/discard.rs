@@ -1,7 +1,7 @@
-//! What is left of a body that nobody reads to its end, as of one that is refused by its head.
+//! Draining of unread request bodies, such as when a request is rejected on its headers.
 //!
-//! Many clients read an answer only once they have sent everything. If the connection ended before, they would never hear
-//! why; so the rest is read, and thrown away.
+//! Many clients read the response only after sending the whole body. They would never see the error if the connection
+//! closed first, so the rest of the body is read and discarded.
 
 use std::{
     pin::Pin,
@@ -23,30 +23,30 @@ use tokio::time::timeout;
 
 use crate::lifecycle::Lifecycle;
 
-/// How long a client may go on sending, and how long where it sends files; and how long it may send nothing meanwhile.
+/// Time limits for draining: in total, in total for file uploads, and while the client is idle.
 const PATIENCE: Duration = Duration::from_secs(30);
 const PATIENCE_WITH_FILES: Duration = Duration::from_secs(10 * 60);
 const SILENCE: Duration = Duration::from_secs(30);
 
-/// The same over HTTP/2, where a client is told to stop once the body is dropped. Some lose an answer that comes together with that, as
-/// curl 7.88 does; so it follows.
+/// Time limit for draining over HTTP/2, where dropping the body resets the stream. Some clients, such as curl 7.88,
+/// lose a response that arrives together with the reset, so the reset is delayed.
 const PATIENCE_WITH_STREAMS: Duration = Duration::from_secs(5);
 
-/// The rest of one body, once whoever read it has stopped.
+/// The unread remainder of a request body, available once the handler drops the body.
 #[derive(Debug, Clone)]
 pub(super) struct Leftover {
     rest: Arc<Mutex<Option<Body>>>,
     patience: Duration,
 }
 
-/// A body that leaves what nobody read of it.
+/// A body wrapper that saves its unread remainder on drop.
 struct Left {
     body: Body,
     leftover: Leftover,
 }
 
 impl Leftover {
-    /// Of a request that nobody has read yet.
+    /// Creates an empty slot for a request whose body has not been read yet.
     pub(super) fn new(version: Version, brings_files: bool) -> Self {
         let patience = match brings_files {
             _ if version > Version::HTTP_11 => PATIENCE_WITH_STREAMS,
@@ -56,7 +56,8 @@ impl Leftover {
         Self { rest: Arc::default(), patience }
     }
 
-    /// The body of a request with these headers. Who waits to be told to go on sends nothing.
+    /// Wraps a request body so that its remainder is saved. Skips requests with `Expect`, whose clients wait before
+    /// sending.
     pub(super) fn of(&self, body: Body, headers: &HeaderMap) -> Body {
         if headers.contains_key(EXPECT) {
             return body;
@@ -64,7 +65,7 @@ impl Leftover {
         Body::new(Left { body, leftover: self.clone() })
     }
 
-    /// Reads the rest, beside the answer.
+    /// Drains the remainder in a background task while the response is sent.
     pub(super) fn discard(&self, lifecycle: &Lifecycle) {
         let Some(mut rest) = self.rest.lock().take() else { return };
         let reading =

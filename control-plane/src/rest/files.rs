@@ -1,4 +1,4 @@
-//! Files and their versions.
+//! REST handlers for files and their versions.
 
 use std::time::Duration;
 
@@ -42,10 +42,10 @@ use crate::{
     services::Services,
 };
 
-/// How often a patch is made anew because another change came between.
+/// Maximum number of attempts to apply a patch when concurrent updates conflict.
 const TRIES: usize = 5;
 
-/// Which files: all that is given must hold.
+/// Query parameters for listing files. All given filters must match.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]
@@ -138,7 +138,7 @@ pub(super) async fn get(call: ApiCall, file: Id) -> Result<Response, Problem> {
 /// How long a request waits for edges to learn the name of a stored file. An edge that is down must not delay every request.
 const NAME_WAIT: Duration = Duration::from_secs(2);
 
-/// A file once every region has it or it has failed, or as it is after so long.
+/// Waits until every region has the file, storing fails or `wait` elapses, and returns the file's latest state.
 async fn settled(
     call: &ApiCall,
     caller: &Caller,
@@ -182,7 +182,7 @@ pub(super) async fn update(call: ApiCall, file: Id, body: Body) -> Result<Respon
     let mut tries = TRIES;
     loop {
         match patched(&call, &caller, &file, patch.clone(), &replaces).await {
-            // Another change came between, which may be as good to be replaced.
+            // A concurrent update won. Retry, because its revision may also satisfy `If-Match`.
             Err(Problem::Refused(Refusal::FileChanged { .. })) if tries > 1 => tries -= 1,
             done => {
                 let admin::UpdateFileResponse { file, change } = done?;
@@ -192,7 +192,7 @@ pub(super) async fn update(call: ApiCall, file: Id, body: Body) -> Result<Respon
     }
 }
 
-/// Changes a file as it is now, unless it may not be replaced, or another change comes between.
+/// Applies a patch to the file's current revision. Fails on an `If-Match` mismatch or a concurrent update.
 async fn patched(
     call: &ApiCall,
     caller: &Caller,
@@ -220,7 +220,7 @@ pub(super) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem>
     let file = present(&call, &caller, file, &replaces).await?.id;
     let request = admin::DeleteFilesRequest { files: vec![file.clone()] };
     let done = files::delete(&call.services.records, &caller, request).await?;
-    // Somebody else may have deleted it a moment ago.
+    // A concurrent request may have deleted the file.
     let change = done.change.ok_or(Refusal::NoFile { file })?;
     Ok(purged(admin::PurgeResponse { change: Some(change), matched: 0 }))
 }
@@ -327,7 +327,7 @@ pub(super) async fn delete_many(call: ApiCall, body: Body) -> Result<Response, P
     })
 }
 
-/// A file as it is now, if it may be replaced.
+/// Loads a file and checks its revision against `replaces`.
 async fn present(
     call: &ApiCall,
     caller: &Caller,
@@ -344,7 +344,7 @@ async fn present(
     }
 }
 
-/// A file after it was put into the trash or taken out, or why it was not.
+/// Builds the response to trashing or restoring one file, or returns that file's error.
 async fn moved(
     call: &ApiCall,
     caller: &Caller,
@@ -355,18 +355,19 @@ async fn moved(
     match results.first().map(|result| result.reason.as_str()) {
         Some("") => Ok(changed(present(call, caller, before.id, &Replaces::Any).await?, change)),
         Some("FILE_NAME_TAKEN") => Err(Refusal::FileNameTaken { name: before.name }.into()),
-        // It was there a moment ago.
+        // The file was deleted concurrently.
         _ => Err(Refusal::NoFile { file: before.id }.into()),
     }
 }
 
-/// A file with its ETag. Its state changes without that, so whoever asks again is told all of it.
+/// Builds a file response with its ETag. The storage status changes without changing the ETag, so this never returns
+/// 304.
 fn tagged(file: admin::File) -> Response {
     let file = File::from(file);
     ([(ETAG, tags::tag(file.revision))], Json(file)).into_response()
 }
 
-/// The same of one that was changed, with what tells edges.
+/// Builds the response for an updated file, with its ETag and the change sent to edges.
 fn changed(file: admin::File, change: Option<admin::Change>) -> Response {
     let changed = ChangedFile::new(file, change);
     ([(ETAG, tags::tag(changed.file.revision))], Json(changed)).into_response()

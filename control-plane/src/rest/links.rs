@@ -1,4 +1,4 @@
-//! Links to files and folders: made, signed elsewhere, and withdrawn.
+//! REST handlers to create and revoke signed URLs, and to get their signing secret.
 
 use axum::{
     Json,

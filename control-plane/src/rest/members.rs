@@ -1,4 +1,4 @@
-//! Who vaults are shared with, and the keys of encrypted ones.
+//! REST handlers for vault members, invitations and encryption keys.
 
 use axum::{
     Json,
@@ -51,7 +51,7 @@ pub(super) async fn set(call: ApiCall, vault: Id, body: Body) -> Result<Json<Mem
     Ok(Json(done.member.unwrap_or_default().into()))
 }
 
-/// Which member.
+/// Query parameters that identify a member.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -109,7 +109,7 @@ pub(super) async fn invite(call: ApiCall, vault: Id, body: Body) -> Result<Respo
     Ok((StatusCode::CREATED, Json(MadeInvitation::from(made))).into_response())
 }
 
-/// Which invitation.
+/// Query parameters that identify an invitation.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -146,7 +146,7 @@ pub(super) async fn accept(call: ApiCall, code: Id, body: Body) -> Result<Json<J
     Ok(Json(joined.into()))
 }
 
-/// Whose copies are wanted.
+/// Query parameters that select a recipient's key copies.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]

@@ -1,10 +1,10 @@
-//! Forms with files (RFC 7578), read as they come: of a part no more is held than its head, or one piece.
+//! A streaming parser for multipart forms (RFC 7578). It buffers at most one part's headers, or one chunk.
 //!
 //! ```text
 //! --MARK\r\n   name: value\r\n …   \r\n   bytes   \r\n--MARK\r\n   …   \r\n--MARK--
 //! ```
 //!
-//! The parser that axum has takes in all that has come before it gives any of it, which a fast client makes a whole file.
+//! The parser in axum buffers all available input before it yields any. With a fast client, that is a whole file.
 
 mod disposition;
 
@@ -25,76 +25,76 @@ use self::disposition::Disposition;
 use super::error::Problem;
 use crate::{calls::parse::entries, refusal::Refusal};
 
-/// A form under way.
+/// A streaming reader of a multipart form.
 pub(super) struct Form {
     body: BodyDataStream,
-    /// How long it may bring nothing.
+    /// Idle timeout for reading the body.
     patience: Duration,
     parser: Parser,
     /// Number of parts read so far.
     parts: usize,
 }
 
-/// What a part says of itself.
+/// The headers of one part.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct FormPart {
     pub(super) name: String,
-    /// If it is a file.
+    /// Present if the part is a file.
     pub(super) file_name: Option<String>,
-    /// Empty if it does not say.
+    /// Empty if the part declares none.
     pub(super) media_type: String,
 }
 
-/// What of a form has come, and was not given yet.
+/// An incremental parser, with the input that it has not consumed yet.
 #[derive(Debug)]
 struct Parser {
     held: BytesMut,
-    /// What stands before a part, and behind the last one, with the line break that belongs to it.
+    /// The boundary delimiter, including its leading line break.
     mark: Vec<u8>,
     place: Place,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Place {
-    /// Before the first part: nothing of it matters.
+    /// Before the first part. This input is ignored.
     Preamble,
-    /// Behind a mark.
+    /// Just after a boundary.
     Marked,
     Head,
     Bytes,
     End,
 }
 
-/// What comes next.
+/// One output of the parser.
 #[derive(Debug, PartialEq, Eq)]
 enum Next {
-    /// It is not known before more has come.
+    /// More input is needed.
     More,
     Part(FormPart),
     Bytes(Bytes),
-    /// The part has no more bytes.
+    /// The current part is complete.
     PartEnds,
     End,
 }
 
-/// It is no form, or breaks its rules.
+/// A syntax error in the form.
 #[derive(Debug, PartialEq, Eq)]
 struct Malformed(&'static str);
 
-/// Bytes of the head of a part, and of the text of a field.
+/// Maximum size in bytes of a part's headers, and of a text field.
 const MAX_HEAD: usize = 8 << 10;
 const MAX_TEXT: usize = 8 << 10;
 
-/// The longest mark (RFC 2046 §5.1.1).
+/// Maximum boundary length (RFC 2046 §5.1.1).
 const MAX_MARK: usize = 70;
 
 const FORM: &str = "multipart/form-data";
 
 impl Form {
-    /// The form that a body is.
+    /// Starts reading a request body as a form.
     ///
     /// # Errors
-    /// If it says to be something else.
+    /// If the body is compressed or has another content type.
     pub(super) fn new(
         headers: &HeaderMap,
         body: Body,
@@ -108,7 +108,7 @@ impl Form {
         Ok(Self { body: body.into_data_stream(), patience, parser: Parser::new(&mark), parts: 0 })
     }
 
-    /// The next part; none behind the last. What nobody read of the one before is left out.
+    /// Returns the next part, or `None` after the last. Skips any unread bytes of the previous part.
     pub(super) async fn part(&mut self) -> Result<Option<FormPart>, Refusal> {
         loop {
             match self.next().await? {
@@ -125,7 +125,7 @@ impl Form {
         }
     }
 
-    /// The bytes of the part, as they come.
+    /// Streams the body of the current part.
     pub(super) fn bytes(&mut self) -> impl Stream<Item = Result<Bytes, Refusal>> + Send + '_ {
         stream::unfold(self, |form| async move {
             match form.next().await {
@@ -136,7 +136,7 @@ impl Form {
         })
     }
 
-    /// The text of the part.
+    /// Reads the current part as text.
     pub(super) async fn text(&mut self, name: &str) -> Result<String, Refusal> {
         let mut text = Vec::new();
         while let Next::Bytes(bytes) = self.next().await? {
@@ -151,7 +151,7 @@ impl Form {
         String::from_utf8(text).map_err(|_| Refusal::invalid(name, "is not valid UTF-8"))
     }
 
-    /// Whatever comes next but [`Next::More`].
+    /// Reads input until the parser yields something other than [`Next::More`].
     async fn next(&mut self) -> Result<Next, Refusal> {
         loop {
             match self.parser.next() {
@@ -167,7 +167,7 @@ impl Form {
     }
 }
 
-/// What tells the parts of a form apart, by the type of its body.
+/// Extracts the boundary from a `Content-Type` value.
 fn mark(kind: &str) -> Option<String> {
     let (essence, parameters) = kind.split_once(';')?;
     if !essence.trim().eq_ignore_ascii_case(FORM) {
@@ -182,7 +182,7 @@ fn mark(kind: &str) -> Option<String> {
 
 impl Parser {
     fn new(mark: &str) -> Self {
-        // The first mark may stand at the very beginning.
+        // The first boundary may start the body without a preceding line break.
         let held = BytesMut::from(&b"\r\n"[..]);
         Self { held, mark: format!("\r\n--{mark}").into_bytes(), place: Place::Preamble }
     }
@@ -231,17 +231,17 @@ impl Parser {
         self.place = Place::Marked;
     }
 
-    /// What stands before the next mark, as far as that is known; none if it is nothing.
+    /// Takes the buffered bytes that are certain to precede the next boundary, if there are any.
     fn until_mark(&mut self) -> Option<Bytes> {
         let known = match memmem::find(&self.held, &self.mark) {
             Some(at) => at,
-            // The last of it may be the beginning of one.
+            // The end of the buffer may be the start of a boundary.
             None => (self.held.len() + 1).saturating_sub(self.mark.len()),
         };
         (known > 0).then(|| self.held.split_to(known).freeze())
     }
 
-    /// What follows a mark: a part, or the end.
+    /// Determines whether a boundary starts a part or ends the form.
     fn behind_mark(&mut self) -> Result<Option<Place>, Malformed> {
         if self.held.starts_with(b"--") {
             return Ok(Some(Place::End));
@@ -249,7 +249,7 @@ impl Parser {
         let padding = self.held.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count();
         match self.held.get(padding..padding + 2) {
             Some(b"\r\n") => {
-                // The line break stays: with it a head that is empty ends as others do.
+                // Keep the line break, so that an empty header block ends like any other.
                 self.held.advance(padding);
                 Ok(Some(Place::Head))
             }
@@ -263,7 +263,7 @@ impl Parser {
 
 const LONG_HEAD: Malformed = Malformed("has a part whose headers are too long");
 
-/// What the head of a part says.
+/// Parses the headers of a part.
 fn part(head: &[u8]) -> Result<FormPart, Malformed> {
     let head = std::str::from_utf8(head).map_err(|_| {
         Malformed("has a part whose headers are not valid UTF-8; file names must be UTF-8")

@@ -1,4 +1,4 @@
-//! Answers in JSON, packed for whoever can read them so: an hour of figures is mostly the same words.
+//! Compression of JSON responses. Time series in particular are very repetitive.
 
 use axum::body::HttpBody;
 use http::{
@@ -7,15 +7,16 @@ use http::{
 };
 use tower_http::compression::{CompressionLayer, Predicate};
 
-/// Bytes. What is smaller fits into one packet anyway.
+/// Minimum body size to compress, in bytes. A smaller body already fits in one packet.
 const WORTH: u64 = 1_400;
 
-/// Packs what calls answer, where that saves something.
+/// Returns the layer that compresses large JSON responses.
 pub(super) fn layer() -> CompressionLayer<LongJson> {
     CompressionLayer::new().compress_when(LongJson)
 }
 
-/// What is packed. Streams have no length, and what has a tag is one revision, which other bytes would make another one.
+/// A predicate that selects large JSON responses. It skips streams, which have no length, and responses with an ETag,
+/// which identifies the uncompressed bytes.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct LongJson;
 

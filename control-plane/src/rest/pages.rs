@@ -1,7 +1,7 @@
-//! The dashboard: pages that are made from `dashboard/`, and are part of the program.
+//! Serves the dashboard, which is built from `dashboard/` and embedded in the binary.
 //!
-//! Whatever a browser opens that is neither a file nor a call is one of them: they find out themselves which. A program
-//! that was built without them says how to get them.
+//! A browser navigation to any path that is not a file or an API route gets the index page, which routes on the client.
+//! A binary built without the dashboard serves instructions for getting it.
 
 mod file;
 
@@ -27,15 +27,15 @@ use super::{
 };
 use crate::{nodes::Nodes, services::Services};
 
-/// The one that begins all of them.
+/// The entry point of the single-page app.
 const INDEX: &str = "index.html";
 
 const MISSING: &str = include_str!("pages/missing.html");
 
-/// Pages show what edges answer; more than so many would make a header that proxies refuse.
+/// Maximum number of edges in the Content Security Policy. Proxies would reject a larger header.
 const MOST_EDGES: usize = 50;
 
-/// The files, and the page at each path that nothing else has.
+/// Returns routes for the static files, with the index page as the fallback.
 pub(super) fn pages() -> Router<Arc<Services>> {
     let mut router = Router::new();
     let mut index = None;
@@ -46,7 +46,7 @@ pub(super) fn pages() -> Router<Arc<Services>> {
             continue;
         }
         let path = format!("/{}", file.name);
-        // A page is a dozen of them, which browsers keep: they count for nobody's limit.
+        // Static files are not rate limited: one page loads a dozen of them, and browsers cache them.
         let answer = move |headers: HeaderMap| async move { file.answer(&headers) };
         router = router.route(&path, get(answer));
     }
@@ -60,13 +60,13 @@ pub(super) fn pages() -> Router<Arc<Services>> {
             let page = open(call, elsewhere.as_deref()).await;
             match elsewhere {
                 Some(_) => page,
-                // Whoever comes by a link is told why there is nothing.
+                // Return 404 with a page that explains why the dashboard is missing.
                 None => page.map(|page| (StatusCode::NOT_FOUND, page).into_response()),
             }
         })
 }
 
-/// The page for a browser, which may ask this control plane and its edges, and nobody else.
+/// Serves the index page, with a policy that allows requests only to this control plane and its edges.
 async fn open(call: ApiCall, index: Option<&File>) -> Result<Response, Problem> {
     call.anybody().await?;
     let mut response = match index {
@@ -77,7 +77,7 @@ async fn open(call: ApiCall, index: Option<&File>) -> Result<Response, Problem> 
     Ok(response)
 }
 
-/// Whether a person opens a page: programs do not ask for HTML, and paths of files and calls have no page.
+/// Whether the request is a browser navigation: it accepts HTML, and its path is not a file or an API route.
 fn is_opened(Parts { method, uri, headers, .. }: &Parts) -> bool {
     let path = uri.path();
     let last = path.rsplit('/').next().unwrap_or_default();
@@ -89,13 +89,13 @@ fn is_opened(Parts { method, uri, headers, .. }: &Parts) -> bool {
         && !last.contains('.')
 }
 
-/// Where viewers reach edges, as far as it can stand in a policy.
+/// Returns the public URL origins of the edges, for the Content Security Policy.
 fn edges(nodes: &Nodes) -> BTreeSet<String> {
     let known = nodes.tracker.lock().nodes(Instant::now());
     known.iter().filter_map(|node| origin(&node.who.edge_url)).take(MOST_EDGES).collect()
 }
 
-/// The scheme, host and port of a URL: a node says it of itself, so it is looked at before it is repeated.
+/// Returns the scheme, host and port of a URL. Nodes report their own URLs, so this validates them for use in a header.
 fn origin(url: &str) -> Option<String> {
     let url: Uri = url.parse().ok()?;
     let (scheme, authority) = (url.scheme_str()?, url.authority()?.as_str());
@@ -104,7 +104,7 @@ fn origin(url: &str) -> Option<String> {
     (is_web && authority.bytes().all(is_plain)).then(|| format!("{scheme}://{authority}"))
 }
 
-/// Scripts and styles of our own, and nothing that stands in the page itself.
+/// Builds a Content Security Policy that allows only same-origin scripts and styles, and nothing inline.
 fn policy(edges: &BTreeSet<String>) -> HeaderValue {
     let edges: String = edges.iter().map(|edge| format!(" {edge}")).collect();
     let policy = format!(

@@ -1,4 +1,4 @@
-//! Tusky's API, for programs that were written for it. What passes, [`tusky_proxy`] says.
+//! A reverse proxy for existing clients of Tusky's API. [`tusky_proxy`] decides what is forwarded.
 
 use std::{io, time::Duration};
 
@@ -28,30 +28,30 @@ use crate::{
     tusky_proxy,
 };
 
-/// What such paths begin with. The name of an endpoint follows.
+/// Path prefix of the proxy. The endpoint's name follows it.
 pub(super) const HOME: &str = "/tusky/";
 
-/// Where Tusky's programs show a key.
+/// The header in which Tusky clients send their API key.
 const API_KEY: &str = "api-key";
 
-/// How long an answer may take once all of a request is there.
+/// Timeout for the response, counted from the end of the request body.
 const ANSWER: Duration = Duration::from_secs(60);
 
-/// Whether all of a body is held before it is passed on: Tusky wants to know how much comes, and its sender does not say.
+/// Whether the body must be buffered before forwarding, because Tusky requires a length and the client sent none.
 pub(super) fn is_held(head: &Parts, body: &Body) -> bool {
     head.uri.path().starts_with(HOME) && body.size_hint().exact().is_none()
 }
 
-/// Passes a request on to an endpoint.
+/// Proxies a request to a Tusky endpoint.
 pub(super) async fn pass(mut call: ApiCall, body: Body) -> Result<Response, Problem> {
     take_key(&mut call.head.headers);
-    // Behind it may stand any method.
+    // The override can name any method, so treat the request as a write.
     let is_another = call.head.headers.contains_key("x-http-method-override");
     let only_reads =
         !is_another && matches!(call.head.method, Method::GET | Method::HEAD | Method::OPTIONS);
     let operation = if only_reads { Operation::ListFiles } else { Operation::UpdateVault };
     let (caller, IgnoredAny) = call.admit_asking(operation).await?;
-    // Whatever the account there has, such a key would reach.
+    // A restricted key would gain access to the whole Tusky account.
     if caller.key.settings.is_bound() {
         return Err(Refusal::VaultsOnly { key: caller.key.name.clone() }.into());
     }
@@ -69,10 +69,10 @@ pub(super) async fn pass(mut call: ApiCall, body: Body) -> Result<Response, Prob
     *request.uri_mut() = target;
     *request.headers_mut() = tusky_proxy::to_endpoint(endpoint, &call.head.headers);
     let body = match body.size_hint().exact() {
-        // Some programs send an empty object with every question.
+        // Some clients send an empty JSON object with every read request.
         _ if only_reads => Body::empty(),
         Some(_) => body,
-        // A piece of a file at most, within the time of any other call.
+        // The body is at most one chunk of a file, so the normal request timeout applies.
         None => {
             let patience = call.services.limits.call_timeout.duration();
             let held = timeout(patience, read::bytes(body, read::LARGE_BODY)).await;
@@ -87,21 +87,21 @@ pub(super) async fn pass(mut call: ApiCall, body: Body) -> Result<Response, Prob
     let home = format!("{HOME}{name}");
     let mut headers = tusky_proxy::to_program(endpoint, &home, head.status, &head.headers);
     if call.head.method == Method::HEAD {
-        // Elsewhere the body has it.
+        // For other methods the length comes from the body.
         let length = head.headers.get(CONTENT_LENGTH).cloned();
         headers.extend(length.map(|length| (CONTENT_LENGTH, length)));
     }
     Ok((head.status, headers, Body::new(body)).into_response())
 }
 
-/// Takes an API key of ours from where Tusky's programs show theirs.
+/// Moves the API key from Tusky's header to WCDN's.
 fn take_key(headers: &mut HeaderMap) {
     if let Some(key) = headers.remove(API_KEY) {
         headers.entry(HeaderName::from_static(api_key::HEADER)).or_insert(key);
     }
 }
 
-/// Tells the audit log who changes something there: Tusky knows the operator only.
+/// Records a write in the audit log, because Tusky sees only the operator's account.
 fn note(call: &ApiCall, caller: &Caller, endpoint: &str, status: StatusCode) {
     let draft = Draft::done(Class::Operation, "tusky.write", caller.author());
     let outcome = if status.is_success() { Outcome::Done } else { Outcome::Failed };
@@ -109,7 +109,7 @@ fn note(call: &ApiCall, caller: &Caller, endpoint: &str, status: StatusCode) {
     call.services.records.audit.note_often(draft, Instant::now());
 }
 
-/// Sends a request with a body of a known length that comes meanwhile; `patience` is for each piece of it.
+/// Sends a request and streams its body, whose length is known. `patience` is the timeout for each chunk.
 async fn send(
     http: &HttpClient,
     request: Request<()>,
@@ -137,7 +137,7 @@ async fn send(
     }
 }
 
-/// Gives a request what comes, until it wants no more. What does not come in time breaks it off.
+/// Forwards body chunks until the body ends or the receiver closes. A timeout aborts the body.
 async fn feed(mut body: Body, into: mpsc::Sender<io::Result<Bytes>>, patience: Duration) {
     while let Ok(Some(Ok(frame))) = timeout(patience, body.frame()).await {
         let Ok(piece) = frame.into_data() else { continue };

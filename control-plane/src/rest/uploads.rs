@@ -1,4 +1,4 @@
-//! Files that are sent: by a form at once, or by [`tus`] in parts.
+//! REST handlers for uploads: multipart forms, and resumable uploads with [`tus`].
 
 mod metadata;
 mod response;
@@ -82,7 +82,7 @@ pub(super) struct Upload {
     file: Option<File>,
 }
 
-/// Whether a request brings files: that takes as long as it takes, and they are held in no memory.
+/// Whether a request uploads files. Such requests are streamed and have no overall timeout.
 pub(super) fn are_brought_by(head: &Parts) -> bool {
     let path = head.uri.path();
     let under = path.strip_prefix(HOME).unwrap_or_default();
@@ -183,7 +183,7 @@ pub(super) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Probl
     let file = match &upload.became {
         None => None,
         Some(became) => match files::find(records, &caller, became.file.as_str()).await {
-            // Somebody else's version by now, who may be another visitor of the same page.
+            // The current version is a later upload, possibly by another visitor of the same page.
             Ok(file)
                 if file.current.number != became.version
                     && caller.needs(Scope::FilesRead).is_err() =>
@@ -191,7 +191,7 @@ pub(super) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Probl
                 None
             }
             Ok(file) => Some(File::from(uploads::shown(view, &caller, &file))),
-            // It was deleted since.
+            // The file has been deleted since the upload.
             Err(Refusal::NoFile { .. }) => None,
             Err(refusal) => return Err(refusal.into()),
         },

@@ -1,4 +1,4 @@
-//! Vaults.
+//! REST handlers for vaults.
 
 use axum::{
     Json,
@@ -33,10 +33,10 @@ use crate::{
     services::Services,
 };
 
-/// How often a patch is made anew because another change came between.
+/// Maximum number of attempts to apply a patch when concurrent updates conflict.
 const TRIES: usize = 5;
 
-/// Which vaults: all that is given must hold.
+/// Query parameters for listing vaults. All given filters must match.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -119,7 +119,7 @@ pub(super) async fn update(call: ApiCall, vault: Id, body: Body) -> Result<Respo
     let mut tries = TRIES;
     loop {
         match patched(&call, &caller, &vault, patch.clone(), &replaces).await {
-            // Another change came between, which may be as good to be replaced.
+            // A concurrent update won. Retry, because its revision may also satisfy `If-Match`.
             Err(Problem::Refused(Refusal::VaultChanged { .. })) if tries > 1 => tries -= 1,
             done => {
                 let changed = ChangedVault::from(done?);
@@ -130,7 +130,7 @@ pub(super) async fn update(call: ApiCall, vault: Id, body: Body) -> Result<Respo
     }
 }
 
-/// Changes a vault as it is now, unless it may not be replaced, or another change comes between.
+/// Applies a patch to the vault's current revision. Fails on an `If-Match` mismatch or a concurrent update.
 async fn patched(
     call: &ApiCall,
     caller: &Caller,
@@ -144,7 +144,7 @@ async fn patched(
     Ok(vaults::update_at(records, tusky, caller, request).await?)
 }
 
-/// What is to become of the files of a vault that is deleted.
+/// Query parameters for deleting a vault.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -187,7 +187,7 @@ pub(super) async fn empty(call: ApiCall, vault: Id) -> Result<Response, Problem>
     Ok(emptied(done.files, done.changes))
 }
 
-/// A vault as it is now, if it may be replaced.
+/// Loads a vault and checks its revision against `replaces`.
 async fn present(
     call: &ApiCall,
     caller: &Caller,
@@ -204,13 +204,13 @@ async fn present(
     }
 }
 
-/// A vault with its ETag. What is in it changes without that, so whoever asks again is told all of it.
+/// Builds a vault response with its ETag. The contents change without changing the ETag, so this never returns 304.
 fn tagged(vault: admin::Vault) -> Response {
     let vault = Vault::from(vault);
     ([(ETAG, tags::tag(vault.revision))], Json(vault)).into_response()
 }
 
-/// What was deleted, and where the receipt is, if anything was.
+/// Builds the response to a deletion, with the receipt's location if any file was deleted.
 fn emptied(files: u64, changes: Vec<admin::Change>) -> Response {
     let location = changes.last().map(|last| format!("{HOME}/changes/{}", last.id));
     let response = Json(Emptied::new(files, changes));

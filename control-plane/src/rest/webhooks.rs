@@ -1,4 +1,4 @@
-//! Webhooks: made, changed, tried and ended; what they were sent; and events of somebody's own.
+//! REST handlers for webhooks, their deliveries, and custom events.
 
 use axum::{
     Json,
@@ -131,7 +131,7 @@ pub(super) async fn test(call: ApiCall, webhook: Id) -> Result<Json<Delivery>, P
     Ok(Json(tried.delivery.unwrap_or_default().into()))
 }
 
-/// Which messages.
+/// Query parameters for listing deliveries.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]

@@ -1,8 +1,8 @@
-//! One request to a server that somebody named.
+//! An HTTP client for user-supplied URLs, with SSRF protection.
 //!
-//! Whoever names one could have this program ask what only it can reach: a neighbour, a database, the cloud's own services. So the
-//! name is looked up once, addresses that are not in the public internet are left out, and what is left is connected to
-//! ([`HttpOptions::public_only`]). Nobody is followed elsewhere.
+//! A user could otherwise make the control plane call internal hosts, such as a database or the cloud provider's
+//! services. The host is therefore resolved once, and only its public addresses are used
+//! ([`HttpOptions::public_only`]). Redirects are not followed.
 
 use std::{net::IpAddr, time::Duration};
 
@@ -18,67 +18,68 @@ use wcdn_walrus::{Body, HttpClient, HttpOptions, Outage, Unanswered, is_public};
 
 use crate::{config::Outgoing, model::webhook::Url, store::now_ms};
 
-/// Posts to others. Cheap to clone; clones share their connections.
+/// A client that posts to third-party URLs. Cheap to clone; clones share their connections.
 #[derive(Debug, Clone)]
 pub(crate) struct Courier {
     http: HttpClient,
     allow_private: bool,
 }
 
-/// What came back, whatever it says.
+/// A response with any status.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Answer {
     pub(crate) status: StatusCode,
-    /// How it began: 4 KiB at most.
+    /// The first 4 KiB of the body.
     pub(crate) body: String,
-    /// Until its head was there.
+    /// Time until the response headers arrived.
     pub(crate) took: Duration,
-    /// After how long the other side would be asked again, if it says so.
+    /// The `Retry-After` delay, if present.
     pub(crate) retry_after: Option<Duration>,
-    /// Where it would have had us go.
+    /// The `Location` header, if present.
     pub(crate) location: Option<String>,
 }
 
-/// Why nothing came back.
+/// The reason why a request got no response.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SendError {
-    /// Anybody on the way could read it.
+    /// The URL uses unencrypted HTTP.
     #[error("the URL must use https; set outgoing.allow_private = true to allow http")]
     Plain,
-    /// It stands where only this program can reach it.
+    /// The host has no public address.
     #[error("{host} is not a public address; set outgoing.allow_private = true to allow it")]
     Private {
         /// The host of the URL.
         host: String,
     },
-    /// It said nothing for too long.
+    /// The request timed out.
     #[error("{host} did not respond within {} s", waited.as_secs())]
     Silent {
         /// The host of the URL.
         host: String,
-        /// How long.
+        /// The timeout that elapsed.
         waited: Duration,
     },
-    /// There was no answer.
-    #[error("{host} {}", told(*outage))]
+    /// DNS resolution, the connection or TLS failed.
+    #[error("{host} {}", describe_outage(*outage))]
     Unanswered {
         /// The host of the URL.
         host: String,
-        /// Why not.
+        /// The class of failure.
         outage: Outage,
-        /// What happened.
+        /// The underlying error.
         #[source]
         cause: Unanswered,
     },
 }
 
-/// To connect, over all addresses of a host.
+/// Connect timeout, across all addresses of a host.
 const CONNECT: Duration = Duration::from_secs(5);
 
-/// Many servers close a connection that was idle for five seconds, and a message that meets that is sent twice.
+/// Idle timeout of pooled connections. Many servers close them after five seconds, and a request that races with the
+/// close is sent twice.
 const IDLE: Duration = Duration::from_secs(4);
 
-/// Bytes of an answer that are kept.
+/// Maximum number of response body bytes to keep.
 const MAX_ANSWER: usize = 4 << 10;
 
 impl Courier {
@@ -93,7 +94,7 @@ impl Courier {
         Self { http, allow_private }
     }
 
-    /// Whether a URL may be posted to, as far as it tells by itself. Where its name leads is looked at each time.
+    /// Checks a URL without resolving it. The resolved addresses are checked on every request.
     ///
     /// # Errors
     /// [`SendError::Plain`], [`SendError::Private`].
@@ -114,10 +115,10 @@ impl Courier {
         }
     }
 
-    /// Posts this, and waits so long for an answer, whatever its status.
+    /// Sends a POST request and waits up to `patience` for a response with any status.
     ///
     /// # Errors
-    /// [`SendError`]. The other side may have got it all the same.
+    /// [`SendError`]. The server may still have received the request.
     pub(crate) async fn post(
         &self,
         url: &Url,
@@ -133,7 +134,7 @@ impl Courier {
         let begun = Instant::now();
         let end = begun + patience;
         let host = || url.host().to_owned();
-        // Apart, since many are under way at once.
+        // Boxed, because many requests are in flight at once.
         let answer = timeout_at(end, Box::pin(self.http.send(request))).await;
         let answer = answer.map_err(|_| SendError::Silent { host: host(), waited: patience })?;
         let answer = answer.map_err(|cause| match Outage::of(&cause) {
@@ -153,7 +154,7 @@ impl Courier {
     }
 }
 
-fn told(outage: Outage) -> &'static str {
+fn describe_outage(outage: Outage) -> &'static str {
     match outage {
         Outage::Name => "cannot be resolved in DNS",
         Outage::Connect => "is unreachable",
@@ -165,7 +166,7 @@ fn told(outage: Outage) -> &'static str {
     }
 }
 
-/// How a body begins, as a text that every database takes.
+/// Reads the start of a body as text that every database accepts.
 async fn beginning(mut body: Body, end: Instant) -> String {
     let mut read = Vec::new();
     while read.len() < MAX_ANSWER
@@ -178,7 +179,7 @@ async fn beginning(mut body: Body, end: Instant) -> String {
     text
 }
 
-/// Seconds, or a date (RFC 9110 §10.2.3).
+/// Parses `Retry-After`, which is in seconds or a date (RFC 9110 §10.2.3).
 fn retry_after(headers: &HeaderMap, now_ms: u64) -> Option<Duration> {
     let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
     if let Ok(seconds) = text.parse() {

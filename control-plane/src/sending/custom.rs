@@ -1,4 +1,4 @@
-//! Events of somebody's own. Those that come at the same time are written together: a transaction costs as much as hundreds of them.
+//! Batched writes of custom events. Concurrent events share a transaction, which costs as much as hundreds of events.
 
 use tokio::sync::{mpsc, oneshot};
 
@@ -7,7 +7,7 @@ use crate::{
     store::{Store, StoreError},
 };
 
-/// Takes events. Clones share what writes them.
+/// A queue of custom events. Clones share one writer task.
 #[derive(Debug, Clone)]
 pub(super) struct Custom(mpsc::Sender<Waiting>);
 
@@ -15,25 +15,25 @@ pub(super) struct Custom(mpsc::Sender<Waiting>);
 #[derive(Debug)]
 struct Waiting {
     event: Event,
-    /// Is told how many webhooks will hear of it; nothing if it could not be written.
+    /// Receives the number of subscribed webhooks. Dropped if the write fails.
     written: oneshot::Sender<u32>,
 }
 
-/// Events that wait before others are held up, and that one transaction takes.
+/// Queue capacity before senders wait, and the maximum number of events per transaction.
 const WAITING: usize = 4_096;
 const TOGETHER: usize = 1_000;
 
 impl Custom {
-    /// Takes them, and what is to run meanwhile.
+    /// Returns the queue and its writer task, which the caller must spawn.
     pub(super) fn new(store: Store) -> (Self, impl Future<Output = ()> + Send + 'static) {
         let (sender, waiting) = mpsc::channel(WAITING);
         (Self(sender), write(store, waiting))
     }
 
-    /// Returns once an event is written, with how many webhooks will hear of it.
+    /// Waits until the event is written, and returns the number of webhooks that will receive it.
     ///
     /// # Errors
-    /// [`StoreError::Overdue`], if it may not be.
+    /// [`StoreError::Overdue`] if the write was not confirmed.
     pub(super) async fn take(&self, event: Event) -> Result<u32, StoreError> {
         let (written, told) = oneshot::channel();
         let is_taken = self.0.send(Waiting { event, written }).await;
@@ -45,7 +45,7 @@ impl Custom {
 async fn write(store: Store, mut waiting: mpsc::Receiver<Waiting>) {
     let mut some = Vec::new();
     while waiting.recv_many(&mut some, TOGETHER).await > 0 {
-        // Whoever waits no more was told that it failed.
+        // A caller that stopped waiting has already been given an error.
         let wanted = some.drain(..).filter(|it| !it.written.is_closed());
         let (events, callers): (Vec<Event>, Vec<_>) =
             wanted.map(|it| (it.event, it.written)).unzip();

@@ -1,4 +1,4 @@
-//! By what receivers know that a message comes from here, as <https://www.standardwebhooks.com> has it.
+//! Webhook request signatures, as specified by <https://www.standardwebhooks.com>.
 
 use http::{HeaderMap, HeaderName, HeaderValue, header::CONTENT_TYPE};
 
@@ -11,12 +11,12 @@ const ID: HeaderName = HeaderName::from_static("webhook-id");
 const TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");
 const SIGNATURE: HeaderName = HeaderName::from_static("webhook-signature");
 
-/// The secret of this number that a webhook has, or had.
+/// Derives version `number` of a webhook's signing secret.
 pub(super) fn secret(root: &Root, webhook: &WebhookId, number: u32) -> Secret {
     root.named(&format!("{webhook} {number}"))
 }
 
-/// The headers of a message that is sent now. While a secret is changed there are two signatures.
+/// Builds the headers of a delivery sent at `now_ms`. During a secret rotation there are two signatures.
 pub(super) fn headers(root: &Root, to: &Webhook, delivery: &Delivery, now_ms: u64) -> HeaderMap {
     let (id, timestamp) = (delivery.id.as_str(), (now_ms / 1_000).to_string());
     let has_former = to.secret > 1 && to.former_until_ms > now_ms;

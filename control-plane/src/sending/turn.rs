@@ -1,7 +1,8 @@
-//! The turn of this control plane to send: events go to the webhooks that want them, and each webhook is sent what is due.
+//! The webhook delivery worker: fans events out to subscribed webhooks, and sends due deliveries.
 //!
-//! Webhooks do not wait for each other. What is due at one is sent a few dozen messages at a time, and noted together after a second: so a
-//! receiver that says nothing holds up its own messages and no others. It is asked for one at a time until it answers again.
+//! Webhooks are served independently. Each has a few dozen requests in flight, whose results are recorded in a batch
+//! after a second, so an unresponsive receiver delays only its own deliveries. Such a receiver gets one request at a
+//! time until it recovers.
 
 use std::{collections::BTreeSet, future::pending, time::Duration};
 
@@ -19,7 +20,7 @@ use crate::{
     },
 };
 
-/// Who sends, for as long as nobody else does.
+/// The delivery worker, which runs while this control plane holds the job.
 #[derive(Debug)]
 pub(super) struct Turn {
     pub(super) sending: Sending,
@@ -27,31 +28,31 @@ pub(super) struct Turn {
     pub(super) fence: Fence,
 }
 
-/// Between two looks for events, and for what is due.
+/// Polling interval for new events and due deliveries.
 const LOOK: Duration = Duration::from_millis(250);
 
-/// How long a receiver may take.
+/// Timeout of one delivery attempt.
 const PATIENCE: Duration = Duration::from_secs(15);
 
-/// Messages to one webhook that are under way together, and failures after which it is one.
+/// Maximum concurrent requests per webhook, and the number of failures after which it drops to one.
 const TOGETHER: usize = 32;
 const DOUBTFUL: u32 = 10;
 
-/// Messages to one webhook that are noted together, and for how long they are begun with: what was sent and not noted is sent again by
-/// whoever takes over.
+/// Maximum size of a batch for one webhook, and how long the batch starts new requests. After a failover, deliveries
+/// that were sent but not recorded are repeated.
 const NOTED: u32 = 512;
 const ROUND: Duration = Duration::from_secs(1);
 
-/// Between two looks at what is old, or too much.
+/// Interval between checks for old deliveries and oversized backlogs.
 const TIDY: Duration = Duration::from_secs(60);
 
-/// How long deliveries are kept.
+/// Retention period of deliveries.
 const KEPT_MS: u64 = 30 * 86_400 * 1_000;
 
-/// Deliveries that may wait for one webhook.
+/// Maximum number of pending deliveries per webhook.
 const MOST_WAITING: u64 = 1_000_000;
 
-/// Between two tries to ask a store that does not answer.
+/// Delay before retrying a failed database operation.
 const PAUSE: Duration = Duration::from_secs(1);
 
 impl Turn {
@@ -59,7 +60,7 @@ impl Turn {
         tokio::join!(Box::pin(self.spread()), Box::pin(self.send()), Box::pin(self.tidy()));
     }
 
-    /// Gives events to the webhooks that want them, in their order.
+    /// Fans events out to the subscribed webhooks, in order.
     async fn spread(&self) {
         loop {
             if !self.surely("spread", || self.store.spread_events(self.fence)).await {
@@ -68,7 +69,7 @@ impl Turn {
         }
     }
 
-    /// Sends what is due, to each webhook beside the others.
+    /// Sends due deliveries to all webhooks concurrently.
     async fn send(&self) {
         let (mut under_way, mut asked) = (FuturesUnordered::new(), BTreeSet::new());
         let mut look = interval(LOOK);
@@ -90,7 +91,7 @@ impl Turn {
         }
     }
 
-    /// Sends a webhook what is due, until nothing is.
+    /// Sends one webhook's due deliveries until none are left.
     async fn serve(&self, id: WebhookId) -> WebhookId {
         loop {
             let webhook = self.surely("look", || self.store.live_webhook(&id, now_ms())).await;
@@ -106,7 +107,8 @@ impl Turn {
         }
     }
 
-    /// Sends messages, a few at a time, for as long as that goes well. What was not begun with is due still.
+    /// Sends deliveries with bounded concurrency until one fails or the batch's time is up. Those not started remain
+    /// due.
     async fn attempt_some(
         &self,
         to: &Webhook,
@@ -137,7 +139,7 @@ impl Turn {
         (Settled { id, subject, tried, verdict }, verdict::rest(answer.as_ref()))
     }
 
-    /// Forgets what is old, and disables webhooks for which too much waits.
+    /// Deletes old deliveries, and disables webhooks whose backlog is too large.
     async fn tidy(&self) {
         loop {
             let before_ms = now_ms().saturating_sub(KEPT_MS);
@@ -154,7 +156,7 @@ impl Turn {
         }
     }
 
-    /// Does this with the store, and again until it answers. Whoever has no turn any more waits here for the end of this one.
+    /// Retries a database operation until it succeeds. If this worker has lost the job, waits to be cancelled instead.
     async fn surely<T, W>(&self, what: &'static str, work: impl Fn() -> W) -> T
     where
         W: Future<Output = Result<T, StoreError>> + Send,
@@ -176,7 +178,7 @@ impl Turn {
     }
 }
 
-/// What is written down of messages that were sent together.
+/// Builds the database update for a batch of attempts.
 fn round(webhook: Webhook, tried: Vec<(Settled, Option<Duration>)>) -> Round {
     let now_ms = now_ms();
     let rest = tried.iter().filter_map(|(_, rest)| *rest).max().unwrap_or_default();

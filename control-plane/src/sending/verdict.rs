@@ -1,4 +1,4 @@
-//! What an answer means, and when a message is sent again.
+//! Classification of webhook responses, and the retry policy.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::{
     store::webhooks::deliveries::Verdict,
 };
 
-/// After each try that failed, until the next one: some three days in all.
+/// Backoff after each failed attempt: about three days in total.
 const PAUSES: [Duration; 9] = [
     Duration::from_secs(5),
     Duration::from_secs(5 * 60),
@@ -25,13 +25,13 @@ const PAUSES: [Duration; 9] = [
 
 const HOUR: u64 = 3_600;
 
-/// The longest that a receiver may put us off.
+/// Upper limit on a receiver's `Retry-After`.
 const LONGEST_REST: Duration = Duration::from_secs(24 * HOUR);
 
-/// A webhook that has done nothing but fail for so long is disabled.
+/// A webhook that has failed continuously for this long is disabled.
 const HOPELESS_MS: u64 = 3 * 24 * HOUR * 1_000;
 
-/// What is written down of a try.
+/// Builds the record of a delivery attempt.
 pub(super) fn tried(at_ms: u64, answered: &Result<Answer, SendError>) -> Tried {
     let answer = match answered {
         Ok(answer) => answer,
@@ -56,8 +56,8 @@ pub(super) fn tried(at_ms: u64, answered: &Result<Answer, SendError>) -> Tried {
     }
 }
 
-/// What becomes of a message that was tried so often before. `luck` is between 0 and 1: those that failed together are not sent
-/// together again.
+/// Decides the next step for a delivery with `before` earlier attempts. `luck` is a random value from 0 to 1 that adds
+/// jitter, so that deliveries that failed together are not retried together.
 pub(super) fn verdict(tried: &Tried, before: u32, answer: Option<&Answer>, luck: f64) -> Verdict {
     if tried.problem.is_empty() {
         return Verdict::Delivered;
@@ -72,14 +72,14 @@ pub(super) fn verdict(tried: &Tried, before: u32, answer: Option<&Answer>, luck:
     }
 }
 
-/// For how long a receiver wants to be left alone.
+/// Returns the capped `Retry-After` delay of a 429 or 503 response.
 pub(super) fn rest(answer: Option<&Answer>) -> Option<Duration> {
     let busy = [StatusCode::TOO_MANY_REQUESTS, StatusCode::SERVICE_UNAVAILABLE];
     let answer = answer.filter(|answer| busy.contains(&answer.status))?;
     answer.retry_after.map(|wait| wait.min(LONGEST_REST))
 }
 
-/// Why a webhook is disabled after these tries, if it is.
+/// Returns the reason to disable the webhook after these attempts, if there is one.
 pub(super) fn end(webhook: &Webhook, tries: &[Tried], now_ms: u64) -> Option<String> {
     if tries.iter().any(|tried| tried.status == StatusCode::GONE.as_u16()) {
         return Some("the endpoint returned 410 Gone".to_owned());

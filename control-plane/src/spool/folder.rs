@@ -1,4 +1,4 @@
-//! Uploaded bytes as files in a folder, for their owner alone.
+//! The spool backend that stores uploads in a directory that only its owner can access.
 
 use std::{
     fs::{self, DirBuilder, File, OpenOptions},
@@ -18,12 +18,12 @@ use super::{Spool, SpoolError};
 #[derive(Debug)]
 pub(super) struct Folder {
     path: PathBuf,
-    /// Bytes of all files, and the most.
+    /// Total size of all files, and its limit, in bytes.
     used: AtomicU64,
     most: u64,
 }
 
-/// A file without a name in a folder: it is gone once it is closed, however the process ends.
+/// Creates an unlinked file in `folder`. It is freed on close, however the process exits.
 pub(super) fn unnamed(folder: &Path) -> io::Result<File> {
     let path = folder.join(Spool::name());
     let file =
@@ -40,7 +40,7 @@ pub(crate) fn directory_of(store: &Path) -> PathBuf {
 }
 
 impl Folder {
-    /// The folder beside the file of a store.
+    /// Opens the spool directory next to the database file.
     pub(super) fn open(store: &Path, most: u64) -> io::Result<Self> {
         let path = directory_of(store);
         DirBuilder::new().recursive(true).mode(0o700).create(&path)?;
@@ -57,13 +57,13 @@ impl Folder {
         let file = self.writable(name)?;
         let before = file.metadata()?.len();
         if at > before {
-            // Somebody removed it, and a hole would read as zeros.
+            // The file was removed externally, and a hole would read as zeros.
             return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
         }
         let after = before.max(at.saturating_add(bytes.len() as u64));
         self.take(after - before)?;
         file.write_all_at(bytes, at).map_err(|error| {
-            // What was written of it counts until it is removed.
+            // A partial write counts towards the limit until the file is removed.
             let there = file.metadata().map_or(before, |about| about.len());
             self.give_back(after.saturating_sub(there));
             error.into()
@@ -118,12 +118,12 @@ impl Folder {
         self.most.saturating_sub(self.used.load(Acquire))
     }
 
-    /// Names and lengths.
+    /// Lists the name and length of every file.
     pub(super) fn files(&self) -> io::Result<Vec<(String, u64)>> {
         let mut files = Vec::new();
         for file in fs::read_dir(&self.path)? {
             let file = file?;
-            // One that is gone meanwhile is none.
+            // Skip files that were deleted during the listing.
             if let (Ok(name), Ok(about)) = (file.file_name().into_string(), file.metadata())
                 && about.is_file()
             {
@@ -133,7 +133,7 @@ impl Folder {
         Ok(files)
     }
 
-    /// A file to write to, made if there is none; that it is there would outlast a crash, too.
+    /// Opens a file for writing. If it creates the file, it syncs the directory so that the entry survives a crash.
     fn writable(&self, name: &str) -> io::Result<File> {
         let path = self.path.join(name);
         match OpenOptions::new().write(true).open(&path) {

@@ -1,4 +1,4 @@
-//! Uploaded bytes as rows of the database that control planes share.
+//! The spool backend that stores uploads as rows in the shared database.
 
 use std::{fs::File, ops::Range, os::unix::fs::FileExt as _, sync::Arc, time::Duration};
 
@@ -9,7 +9,7 @@ use tokio::{sync::Semaphore, time::Instant};
 use super::{SpoolError, blocking};
 use crate::store::{Store, uploads::Turn};
 
-/// How often it is looked how much all control planes keep together.
+/// Interval between refreshes of the total usage of all control planes.
 const LOOK: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -17,15 +17,15 @@ pub(super) struct Rows {
     store: Store,
     most: u64,
     used: Mutex<Used>,
-    /// Pieces that are written at once: half of the connections are left to purges, and to whatever else is written.
+    /// Limits concurrent chunk writes to half of the connections, leaving the rest for purges and other writes.
     writing: Semaphore,
 }
 
-/// What all control planes keep together, as far as this one knows.
+/// A cached estimate of the spool usage of all control planes.
 #[derive(Debug, Default)]
 struct Used {
     bytes: u64,
-    /// When that was looked at.
+    /// Time of the last refresh.
     at: Option<Instant>,
 }
 
@@ -78,7 +78,7 @@ impl Rows {
         Ok(self.store.in_time(self.store.spooled_names(before)).await?)
     }
 
-    /// Copies bytes to the same places of a file, as far as there are any.
+    /// Copies a byte range to the same offsets in a file, stopping at the end of the entry.
     pub(super) async fn copy(
         &self,
         name: &str,

@@ -1,4 +1,4 @@
-//! Alerts: the rules, what is wrong and what was, and of what nobody is to be told.
+//! Storage of alert rules, firing and resolved alerts, and silences.
 
 mod channels;
 mod cordons;
@@ -17,11 +17,11 @@ use crate::model::{
     author::Author,
 };
 
-/// Rules and silences there may be: all are read every few seconds.
+/// Maximum numbers of rules and silences. All of them are loaded every few seconds.
 const MAX_RULES: i64 = 500;
 const MAX_SILENCES: i64 = 1_000;
 
-/// Why something is not stored.
+/// The error for exceeding a row limit. It contains the limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Full(pub(crate) i64);
 
@@ -63,7 +63,7 @@ impl From<SilenceRow> for admin::Silence {
 }
 
 impl Store {
-    /// Rules that somebody made or changed.
+    /// Returns the user-defined rules and modified built-in rules.
     pub(crate) async fn alert_rules(&self) -> Result<Vec<admin::AlertRule>, StoreError> {
         let rules: Vec<Vec<u8>> = sqlx::query_scalar("SELECT rule FROM alert_rules ORDER BY name")
             .fetch_all(&self.readers)
@@ -73,7 +73,7 @@ impl Store {
         rules.map_err(|_| StoreError::Damaged { what: "alert rule" })
     }
 
-    /// Makes a rule, or replaces the one of its name.
+    /// Creates a rule, or replaces the rule with the same name.
     pub(crate) async fn set_alert_rule(
         &self,
         rule: &admin::AlertRule,
@@ -102,7 +102,7 @@ impl Store {
         Ok(Ok(()))
     }
 
-    /// Forgets a rule that somebody made or changed. False if there is none.
+    /// Deletes a stored rule. Returns false if there is none.
     pub(crate) async fn remove_alert_rule(
         &self,
         name: &str,
@@ -111,7 +111,7 @@ impl Store {
         self.remove("DELETE FROM alert_rules WHERE name = $1", "alert_rule.delete", name, by).await
     }
 
-    /// Alerts before this one, the latest first; those that have ended only if they are wanted.
+    /// Lists alerts with IDs below `before`, newest first. Includes resolved alerts only if `ended` is set.
     pub(crate) async fn alerts(
         &self,
         ended: bool,
@@ -130,7 +130,7 @@ impl Store {
         rows.into_iter().map(AlertRow::alert).collect()
     }
 
-    /// Silences that have not ended, the first to end first.
+    /// Lists active silences in order of expiry.
     pub(crate) async fn silences(&self) -> Result<Vec<admin::Silence>, StoreError> {
         let rows: Vec<SilenceRow> = sqlx::query_as(
             "SELECT id, rule, subject, until_ms, reason, created_by FROM alert_silences \
@@ -142,7 +142,7 @@ impl Store {
         Ok(rows.into_iter().map(admin::Silence::from).collect())
     }
 
-    /// Adds a silence, and forgets those that have ended.
+    /// Adds a silence, and deletes expired ones.
     pub(crate) async fn add_silence(
         &self,
         silence: &admin::Silence,
@@ -179,7 +179,7 @@ impl Store {
         Ok(Ok(()))
     }
 
-    /// Ends a silence. False if there is none of this id.
+    /// Deletes a silence. Returns false if the ID is unknown.
     pub(crate) async fn remove_silence(&self, id: &str, by: &Author) -> Result<bool, StoreError> {
         self.remove("DELETE FROM alert_silences WHERE id = $1", "silence.delete", id, by).await
     }

@@ -1,8 +1,8 @@
-//! Files and their versions.
+//! Storage of files and their versions.
 //!
-//! - `add`: a new version, in one transaction with the bytes that it is
-//! - `change`: another name, vault or version; into the trash and out of it
-//! - `list`: pages of files
+//! - `add`: a new version, added in one transaction with its blob
+//! - `change`: rename, move, rollback, trash and restore
+//! - `list`: paginated lists
 //! - `delete`: deletion, in batches
 //! - `selected`: the content of the files that a purge selects
 
@@ -30,28 +30,28 @@ use crate::model::{
     media_type,
 };
 
-/// Why something is not done with a file.
+/// The reason why a file operation was rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum FileRefused {
-    /// There is no such vault.
+    /// The vault does not exist.
     NoVault,
-    /// There is none, or it is in the trash, or it is not.
+    /// The file does not exist, or its trash state does not allow the operation.
     Unknown,
-    /// There is one of this name.
+    /// Another file has this name.
     NameTaken(String),
-    /// It is another revision by now.
+    /// The file's revision is not the expected one.
     Changed { revision: u64 },
-    /// It has no such version.
+    /// The file has no such version.
     NoVersion { number: u32 },
-    /// More bytes would be in the vault than may be.
+    /// The vault would exceed its quota.
     VaultFull { most: u64 },
-    /// More bytes would be there that the key uploaded than may be.
+    /// The API key would exceed its upload quota.
     KeyFull { most: u64 },
     /// The move would expose other private files.
     QuiltShared,
     /// The upload would add tags or metadata fields beyond the limit.
     TooMany { field: &'static str, most: usize },
-    /// It is of an upload to which somebody else writes by now.
+    /// Another writer has taken over the upload.
     Superseded,
 }
 
@@ -90,7 +90,7 @@ from_row! {
     }
 }
 
-/// Selects rows of files `f` with the version `r` that they are, whose bytes are `b`.
+/// Builds a query over files `f` and their versions `r`. The caller joins the blobs as `b`.
 macro_rules! select {
     ($rest:literal) => {
         select!("f.tags, f.metadata", $rest)
@@ -174,7 +174,7 @@ fn blob(bytes: &[u8]) -> Result<BlobId, StoreError> {
     BlobKey::parse(bytes).map(BlobKey::blob).ok_or(DAMAGED)
 }
 
-/// What IPFS calls bytes; empty where that is not known.
+/// Parses a stored IPFS CID, which is empty if unknown.
 fn cid(text: &str) -> Result<Option<Cid>, StoreError> {
     let cid = (!text.is_empty()).then(|| text.parse::<Cid>());
     cid.transpose().map_err(|_| DAMAGED)
@@ -190,18 +190,18 @@ async fn by_id(on: &mut AnyConnection, id: &str) -> Result<Option<File>, StoreEr
     row.map(Row::file).transpose()
 }
 
-/// A file as it is in a transaction.
+/// Loads a file that must exist, within a transaction.
 async fn present(tx: &mut Tx, id: &FileId) -> Result<File, StoreError> {
     by_id(&mut *tx, id.as_str()).await?.ok_or(DAMAGED)
 }
 
 impl Store {
-    /// The file of this id, in the trash or not.
+    /// Looks up a file by ID, including in the trash.
     pub(crate) async fn file(&self, id: &FileId) -> Result<Option<File>, StoreError> {
         by_id(&mut *self.readers.acquire().await?, id.as_str()).await
     }
 
-    /// The file of this name in a vault, which is given by its id or name. None if it is in the trash.
+    /// Looks up a file by name in the vault with this ID or name. Ignores the trash.
     pub(crate) async fn file_named(
         &self,
         vault: &str,
@@ -220,13 +220,13 @@ impl Store {
         row.map(Row::file).transpose()
     }
 
-    /// What versions of a file are by their content, each kind once.
+    /// Returns the distinct stored media types of a file's versions.
     pub(crate) async fn media_types(&self, file: &FileId) -> Result<Vec<String>, StoreError> {
         let kinds = sqlx::query_scalar("SELECT DISTINCT media_type FROM versions WHERE file = $1");
         Ok(kinds.bind(file.as_str()).fetch_all(&self.readers).await?)
     }
 
-    /// Versions of a file, the latest first, before this one; 0 for all.
+    /// Lists a file's versions below the number `before`, newest first. 0 starts at the latest.
     pub(crate) async fn versions(
         &self,
         file: &FileId,
@@ -249,7 +249,7 @@ impl Store {
     }
 }
 
-/// Notes that a file was changed.
+/// Increments a file's revision and updates its modification time.
 async fn touch(tx: &mut Tx, file: &FileId, now_ms: u64) -> Result<(), StoreError> {
     sqlx::query("UPDATE files SET revision = revision + 1, changed_at_ms = $1 WHERE id = $2")
         .bind(sql(now_ms))

@@ -1,8 +1,8 @@
-//! Imports of accounts elsewhere: begun, followed and ended.
+//! Imports from external accounts: starting them, tracking progress and ending them.
 //!
-//! - `vaults`: where its files go
-//! - `plan`: what an account has, and what becomes of each file of it
-//! - `link`: content that Walrus has, and of which no byte was here
+//! - `vaults`: destination vaults
+//! - `plan`: the account's files, and the outcome for each
+//! - `link`: content that is already on Walrus and is linked without being copied
 
 mod link;
 mod plan;
@@ -22,10 +22,10 @@ use crate::model::{
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "import" };
 
-/// Imports of one list: there is one of each account, but for those that are being forgotten.
+/// Maximum number of imports in a list. Each account has one, apart from old ones that are being pruned.
 const MOST: i64 = 1_000;
 
-/// Files that are forgotten in one transaction, in which others wait.
+/// Number of file rows deleted per transaction. Other writers wait during it.
 const AT_ONCE: i64 = 1_000;
 
 from_row! {
@@ -54,7 +54,7 @@ macro_rules! select {
 }
 
 impl Row {
-    /// With how far it is.
+    /// Converts the row and loads the import's progress counts.
     async fn import(self, on: &mut AnyConnection) -> Result<Import, StoreError> {
         let counted: Vec<(i64, i64, i64)> = sqlx::query_as(
             "SELECT outcome, COUNT(*), CAST(SUM(bytes) AS BIGINT) FROM import_files \
@@ -106,7 +106,7 @@ async fn by_id(on: &mut AnyConnection, id: &ImportId) -> Result<Option<Import>, 
     }
 }
 
-/// Ends one that goes on, and says whether it did.
+/// Ends an import. Returns false if it was not running.
 async fn end(
     tx: &mut Tx,
     id: &ImportId,
@@ -133,8 +133,8 @@ async fn end(
 }
 
 impl Store {
-    /// Begins an import, unless one of the same account goes on: then it is that one. A dry run is of no more use once it is
-    /// meant.
+    /// Starts an import, or returns the one that is already running for the account. A real import stops a running dry
+    /// run.
     pub(crate) async fn begin_import(&self, new: &Import) -> Result<Import, StoreError> {
         let mut tx = self.write().await?;
         if !new.is_dry {
@@ -175,12 +175,12 @@ impl Store {
         Ok(new.clone())
     }
 
-    /// The import of this id.
+    /// Returns the import with this ID.
     pub(crate) async fn import(&self, id: &ImportId) -> Result<Option<Import>, StoreError> {
         by_id(&mut *self.readers.acquire().await?, id).await
     }
 
-    /// All that are not forgotten, the one first that began last.
+    /// Lists the imports, newest first.
     pub(crate) async fn imports(&self) -> Result<Vec<Import>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let rows: Vec<Row> = sqlx::query_as(select!("ORDER BY begun_at_ms DESC, id LIMIT $1"))
@@ -194,7 +194,7 @@ impl Store {
         Ok(imports)
     }
 
-    /// The one that is to go on, if there is any: the one that waits for the longest.
+    /// Returns the oldest unfinished import, which is the next to run.
     pub(crate) async fn open_import(&self) -> Result<Option<Import>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let row: Option<Row> =
@@ -207,7 +207,7 @@ impl Store {
         }
     }
 
-    /// Ends one before its end; what has ended stays as it is. Says how it stands then.
+    /// Stops an import unless it has already ended, and returns its resulting state.
     pub(crate) async fn stop_import(
         &self,
         id: &ImportId,
@@ -220,7 +220,7 @@ impl Store {
         Ok(import)
     }
 
-    /// Notes how an import stands. Says whether nobody had stopped it.
+    /// Updates the state of an import. Returns false if it has been stopped.
     pub(crate) async fn note_import(
         &self,
         fence: Fence,
@@ -244,7 +244,7 @@ impl Store {
         Ok(noted)
     }
 
-    /// Forgets some of what is known of former imports of the same account. Says whether there was any.
+    /// Deletes one batch of rows from earlier imports of the same account. Returns false if none were left.
     pub(crate) async fn forget_imports(
         &self,
         fence: Fence,

@@ -1,4 +1,4 @@
-//! The keys that links of a vault are signed under.
+//! A vault's signing keys for signed URLs.
 
 use serde_json::json;
 
@@ -10,19 +10,19 @@ use crate::model::{
     vault::VaultId,
 };
 
-/// Why a vault gets no other key for its links.
+/// The reason why a vault's URL signing key cannot be rotated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LinkKeyRefused {
-    /// There is no such vault any more.
+    /// The vault no longer exists.
     NoVault,
-    /// As many as there may be are good.
+    /// The vault already has the maximum number of valid keys.
     Full,
 }
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "URL signing key" };
 
 impl Store {
-    /// The keys of a vault, the latest last; none if there is no such vault. Former ones may have ended.
+    /// Returns a vault's signing keys, newest last, or none if the vault does not exist. Older keys may have expired.
     pub(crate) async fn link_keys(&self, vault: &VaultId) -> Result<Vec<LinkKey>, StoreError> {
         let stored: Option<String> =
             sqlx::query_scalar("SELECT link_keys FROM vaults WHERE id = $1")
@@ -34,8 +34,8 @@ impl Store {
         Ok(keys.into_vec())
     }
 
-    /// Has links of a vault signed under another key from now on, whose number is given, and ends those under former ones after
-    /// the grace. Edges are told by whoever writes the log next.
+    /// Creates a new signing key and returns its number. URLs signed with older keys expire after the grace period. The
+    /// next log write notifies the edges.
     pub(crate) async fn rotate_link_key(
         &self,
         vault: &VaultId,

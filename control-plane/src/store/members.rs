@@ -1,8 +1,8 @@
-//! Who vaults are shared with.
+//! Vault members: the API keys that a vault is shared with.
 //!
-//! - `consent`: whether a member agreed to be one
-//! - `invitations`: by which keys become members themselves
-//! - `secrets`: keys of encrypted vaults, sealed to those who may have them
+//! - `consent`: whether a member agreed to its membership
+//! - `invitations`: codes that let a key join a vault
+//! - `secrets`: keys of encrypted vaults, sealed to each recipient
 
 pub(super) mod consent;
 mod invitations;
@@ -27,19 +27,19 @@ use crate::model::{
     vault::VaultId,
 };
 
-/// Members of one vault: lists of them have no pages.
+/// Maximum number of members per vault. Member lists are not paginated.
 pub(crate) const MAX_MEMBERS: i64 = 1_000;
 
-/// Why something is not done with who a vault is shared with, or with its keys.
+/// The reason why a change to a vault's members, invitations or secrets is rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MemberRefused {
-    /// There is no such vault any more.
+    /// The vault no longer exists.
     NoVault,
-    /// There are as many as there may be.
+    /// The limit has been reached.
     Full { what: &'static str, most: i64 },
-    /// There is no invitation that could be accepted.
+    /// No valid invitation matches.
     NoInvitation,
-    /// The vault has another latest secret by now, or none of this number.
+    /// The vault's latest secret has changed, or it has no secret with this number.
     Secret { latest: u32 },
 }
 
@@ -71,7 +71,7 @@ impl Row {
     }
 }
 
-/// Selects rows of members `m` whose keys `k` are there.
+/// Selects members `m` whose API key `k` is not revoked.
 macro_rules! select {
     ($rest:literal) => {
         concat!(
@@ -82,7 +82,7 @@ macro_rules! select {
     };
 }
 
-/// A member as it is in a transaction, ended or not.
+/// Reads a member within a transaction, even if its membership has expired.
 async fn present(tx: &mut Tx, vault: &VaultId, key: &KeyId) -> Result<Option<Member>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!("WHERE m.vault = $1 AND m.member = $2"))
         .bind(vault.as_str())
@@ -92,8 +92,8 @@ async fn present(tx: &mut Tx, vault: &VaultId, key: &KeyId) -> Result<Option<Mem
     row.map(Row::member).transpose()
 }
 
-/// Adds a member to a vault that is locked, or changes it. A public key that is known stays where none is given. False if
-/// there are too many. Consent that was given earlier stays.
+/// Adds or updates a member of a locked vault. Returns false if the vault has too many members. Earlier consent is
+/// kept, and so is the stored public key if none is given.
 async fn put(
     tx: &mut Tx,
     vault: &VaultId,
@@ -137,7 +137,7 @@ async fn put(
     Ok(true)
 }
 
-/// Forgets who a vault was shared with, and its keys, when it ends.
+/// Deletes the members, invitations and secrets of a deleted vault.
 pub(super) async fn forget(tx: &mut Tx, vault: &VaultId) -> Result<(), StoreError> {
     for statement in [
         "DELETE FROM members WHERE vault = $1",
@@ -151,7 +151,7 @@ pub(super) async fn forget(tx: &mut Tx, vault: &VaultId) -> Result<(), StoreErro
 }
 
 impl Store {
-    /// Vaults that are shared with a key now.
+    /// Returns the current memberships of a key.
     pub(crate) async fn memberships(&self, key: &KeyId) -> Result<Vec<Membership>, StoreError> {
         let rows: Vec<(String, i64, i64, String)> = sqlx::query_as(
             "SELECT vault, role, until_ms, recipient FROM members \
@@ -172,7 +172,7 @@ impl Store {
         rows.into_iter().map(membership).collect()
     }
 
-    /// Those that a vault is shared with now, by the names of their keys.
+    /// Returns a vault's current members, ordered by key name.
     pub(crate) async fn members(&self, vault: &VaultId) -> Result<Vec<Member>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(select!(
             "WHERE m.vault = $1 AND (m.until_ms = 0 OR m.until_ms > $2) ORDER BY k.name"
@@ -184,7 +184,7 @@ impl Store {
         rows.into_iter().map(Row::member).collect()
     }
 
-    /// Shares a vault with a key, or changes as what.
+    /// Adds a member to a vault, or updates its membership.
     pub(crate) async fn set_member(
         &self,
         vault: &VaultId,
@@ -205,8 +205,8 @@ impl Store {
         Ok(Ok(set))
     }
 
-    /// Ends a membership, with the invitations by which it could begin again, and forgets what was sealed to that member alone. False
-    /// if there is none.
+    /// Removes a member, the invitations that it could use to rejoin, and the secrets sealed only to it. Returns false
+    /// if there is no such member.
     pub(crate) async fn remove_member(
         &self,
         vault: &VaultId,
@@ -214,7 +214,7 @@ impl Store {
         by: &Author,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
-        // Whoever accepts an invitation now waits, and finds none.
+        // A concurrent attempt to accept an invitation waits for this lock, and then finds none.
         if locked(&mut tx, vault).await?.is_none() {
             return Ok(false);
         }

@@ -1,7 +1,6 @@
-//! What makes the tables, in order.
+//! The schema migrations, in order.
 //!
-//! The files are named here, since the macro that finds them has both databases compiled once more, for
-//! itself.
+//! The files are listed by hand, because the sqlx macro that finds them compiles both database drivers a second time.
 
 use sqlx::{
     SqlSafeStr as _,
@@ -48,7 +47,7 @@ const FILES: &[(&str, &str)] = &files! {
     "0031_expiry"
 };
 
-/// Each file as a migration: its number, and its name in words.
+/// Returns all migrations, with the version and description parsed from each file name.
 pub(super) fn all() -> impl Iterator<Item = Migration> {
     FILES.iter().map(|&(name, sql)| {
         let (number, name) = name.split_once('_').expect("a file has a number and a name");

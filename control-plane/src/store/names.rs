@@ -1,11 +1,11 @@
-//! Names that lead elsewhere by now: noted by whoever moves them, and told to edges by the log.
+//! Pending name changes: recorded by the transaction that changes a name, and published to edges through the log.
 //!
-//! A row says which name moved, and not what it leads to: that is read when the log tells of it. So rows of one name are one,
-//! whatever their order, and the last event of a name is always its latest. Rows are added and deleted, and never changed: nobody
-//! who moves names waits for another, and only whoever holds the log's head deletes.
+//! A row identifies the name but not its target, which is read at publication. Rows for the same name are therefore
+//! interchangeable, and the last event for a name is always current. Rows are inserted and deleted but never updated,
+//! so writers do not wait for each other. Only the holder of the log head deletes them.
 //!
-//! Names that somebody moved are apart from those that moved with what they lead to, such as all of a blob that has ended: there may
-//! be a great many of these, and nobody who asks for a receipt is to wait for them.
+//! Names that a caller changed are queued separately from names that changed with their blob, for example when it
+//! expired. There can be very many of the latter, and a caller that wants a receipt must not wait for them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,23 +22,23 @@ use crate::{
     },
 };
 
-/// How names came to move.
+/// The cause of a name change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::store) enum Moved {
-    /// By somebody, in a transaction of its own: whoever did that may want a receipt.
+    /// A caller changed the name in its own transaction, and may want a receipt.
     ByCallers,
-    /// With a blob that they lead to.
+    /// The state of the blob that the name points to changed.
     WithBlobs,
 }
 
 /// Maximum number of names of each kind in one background batch.
 pub(crate) const MOST_MOVED: u32 = 50;
 
-/// Maximum number of names in a change that a caller requested. All that wait have to be told at once, or a receipt would not be of what it was asked for: what is left is
-/// told each second, and callers move fewer in that time.
+/// Maximum number of names in a change that a caller requested. All pending names must be published together, or the
+/// receipt would not cover the request. The queue is drained every second, and callers change fewer names in that time.
 const MOST_BY_CALLERS: u32 = 20_000;
 
-/// The name of a file, as it is stored: the id of the vault, and the name in it.
+/// A file's vault ID and name, as stored.
 type Place = (String, Vec<u8>);
 
 from_row! {
@@ -53,7 +53,7 @@ from_row! {
     }
 }
 
-/// Selects rows of files `f` with a version `r` of them, whose bytes are `b`.
+/// Selects files `f` with a version `r` and its blob `b`.
 macro_rules! select {
     ($with:literal, $from:literal) => {
         concat!(
@@ -68,7 +68,7 @@ impl Row {
     fn file(self) -> Option<NamedFile> {
         let media_type = match self.encrypted {
             0 => media_type::named(&self.media_type, &String::from_utf8_lossy(&self.name)),
-            // What is in it, nobody here knows.
+            // The control plane cannot know what an encrypted file contains.
             _ => self.media_type,
         };
         Some(NamedFile {
@@ -79,7 +79,7 @@ impl Row {
         })
     }
 
-    /// What the name leads to. One that is damaged leads nowhere: an error would keep others from writing the log for ever.
+    /// Returns the name's target. A corrupt row has none, because an error would block log writes forever.
     fn leads_to(self) -> Option<LeadsTo> {
         let file = self.file.clone();
         let leads_to = self.file().map(LeadsTo::File);
@@ -93,7 +93,7 @@ impl Row {
     }
 }
 
-/// What the id of a row begins with: how the name moved, and the time by the database's clock, so that the latest rows of a kind are
+/// The prefix of a row ID: the cause of the change, then the database's time, so that the newest rows of a kind are
 /// found first.
 macro_rules! now {
     ($kind:literal) => {
@@ -101,7 +101,8 @@ macro_rules! now {
     };
 }
 
-/// Takes rows of one kind, the latest first: ids of names that callers moved are not below `1`, and those of others are.
+/// Deletes and returns rows of one kind, newest first. IDs of callers' changes sort at or above `1`, and the others
+/// below.
 macro_rules! take {
     ($stands:literal) => {
         concat!(
@@ -112,12 +113,12 @@ macro_rules! take {
     };
 }
 
-/// What follows, so that no two are the same.
+/// Returns a random suffix that makes a row ID unique.
 fn unique() -> String {
     base32::encode(&rand::random::<[u8; 15]>())
 }
 
-/// Has the log tell where a name in a vault leads, once this transaction is committed.
+/// Queues a file name, so that the log publishes its target after this transaction commits.
 pub(in crate::store) async fn moved(
     tx: &mut Tx,
     vault: &str,
@@ -136,7 +137,7 @@ pub(in crate::store) async fn moved(
     Ok(())
 }
 
-/// The same of a vault, by all that it is or was called.
+/// Queues a change to a vault under each of its current and former identifiers.
 pub(in crate::store) async fn moved_vault(tx: &mut Tx, called: &[&str]) -> Result<(), StoreError> {
     for text in called {
         moved(tx, text, b"").await?;
@@ -144,7 +145,7 @@ pub(in crate::store) async fn moved_vault(tx: &mut Tx, called: &[&str]) -> Resul
     Ok(())
 }
 
-/// The same of all files that have, or had, one of these blobs. How many they are.
+/// Queues the names of all files that have a version with one of these blobs. Returns their number.
 pub(in crate::store) async fn moved_with(
     tx: &mut Tx,
     blobs: &[Vec<u8>],
@@ -168,12 +169,12 @@ fn with(on: &AnyConnection, blobs: &[Vec<u8>]) -> Statement {
     insert
 }
 
-/// A name in a vault as edges know it once it leads nowhere: it was that of a file that is deleted in this transaction, or in none.
+/// Returns the event for a file name without a target, for example because the file was deleted.
 pub(in crate::store) fn nowhere(vault: &str, name: &[u8]) -> Name {
     Name { key: NameKey::of_file(vault, &String::from_utf8_lossy(name)), leads_to: None }
 }
 
-/// Takes names that wait, and says where they lead now. The latest go first.
+/// Dequeues pending names, newest first, and returns their current targets.
 pub(in crate::store) async fn take(tx: &mut Tx, moved: Moved) -> Result<Vec<Name>, StoreError> {
     take_at_most(tx, moved, MOST_BY_CALLERS).await
 }
@@ -192,12 +193,12 @@ pub(in crate::store) async fn take_at_most(
     let taken: BTreeSet<Place> = taken.into_iter().collect();
     let (vaults, files): (Vec<Place>, Vec<Place>) =
         taken.into_iter().partition(|(_, name)| name.is_empty());
-    // Edges may have asked for either way to write it.
+    // Edges may have looked the name up in either Unicode form.
     let called = vaults.iter().flat_map(|(text, _)| [composed(text), text.into()]);
     let keys: BTreeSet<NameKey> = called.map(|text| NameKey::of_vault(&text)).collect();
     let changed = |key| Name { key, leads_to: Some(LeadsTo::ChangedVault) };
     let mut names: Vec<Name> = keys.into_iter().map(changed).collect();
-    // A later statement than the one that took them sees all that they were committed with.
+    // This statement runs after the dequeue, so it sees everything that was committed with those rows.
     names.extend(resolve(tx, files).await?);
     Ok(names)
 }
@@ -216,7 +217,7 @@ pub(in crate::store) async fn resolve(
     Ok(names)
 }
 
-/// What names of files lead to; those that lead nowhere are missing.
+/// Looks up the targets of file names. Names without a target are omitted.
 async fn found(
     on: &mut AnyConnection,
     places: &[Place],
@@ -232,7 +233,7 @@ async fn found(
     Ok(found)
 }
 
-/// The version of each file that Walrus has: the present one, or the latest before it.
+/// Selects each file's latest certified version, up to and including its current one.
 fn leading(on: &AnyConnection, places: &[Place]) -> Statement {
     let mut select = Statement::new(on, "WITH moved (vault, name) AS (VALUES ");
     select.rows(places, |row, (vault, name)| {
@@ -250,7 +251,7 @@ fn leading(on: &AnyConnection, places: &[Place]) -> Statement {
 }
 
 impl Store {
-    /// How many names wait for the log to tell of them; no more than `most` are counted.
+    /// Counts the names that are waiting to be published, up to `most`.
     pub(crate) async fn count_moved(&self, most: u32) -> Result<u64, StoreError> {
         let count: i64 = sqlx::query_scalar(
             "SELECT COUNT(*) FROM (SELECT id FROM moved_names LIMIT $1) waiting",
@@ -288,7 +289,7 @@ impl Store {
         Ok(beyond.is_some())
     }
 
-    /// What these paths in a vault lead to, in their order; what can name no file leads nowhere.
+    /// Resolves paths in a vault, in the given order. A path that is not a valid file name has no target.
     pub(crate) async fn named_files(
         &self,
         vault: &VaultId,
@@ -312,7 +313,7 @@ impl Store {
         Ok(paths.iter().zip(places).map(name).collect())
     }
 
-    /// What a version of a file leads to, if the file is in this vault, and Walrus has the version.
+    /// Resolves one version of a file. It has a target only if the file is in this vault and the version is certified.
     pub(crate) async fn named_version(
         &self,
         vault: &VaultId,

@@ -1,8 +1,8 @@
-//! Rows as values, by the names of their columns.
+//! Decoding rows into structs by column name.
 
-/// Declares a `struct` that is read of a row whose columns are named as its fields.
+/// Declares a `struct` that is decoded from a row whose column names match its fields.
 ///
-/// It does what sqlx's derive does, without the crate that has both databases compiled once more.
+/// It replaces the sqlx derive, whose crate compiles both database drivers a second time.
 macro_rules! from_row {
     (struct $Row:ident { $($(#[$about:meta])* $column:ident: $Type:ty,)* }) => {
         struct $Row { $($(#[$about])* $column: $Type,)* }

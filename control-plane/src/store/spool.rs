@@ -1,5 +1,6 @@
-//! Uploaded bytes in pieces, where several control planes share a database: any of them goes on with what another one
-//! received. Where the store is a file they lie in a folder beside it, and there are no such rows.
+//! The spool table, which holds uploads in chunks when several control planes share a database. Any of them can resume
+//! an upload that another received. With SQLite, uploads are in a directory next to the database and this table is
+//! empty.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,11 +8,11 @@ use bytes::Bytes;
 
 use super::{ROWS, Store, StoreError, Tx, number, sql, statement::Statement, uploads::Turn};
 
-/// What becomes of a file whose bytes are gone before Walrus had them.
+/// Error message for a file whose data was lost before it reached Walrus.
 const GONE: &str = "the uploaded data was lost; upload the file again";
 
 impl Store {
-    /// Adds a piece. Says whether it was added: not to an upload that another writer has by now.
+    /// Adds a chunk. Returns false, and adds nothing, if another writer has taken over the upload.
     pub(crate) async fn add_spooled(
         &self,
         name: &str,
@@ -38,7 +39,7 @@ impl Store {
         Ok(true)
     }
 
-    /// Bytes from `at` on, to the end of their piece; none behind the last.
+    /// Reads from offset `at` to the end of its chunk. The result is empty past the last chunk.
     pub(crate) async fn read_spooled(&self, name: &str, at: u64) -> Result<Bytes, StoreError> {
         let piece: Option<(i64, Vec<u8>)> = sqlx::query_as(
             "SELECT start, bytes FROM spool WHERE name = $1 AND start <= $2 \
@@ -53,8 +54,8 @@ impl Store {
         Ok(Bytes::from(bytes).slice(within..))
     }
 
-    /// Forgets what begins at `at` or behind it; all, if that is 0. Says how many bytes are there then; none, if another
-    /// writer has the upload by now, of which nothing is forgotten.
+    /// Deletes the chunks that start at or after `at`, and returns the remaining length. Returns `None`, and deletes
+    /// nothing, if another writer has taken over the upload.
     pub(crate) async fn cut_spooled(
         &self,
         name: &str,
@@ -82,7 +83,7 @@ impl Store {
         Ok(Some(end.map_or(0, number)))
     }
 
-    /// Bytes of all.
+    /// Returns the total size of the spool in bytes.
     pub(crate) async fn spooled(&self) -> Result<u64, StoreError> {
         let bytes: i64 =
             sqlx::query_scalar("SELECT CAST(COALESCE(SUM(LENGTH(bytes)), 0) AS BIGINT) FROM spool")
@@ -91,7 +92,7 @@ impl Store {
         Ok(number(bytes))
     }
 
-    /// Names that sort before this one.
+    /// Returns the spool names that sort before `before`.
     pub(crate) async fn spooled_names(&self, before: &str) -> Result<Vec<String>, StoreError> {
         let names = sqlx::query_scalar("SELECT DISTINCT name FROM spool WHERE name < $1")
             .bind(before)
@@ -100,7 +101,7 @@ impl Store {
         Ok(names)
     }
 
-    /// Those of these names under which bytes are kept that are still needed.
+    /// Returns those of these spool names whose data is still needed.
     pub(crate) async fn needed_in_spool(
         &self,
         names: &[String],
@@ -121,8 +122,8 @@ impl Store {
         Ok(needed)
     }
 
-    /// Compares what should be kept with what is: names, and how many bytes there are. Of what is gone nothing can be stored:
-    /// the file has failed, and the upload is forgotten. Says how many files that are.
+    /// Compares the database with the names and lengths that the spool actually holds. A file whose data is missing is
+    /// marked as failed, and such an upload is deleted. Returns the number of affected files.
     pub(crate) async fn miss_spooled(
         &self,
         kept: &BTreeMap<String, u64>,
@@ -134,7 +135,7 @@ impl Store {
         let files = wanted(&mut tx, "SELECT spool, length FROM blobs WHERE spool <> ''").await?;
         let files: Vec<String> = files.into_iter().filter(is_gone).map(|(name, _)| name).collect();
         for names in files.chunks(ROWS) {
-            // What Walrus has already ends when it does.
+            // A certified blob stays certified until it expires.
             let mut update = Statement::new(
                 &tx,
                 "UPDATE blobs SET spool = '', state = CASE WHEN state = 3 THEN 3 ELSE 4 END, \
@@ -168,13 +169,13 @@ impl Store {
         Ok(files.len())
     }
 
-    /// Connections that write, all together.
+    /// Returns the size of the write connection pool.
     pub(crate) fn writers(&self) -> u32 {
         self.writer.options().get_max_connections()
     }
 }
 
-/// Names, and how many bytes should be there.
+/// Runs a query for spool names and their expected lengths.
 async fn wanted(tx: &mut Tx, select: &'static str) -> Result<Vec<(String, i64)>, StoreError> {
     Ok(sqlx::query_as(select).fetch_all(&mut **tx).await?)
 }

@@ -1,18 +1,18 @@
-//! Tags of files and vaults: in their rows, and in a table by which they are found.
+//! Tags of files and vaults. They are stored in the subject's row, and in a lookup table.
 
 use super::{StoreError, Tx, statement::Statement};
 
-/// Tags as a row has them.
+/// Encodes tags for a row's `tags` column.
 pub(super) fn joined(tags: &[String]) -> String {
     tags.join("\n")
 }
 
-/// The other way round.
+/// Decodes a row's `tags` column.
 pub(super) fn parted(tags: &str) -> Vec<String> {
     tags.lines().map(str::to_owned).collect()
 }
 
-/// Something has these tags, and no others.
+/// Replaces a subject's tags in the lookup table.
 pub(super) async fn set(tx: &mut Tx, subject: &str, tags: &[String]) -> Result<(), StoreError> {
     sqlx::query("DELETE FROM tagged WHERE subject = $1").bind(subject).execute(&mut **tx).await?;
     if tags.is_empty() {

@@ -1,36 +1,37 @@
-//! What viewers took, by time: as nodes tell it, each record once, and what control planes did besides.
+//! Traffic analytics over time: reports from nodes, each counted once, and the activity of the control planes.
 //!
-//! Figures of a subject in a stretch of time are one row. What comes is added to its minute, its hour and its day at once, so that
-//! nothing is summed up later, and what comes late is where it belongs. Whoever writes figures holds the row of `traffic_head`:
-//! rows are read, added to and written back, and no two do that at the same time.
+//! One row holds the counters of one subject for one time bucket. New data is added to its minute, hour and day
+//! together, so there is no later rollup and late data lands in the right bucket. Rows are updated by
+//! read-modify-write, so every writer locks the `traffic_head` row first.
 //!
-//! What there is of 100 nodes in 10 regions, with 1,000 vaults and 1,000,000 contents a day, if nobody configures how long it is
-//! kept:
+//! Estimated size for 100 nodes in 10 regions, 1,000 vaults and 1,000,000 distinct contents a day, with default
+//! retention:
 //!
-//! | rows | how many | kB each | together |
+//! | rows | count | kB each | total |
 //! |---|---|---|---|
 //! | minutes of regions and nodes, 2 days | 317,000 | 0.4 | 130 MB |
 //! | their hours, 90 days | 238,000 | 0.9 | 210 MB |
 //! | their days, 2 years | 80,000 | 1.1 | 90 MB |
 //! | days of vaults, 2 years | 730,000 | 0.15 | 110 MB |
-//! | contents of regions, by day for 2 years | 7,300 | 46 | 340 MB |
-//! | contents of vaults, by day for 90 days | 90,000 | up to 2 | 100 MB |
-//! | contents of young hours | 500,000 at most, then they are packed | 0.2 | 100 MB |
+//! | top content of regions, by day for 2 years | 7,300 | 46 | 340 MB |
+//! | top content of vaults, by day for 90 days | 90,000 | up to 2 | 100 MB |
+//! | content of recent hours | at most 500,000 before compaction | 0.2 | 100 MB |
 //!
-//! So it is about 1 GB; where all is asked for by names, these take as much as contents once more: 1.5 GB. All nodes tell every ten
-//! seconds. What up to 16 of them told is one transaction: some hundred rows of figures, and of contents 2,000 for each region at most,
-//! and of names. Rows are written a thousand at a time: SQLite takes roughly 100,000 a second, PostgreSQL 30,000.
+//! That is about 1 GB, or 1.5 GB if all requests use named URLs, because names take as much space as contents. Each
+//! node reports every ten seconds. Up to 16 reports share one transaction: a few hundred counter rows, and at most
+//! 2,000 rows per region each for contents and names. Rows are written a thousand at a time: roughly 100,000 a second
+//! on SQLite, and 30,000 on PostgreSQL.
 //!
-//! - `place`: stretches of time, and whose figures are
-//! - `tally`, `viewers`, `tops`: what is added up
-//! - `rows`: figures written, and asked for
-//! - `told`: what nodes tell
-//! - `owners`: whose contents are, and where files are
+//! - `place`: time buckets and subjects
+//! - `tally`, `viewers`, `tops`: the aggregated values
+//! - `rows`: writing and querying counters
+//! - `told`: ingesting node reports
+//! - `owners`: the vaults and files that content belongs to
 //! - `vaults`: the vault that a request by name is billed to
-//! - `contents`: what was asked for most, by contents and by names
-//! - `news`: what control planes did
-//! - `usage`: months of vaults
-//! - `days`: what is told of a day, and what is forgotten
+//! - `contents`: the most requested contents and names
+//! - `news`: control plane activity
+//! - `usage`: monthly usage of vaults
+//! - `days`: daily reports and retention
 
 mod contents;
 mod days;
@@ -58,26 +59,28 @@ pub(crate) use self::{
 };
 use super::{Store, StoreError, Tx, number};
 
-/// Whose turn it is to write figures, and what nodes told meanwhile. All others wait here, and not on connections.
+/// The in-process lock for traffic writes, and the node reports queued behind it. Writers wait here instead of holding
+/// a connection.
 #[derive(Debug, Default)]
 pub(super) struct Turns {
     turn: tokio::sync::Mutex<()>,
     waiting: parking_lot::Mutex<Vec<told::Waiting>>,
 }
 
-/// How far figures are, beyond what was told.
+/// Progress of compaction and daily reporting.
 #[derive(Debug, Clone, Copy)]
 struct Head {
-    /// Batches of contents before it get nothing more.
+    /// Content batches before this time are closed to new data.
     open_ms: u64,
-    /// Those before it are packed.
+    /// Batches before this time are compacted.
     packed_ms: u64,
-    /// The last day of which there is a report.
+    /// The last day that has a daily report.
     day_ms: u64,
 }
 
 impl Store {
-    /// Begins a transaction that writes figures; until it ends no control plane writes any. Whoever begins one has the turn.
+    /// Begins a transaction that locks out the traffic writes of all other control planes. The caller must hold the
+    /// in-process lock.
     async fn write_figures(&self) -> Result<(Tx, Head), StoreError> {
         let mut tx = self.write().await?;
         let (open, packed, day): (i64, i64, i64) = sqlx::query_as(

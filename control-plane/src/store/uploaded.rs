@@ -1,18 +1,19 @@
 //! Uploaded bytes, recorded once for each vault, and their state on Walrus.
 //!
-//! What is kept is to be stored: `spool` is empty as soon as nothing more is to be done with the bytes.
+//! A row is pending as long as it names a spool entry: `spool` is cleared once nothing remains to be done with the
+//! bytes.
 //!
 //! - `scope`: which vault a row belongs to
-//! - `open`: those that are to be stored
+//! - `open`: pending blobs, which are yet to be stored
 //! - `attempts`: requests to publishers, and purchases that they did not report
-//! - `remote`: those that lie at Tusky meanwhile
-//! - `retained`: those that could not be stored, and wait for a retry
-//! - `spent`: what a day cost
-//! - `certify`: Walrus has them
-//! - `copies`: where else the same bytes are
+//! - `remote`: blobs that are held at a Tusky endpoint in the meantime
+//! - `retained`: blobs that could not be stored, and wait for a retry
+//! - `spent`: spending against the daily budget
+//! - `certify`: recording certification by Walrus
+//! - `copies`: other IDs of the same bytes
 //! - `mixed`: quilts with files of several vaults
-//! - `served`: regions that have fetched them
-//! - `ends`: until when they are there
+//! - `served`: the regions that have fetched a blob
+//! - `ends`: expiry and renewal
 
 pub(crate) mod attempts;
 pub(super) mod certify;
@@ -34,32 +35,32 @@ use crate::model::{blob_key::BlobKey, file::NewVersion, vault::Vault};
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "uploaded blob" };
 
-/// For how many epochs bytes are wanted, by all who uploaded them. Below 1, somebody left it to the
-/// configuration, and so many are the least.
+/// The storage term in epochs that all uploaders of a blob requested. A value below 1 means that one of them uses the
+/// configured default, and its magnitude is the minimum term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Epochs(i64);
 
 impl Epochs {
-    /// Wanted by whoever said so.
+    /// Creates an explicitly requested term.
     #[cfg(test)]
     pub(crate) fn exactly(count: u32) -> Self {
         Self(i64::from(count))
     }
 
-    /// The most that anybody wants, whoever left it open wants as many as are `configured`.
+    /// Returns the longest requested term, using `configured` for uploaders that did not specify one.
     pub(crate) fn or(self, configured: u32) -> u32 {
         let asked = u32::try_from(self.0.unsigned_abs()).unwrap_or(u32::MAX);
         if self.0 > 0 { asked } else { asked.max(configured) }
     }
 }
 
-/// A state as it is stored.
+/// Encodes a state for the `state` column.
 fn stored(state: VersionState) -> i64 {
     i64::from(state as i32)
 }
 
-/// Takes bytes in, which are to be stored. Whether they are needed where they are kept: others may have brought
-/// the same before. If Walrus has them they are kept all the same: it may not have them for long enough.
+/// Queues uploaded bytes for storage. Returns whether their spool entry is needed, which it is not if the same bytes
+/// are already pending. Bytes that are already on Walrus are queued too, because their term may be too short.
 pub(super) async fn receive(
     tx: &mut Tx,
     key: BlobKey,
@@ -68,7 +69,7 @@ pub(super) async fn receive(
 ) -> Result<bool, StoreError> {
     let blob = &new.blob;
     let epochs = if blob.epochs == 0 { vault.settings.epochs } else { blob.epochs };
-    // Where it will be, unless it may share a blob with others: then that is known once it does.
+    // The content ID is known now, unless the file may join a quilt. It is then set when the quilt is planned.
     let has_place = !vault.settings.batches && vault.settings.backend.is_empty();
     let now = sql(now_ms());
     let spool: String = sqlx::query_scalar(
@@ -96,7 +97,7 @@ pub(super) async fn receive(
     .bind(i64::from(vault.settings.batches))
     .bind(now)
     .bind(if has_place { blob.id.as_bytes().to_vec() } else { Vec::new() })
-    // What failed, or has expired, is stored anew.
+    // A failed or expired blob is stored again.
     .bind(stored(VersionState::Failed))
     .bind(&new.media_type)
     .bind(blob.cid.as_ref().map(ToString::to_string).unwrap_or_default())

@@ -1,4 +1,4 @@
-//! Uploads that go on over several requests, and who writes to each.
+//! Resumable uploads, and the lease that gives each a single writer.
 
 mod space;
 
@@ -11,71 +11,70 @@ pub(crate) use self::space::Space;
 use super::{Store, StoreError, Tx, number, row::from_row, sql};
 use crate::model::file::{File, FileId};
 
-/// An upload that goes on over several requests.
+/// A resumable upload, which can span several requests.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Upload {
     pub(crate) id: String,
-    /// The id of the key that began it. To others it does not exist.
+    /// The ID of the API key that created the upload. Other keys cannot see it.
     pub(crate) key: String,
-    /// What was said at its beginning.
+    /// The parameters given when the upload was created.
     pub(crate) head: admin::UploadHead,
-    /// The same as a header had it, for those who ask for that.
+    /// Those parameters in their original header form, for clients that request them.
     pub(crate) metadata: String,
-    /// None while it is not known.
+    /// The total length, once it is known.
     pub(crate) length: Option<u64>,
-    /// Bytes that would outlast a crash.
+    /// The number of bytes stored durably.
     pub(crate) received: u64,
     pub(crate) kind: Kind,
-    /// Where its bytes are kept; empty once they are a file.
+    /// The name of the spool entry; empty once the upload is a file.
     pub(crate) spool: String,
     /// Unix time in milliseconds.
     pub(crate) expires_at_ms: u64,
-    /// What it became.
+    /// The resulting file version, once the upload is complete.
     pub(crate) became: Option<Became>,
 }
 
-/// The version of a file that an upload became.
+/// The file version that a completed upload created.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Became {
     pub(crate) file: FileId,
     pub(crate) version: u32,
 }
 
-/// What an upload is for.
+/// The role of an upload in concatenation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// It becomes a file.
+    /// A complete file.
     Whole,
-    /// Others follow it, and all become one.
+    /// A part that is later concatenated with others.
     Part,
-    /// Made of parts, by their ids.
+    /// The concatenation of the parts with these IDs.
     Joined(Vec<String>),
 }
 
-/// Whether an upload has begun.
+/// The result of creating an upload.
 #[derive(Debug)]
 pub(crate) enum Begun {
-    /// And whoever began it writes first.
+    /// The upload was created, and the caller holds its write lease.
     Yes(Turn),
-    /// There is one of its id.
+    /// An upload with this ID already exists.
     Known,
-    /// Others need the space.
+    /// The spool has too little free space.
     NoSpace,
 }
 
-/// The right to write to an upload, which one writer has at a time: until it leaves, or has said nothing for
-/// [`LEASE_MS`].
+/// The exclusive right to write to an upload. It lasts until the writer releases it, or is idle for [`LEASE_MS`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Turn {
     upload: String,
     writer: String,
 }
 
-/// How long a writer that says nothing keeps others away. Its connection may be dead, and the client is back by another
+/// The time for which an idle writer locks out others. Its connection may be dead while the client retries on a new
 /// one.
 pub(crate) const LEASE_MS: i64 = 5_000;
 
-/// Uploads that are forgotten at once.
+/// Number of expired uploads deleted per transaction.
 const EXPIRED: i64 = 100;
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "upload" };
@@ -140,7 +139,7 @@ impl Turn {
         Self { upload: upload.to_owned(), writer }
     }
 
-    /// Has it for longer, if nobody has taken over.
+    /// Extends the lease. Returns false if another writer has taken over.
     pub(super) async fn renew(&self, tx: &mut Tx) -> Result<bool, StoreError> {
         let renewed = sqlx::query(
             "UPDATE uploads SET writer_until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $1 \
@@ -154,8 +153,8 @@ impl Turn {
         Ok(renewed.rows_affected() == 1)
     }
 
-    /// Notes which version the upload has become, in the transaction that adds it: from then on its bytes are that version's
-    /// alone. The turn ends with it. Says whether nobody had taken over.
+    /// Records the version that the upload created, in the transaction that adds it, and releases the lease. The bytes
+    /// then belong to that version alone. Returns false if another writer has taken over.
     pub(super) async fn became(&self, tx: &mut Tx, file: &File) -> Result<bool, StoreError> {
         let noted = sqlx::query(
             "UPDATE uploads SET spool = '', length = $1, received = $1, file = $2, writer = '', \
@@ -172,7 +171,7 @@ impl Turn {
 }
 
 impl Became {
-    /// What a file is now.
+    /// Refers to the current version of a file.
     pub(crate) fn of(file: &File) -> Self {
         Self { file: file.id.clone(), version: file.current.number }
     }
@@ -189,7 +188,7 @@ fn length(upload: &Upload) -> i64 {
 }
 
 impl Store {
-    /// Adds an upload, if there is space for all that it may bring.
+    /// Creates an upload, if there is space for its maximum size.
     pub(crate) async fn add_upload(
         &self,
         upload: &Upload,
@@ -232,7 +231,7 @@ impl Store {
         Ok(if done.rows_affected() == 1 { Begun::Yes(turn) } else { Begun::Known })
     }
 
-    /// The upload of this id, if this key began it.
+    /// Returns the upload with this ID, if this key created it.
     pub(crate) async fn upload(&self, id: &str, key: &str) -> Result<Option<Upload>, StoreError> {
         let row: Option<Row> = sqlx::query_as(select!("WHERE id = $1 AND key = $2"))
             .bind(id)
@@ -242,8 +241,8 @@ impl Store {
         row.map(Row::upload).transpose()
     }
 
-    /// Takes the turn to write to an upload, which expires later for it, and says how it stands then; none if somebody else
-    /// has the turn, or if the upload is gone.
+    /// Acquires an upload's write lease, extends its expiry and returns its current state. Returns `None` if another
+    /// writer holds the lease or the upload no longer exists.
     pub(crate) async fn take_upload(
         &self,
         id: &str,
@@ -272,8 +271,8 @@ impl Store {
         Ok(Some((turn, upload)))
     }
 
-    /// Notes how long an upload is, how much of it was received, and until when it can go on. Says whether it was still the
-    /// caller's turn, which ends with this unless it `goes_on`.
+    /// Saves an upload's length, offset and expiry. Releases the lease unless `goes_on` is set. Returns false if the
+    /// caller no longer held it.
     pub(crate) async fn note_upload(
         &self,
         turn: &Turn,
@@ -300,8 +299,8 @@ impl Store {
         Ok(noted.rows_affected() == 1)
     }
 
-    /// Forgets an upload, unless it has another writer than `by`; if that is none, whoever has it. Says where its bytes are
-    /// kept, if they are nobody else's.
+    /// Deletes an upload, unless `by` is given and another writer has taken over. Returns the name of its spool entry,
+    /// if the upload still owned one.
     pub(crate) async fn remove_upload(
         &self,
         id: &str,
@@ -319,7 +318,7 @@ impl Store {
         Ok(kept.filter(|name| !name.is_empty()))
     }
 
-    /// Forgets some uploads whose time is over, and says where their bytes are kept.
+    /// Deletes one batch of expired uploads, and returns the names of their spool entries.
     pub(crate) async fn expire_uploads(&self, now_ms: u64) -> Result<Vec<String>, StoreError> {
         let mut tx = self.write().await?;
         let kept: Vec<String> = sqlx::query_scalar(

@@ -1,8 +1,8 @@
-//! Vaults: made, found and listed.
+//! Creating, finding and listing vaults.
 //!
-//! - `change`: what they are to be, and their end
+//! - `change`: updates and deletion
 //! - `reserved`: former names, which only their owner can reuse
-//! - `size_limit`: the operator's bound on a vault's size limit
+//! - `size_limit`: the operator's cap on a vault's size limit
 
 mod change;
 mod reserved;
@@ -22,10 +22,10 @@ use crate::model::{
     vault::{Access, Reach, Vault, VaultId, VaultSettings},
 };
 
-/// Why a vault is not made or changed.
+/// The reason why creating, updating or deleting a vault is rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum VaultRefused {
-    /// There is one of this name.
+    /// A vault with this name already exists.
     NameTaken(String),
     /// The name belonged to another owner's vault.
     NameReserved(String),
@@ -33,21 +33,21 @@ pub(crate) enum VaultRefused {
     TooManyReserved { most: i64 },
     /// The size limit would exceed the operator's.
     OperatorLimit { most: u64 },
-    /// There is none.
+    /// The vault does not exist.
     Unknown,
-    /// It is another revision by now.
+    /// The vault's revision differs from the expected one.
     Changed { revision: u64 },
-    /// There are files in it.
+    /// The vault still contains files.
     NotEmpty { files: u64 },
-    /// Tusky stores its files, and does not do all that is asked of it.
+    /// The vault uses a Tusky backend, which does not support all requested settings.
     BeyondBackend,
 }
 
-/// Which vaults are listed.
+/// A filter for listing vaults.
 #[derive(Debug, Clone)]
 pub(crate) struct VaultQuery {
     pub(crate) reach: Reach,
-    /// What names have in them, as [`folded`] has it.
+    /// A substring of the name, normalized with [`folded`].
     pub(crate) text: String,
     pub(crate) owner: String,
     pub(crate) tag: String,
@@ -101,7 +101,7 @@ impl Row {
                 max_bytes: number(self.max_bytes),
                 backend: self.backend,
                 is_encrypted: self.encrypted != 0,
-                // What a later version knows admits nobody here.
+                // An access mode from a newer version is treated as private.
                 access: Access::of(self.access).unwrap_or(Access::Private),
                 max_age_s: u32::try_from(self.max_age_s).unwrap_or(0),
                 is_site: self.site != 0,
@@ -115,27 +115,27 @@ impl Row {
     }
 }
 
-/// A text whose letters are the same however they were written, as those of names of files are.
+/// Normalizes text to Unicode NFC, as is done for file names.
 pub(crate) fn composed(text: &str) -> String {
     text.nfc().collect()
 }
 
-/// The same in lower case: as names are searched for. SQLite itself knows that of ASCII only.
+/// Normalizes and lowercases text for name search. SQLite itself only folds the case of ASCII.
 pub(crate) fn folded(text: &str) -> String {
     composed(text).to_lowercase()
 }
 
-/// What a search is for, as LIKE has it.
+/// Returns the `LIKE` pattern that matches any string containing `text`.
 pub(super) fn containing(text: &str) -> String {
     format!("%{}%", escaped(text))
 }
 
-/// Text that stands for itself in LIKE … ESCAPE '\'.
+/// Escapes text for use as a literal in `LIKE … ESCAPE '\'`.
 pub(super) fn escaped(text: &str) -> String {
     text.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_")
 }
 
-/// Narrows a statement to vaults that a caller may touch; `v` is the table.
+/// Restricts a statement to the vaults that a caller may access. The table must be aliased as `v`.
 pub(super) fn within(statement: &mut Statement, reach: &Reach) {
     let Reach::Only { owners, vaults } = reach else { return };
     statement.push(" AND (1 = 0");
@@ -148,7 +148,7 @@ pub(super) fn within(statement: &mut Statement, reach: &Reach) {
     statement.push(")");
 }
 
-/// A vault in a transaction, which nobody else changes until that ends.
+/// Reads a vault and locks its row until the transaction ends.
 pub(super) async fn locked(tx: &mut Tx, id: &VaultId) -> Result<Option<Vault>, StoreError> {
     sqlx::query("UPDATE vaults SET files = files WHERE id = $1")
         .bind(id.as_str())
@@ -161,7 +161,7 @@ pub(super) async fn locked(tx: &mut Tx, id: &VaultId) -> Result<Option<Vault>, S
     row.map(Row::vault).transpose()
 }
 
-/// Counts what came, or went.
+/// Adjusts a vault's file and byte counters. The deltas may be negative.
 pub(super) async fn count(tx: &mut Tx, id: &str, files: i64, bytes: i64) -> Result<(), StoreError> {
     sqlx::query("UPDATE vaults SET files = files + $1, bytes = bytes + $2 WHERE id = $3")
         .bind(files)
@@ -172,7 +172,7 @@ pub(super) async fn count(tx: &mut Tx, id: &str, files: i64, bytes: i64) -> Resu
     Ok(())
 }
 
-/// The vault of this name, however its letters are written, unless it is the one of this id.
+/// Finds the vault whose name equals `name` after Unicode normalization, excluding the vault with the ID `but`.
 async fn alike(on: &mut AnyConnection, name: &str, but: &str) -> Result<Option<Vault>, StoreError> {
     let rows: Vec<Row> = sqlx::query_as(select!("WHERE v.folded = $1 AND v.id <> $2"))
         .bind(folded(name))
@@ -183,7 +183,7 @@ async fn alike(on: &mut AnyConnection, name: &str, but: &str) -> Result<Option<V
     rows.into_iter().find(|row| composed(&row.name) == name).map(Row::vault).transpose()
 }
 
-/// Has edges ask anew who may read a vault that is shared with others than before.
+/// Makes edges refetch who may read a vault, after its members changed.
 pub(super) async fn shared(tx: &mut Tx, id: &VaultId) -> Result<(), StoreError> {
     let name: Option<String> = sqlx::query_scalar("SELECT name FROM vaults WHERE id = $1")
         .bind(id.as_str())
@@ -252,7 +252,7 @@ pub(super) async fn add(
     vault.settings.max_bytes = size_limit::stricter(*max_bytes, inherited);
     size_limit::save(tx, &vault, if caller == Reach::All { *max_bytes } else { inherited }).await?;
     tagged::set(tx, vault.id.as_str(), tags).await?;
-    // Somebody may have asked for its name before.
+    // An edge may have looked up this name before the vault existed.
     names::moved_vault(tx, &[vault.id.as_str(), &vault.name]).await?;
     let detail = json!({"name": vault.name, "after": told(&vault.settings)});
     audit::append(tx, &[draft("vault.create", &vault.id, detail, by)]).await?;
@@ -260,7 +260,7 @@ pub(super) async fn add(
 }
 
 impl Store {
-    /// The vault of this id, or of this name if there is none, however its letters are written.
+    /// Finds a vault by ID, or else by name. Names are compared after Unicode normalization.
     pub(crate) async fn vault(&self, id_or_name: &str) -> Result<Option<Vault>, StoreError> {
         let row: Option<Row> = sqlx::query_as(select!(
             "WHERE v.id = $1 OR v.name = $1 ORDER BY CASE WHEN v.id = $1 THEN 0 ELSE 1 END LIMIT 1"
@@ -275,7 +275,7 @@ impl Store {
         }
     }
 
-    /// Vaults in the order of their names, after this one.
+    /// Lists the vaults whose names sort after `after`, in name order.
     pub(crate) async fn list_vaults(
         &self,
         query: &VaultQuery,

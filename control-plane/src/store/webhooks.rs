@@ -1,10 +1,10 @@
-//! Webhooks: made, found, changed and ended.
+//! Creating, finding, updating and deleting webhooks.
 //!
-//! - `outbox`: what happened, as it is written down
-//! - `listeners`: who may hear of it
-//! - `spread`: events become deliveries
-//! - `deliveries`: what is sent, and what came of it
-//! - `change`: what becomes of a webhook after it was made
+//! - `outbox`: recording events
+//! - `listeners`: which webhooks may receive an event
+//! - `spread`: fan-out of events into deliveries
+//! - `deliveries`: the delivery queue and its results
+//! - `change`: updates and deletion
 
 mod change;
 pub(crate) mod deliveries;
@@ -26,22 +26,22 @@ use crate::model::{
     webhook::{Webhook, WebhookId, events::Pattern},
 };
 
-/// Webhooks there may be, and those of one key.
+/// Maximum number of webhooks in total, and per API key.
 const MAX_WEBHOOKS: i64 = 1_000;
 const MAX_OF_KEY: i64 = 50;
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "webhook" };
 
-/// Why a webhook is not made or changed.
+/// The reason why creating or updating a webhook is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WebhookRefused {
-    /// There is none.
+    /// The webhook does not exist.
     Unknown,
-    /// There is one of this name.
+    /// A webhook with this name already exists.
     NameTaken,
-    /// There are as many as there may be, or as one key may have.
+    /// The total or per-key limit has been reached.
     Full { what: &'static str, most: i64 },
-    /// The key that made it has ended.
+    /// The API key that created the webhook has expired or was revoked.
     MakerEnded,
 }
 
@@ -65,7 +65,7 @@ from_row! {
     }
 }
 
-/// Selects webhooks `w`; `counted`, with how many deliveries wait for each.
+/// Selects webhooks `w`. The `counted` form includes each one's number of pending deliveries.
 macro_rules! select {
     (counted $rest:literal) => {
         select!("(SELECT COUNT(*) FROM deliveries d WHERE d.webhook = w.id AND d.state = 1)", $rest)
@@ -109,17 +109,17 @@ impl Row {
     }
 }
 
-/// Events as they are stored. One of a later version is none that this one has.
+/// Parses stored event patterns. Unknown patterns from a newer version are ignored.
 fn patterns(text: &str) -> Vec<Pattern> {
     text.lines().filter_map(|line| line.parse().ok()).collect()
 }
 
-/// The other way round, as any list that is stored.
+/// Encodes a list for storage, one item per line.
 fn lines<T: ToString>(items: &[T]) -> String {
     items.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
-/// Notes what webhooks want, for whoever writes to the audit log after this transaction.
+/// Stores the union of all subscribed event patterns, which later audit log writers use to filter events.
 async fn listen(tx: &mut Tx) -> Result<(), StoreError> {
     let wanted: Vec<String> = sqlx::query_scalar("SELECT events FROM webhooks WHERE enabled = 1")
         .fetch_all(&mut **tx)
@@ -136,7 +136,7 @@ async fn listen(tx: &mut Tx) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// The webhook of this id, or of this name if there is none.
+/// Finds a webhook by ID, or else by name.
 async fn find(on: &mut AnyConnection, id_or_name: &str) -> Result<Option<Webhook>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!(
         counted "WHERE w.id = $1 OR w.name = $1 ORDER BY CASE WHEN w.id = $1 THEN 0 ELSE 1 END LIMIT 1"
@@ -148,12 +148,12 @@ async fn find(on: &mut AnyConnection, id_or_name: &str) -> Result<Option<Webhook
 }
 
 impl Store {
-    /// The webhook of this id, or of this name if there is none.
+    /// Finds a webhook by ID, or else by name.
     pub(crate) async fn webhook(&self, id_or_name: &str) -> Result<Option<Webhook>, StoreError> {
         find(&mut *self.readers.acquire().await?, id_or_name).await
     }
 
-    /// Every webhook by its name, or those that a key of this name made.
+    /// Lists webhooks in name order, optionally only those created by the key named `of`.
     pub(crate) async fn webhooks(&self, of: Option<&str>) -> Result<Vec<Webhook>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(select!(
             counted "WHERE $1 = '' OR w.created_by = $1 ORDER BY w.name"
@@ -207,7 +207,7 @@ impl Store {
     }
 }
 
-/// What is said of a webhook. Its URL may have a secret in it.
+/// Describes a webhook for the audit log. Only the host of its URL is included, because the rest may contain a secret.
 fn told(webhook: &Webhook) -> Value {
     let events: Vec<String> = webhook.events.iter().map(ToString::to_string).collect();
     let vaults: Vec<&str> = webhook.vaults.iter().map(|vault| vault.as_str()).collect();

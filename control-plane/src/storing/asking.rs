@@ -1,4 +1,4 @@
-//! One publisher after the other, until one has stored something.
+//! Sends a blob to publishers in turn, until one stores it.
 
 use std::{collections::BTreeMap, io, ops::Range, time::Duration};
 
@@ -22,33 +22,33 @@ use crate::{
     store::uploaded::open::Begun,
 };
 
-/// What Walrus is to have.
+/// A blob or quilt to store on Walrus.
 #[derive(Debug)]
 pub(super) struct Upload {
-    /// As which blob, which follows from the bytes.
+    /// The blob ID, computed from the bytes.
     pub(super) blob: BlobId,
     pub(super) length: u64,
     pub(super) epochs: u32,
     pub(super) content: Content,
-    /// What is open of what was uploaded, and ends with it.
+    /// The pending uploads that are complete once this is stored.
     pub(super) of: Vec<BlobKey>,
     /// The ID of the vault that pays.
     pub(super) payer: String,
-    /// How often it was tried, and whom with last.
+    /// The number of earlier attempts. `asked` is the publisher of the last one.
     pub(super) attempts: u32,
     pub(super) asked: String,
 }
 
-/// Where its bytes are.
+/// The source of the bytes to publish.
 #[derive(Debug)]
 pub(super) enum Content {
-    /// In the spool, under this name.
+    /// The spool entry with this name.
     Kept(String),
     /// The files of a quilt.
     Files(Vec<QuiltPart>),
 }
 
-/// What a publisher says that stored it.
+/// A publisher's confirmation that it stored a blob.
 #[derive(Debug)]
 pub(super) struct Certificate {
     pub(super) publisher: OriginName,
@@ -60,47 +60,47 @@ pub(super) struct Certificate {
     pub(super) estimated_cost_frost: u64,
 }
 
-/// Why none did.
+/// The reason why no publisher stored a blob.
 #[derive(Debug, Default)]
 pub(super) struct Failure {
-    /// For people.
+    /// A human-readable message.
     pub(super) problem: String,
     pub(super) next: Next,
-    /// Whether it stays like this until somebody has changed something.
+    /// Whether the failure persists until an operator intervenes.
     pub(super) needs_operator: bool,
-    /// How many were asked.
+    /// The number of publishers that were tried.
     pub(super) asked: u32,
 }
 
-/// When it is tried again; of several that fail, what comes last here counts.
+/// The retry schedule after a failure. If several publishers fail, the variant listed last wins.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Next {
-    /// Never: they are gone, or nobody could store them.
+    /// No retry: the files were deleted, or no publisher could ever store them.
     #[default]
     Never,
-    /// Later: each refuses these bytes, until its operator, or ours, has changed something.
+    /// Retry after a long delay: every publisher rejects these bytes until its operator or ours changes something.
     Refused,
     Soon,
-    /// Later: each try may cost.
+    /// Retry after a long delay, because each attempt may cost money.
     Late,
-    /// When a day has passed since something was paid.
+    /// Retry once an earlier payment has left the daily budget window.
     WithinBudget,
 }
 
-/// Publishers that fail before it is put off: those that refuse at once do not count.
+/// Number of failed publishers after which an upload is postponed. Outright rejections do not count.
 const FAILURES: u32 = 3;
 
-/// How long a publisher may take for each MiB, besides.
+/// Time added to a publisher's timeout for each MiB.
 const EACH_MIB: Duration = Duration::from_secs(5);
 
-/// Bytes that are read at once: as many as are kept together.
+/// Number of bytes read at once. It matches the spool's chunk size.
 const PIECE: usize = 1 << 20;
 
 impl Turn {
-    /// Has one of the publishers store something.
+    /// Stores the blob through the first publisher that succeeds, in order of rank.
     pub(super) async fn ask(&self, upload: &Upload) -> Result<Certificate, Failure> {
         let shared = &*self.shared;
-        // By their names: so it is the same problem for as long as they say the same, whoever is asked first.
+        // Sorted by name, so that the same errors give the same message whichever publisher was tried first.
         let (mut said, mut asked, mut failures) = (BTreeMap::new(), 0, 0);
         let earlier = self.purchases(upload).await;
         // Attempts made by an older control plane have recorded only their publisher.
@@ -193,7 +193,7 @@ impl Turn {
     ) -> Result<Stored, SendError> {
         let options = StoreOptions {
             epochs: Some(upload.epochs),
-            // Whoever asks for the same again is told that it is there, and nothing is paid.
+            // A repeated request for a permanent blob reports it as already certified, and costs nothing.
             permanent: true,
             reuse_resources: is_again,
             ..StoreOptions::default()
@@ -211,14 +211,14 @@ impl Turn {
         }
     }
 
-    /// How long a publisher may take for so many bytes.
+    /// Returns the publisher timeout for a blob of `length` bytes.
     pub(super) fn limit(&self, length: u64) -> Duration {
         let mib = u32::try_from(length >> 20).unwrap_or(u32::MAX);
         self.shared.config.timeout.duration().saturating_add(EACH_MIB.saturating_mul(mib))
     }
 }
 
-/// Why something was not stored.
+/// An error while sending a blob to a publisher.
 #[derive(Debug, thiserror::Error)]
 enum SendError {
     #[error(transparent)]
@@ -227,7 +227,7 @@ enum SendError {
     Spool(#[from] SpoolError),
 }
 
-/// Gives a request what it carries, until it wants no more.
+/// Streams a range of a spool entry into a request body, until it ends or the receiver closes.
 pub(super) async fn feed(
     spool: &Spool,
     name: &str,
@@ -240,7 +240,7 @@ pub(super) async fn feed(
         let piece = match spool.read(name, at, most).await {
             Ok(piece) if !piece.is_empty() => piece,
             read => {
-                // The request breaks off, if it has not ended.
+                // Aborts the request, unless it has already ended.
                 let _has_ended = into.send(Err(io::ErrorKind::NotFound.into())).await.is_err();
                 let gone = || SpoolError::File(io::ErrorKind::NotFound.into());
                 return read.and_then(|_| Err(gone()));
@@ -255,7 +255,7 @@ pub(super) async fn feed(
 }
 
 impl Content {
-    /// Where it is kept, if it is.
+    /// Returns the name of the spool entry, if the content is in one.
     pub(super) fn place(&self) -> Option<String> {
         match self {
             Self::Kept(place) => Some(place.clone()),
@@ -263,7 +263,7 @@ impl Content {
         }
     }
 
-    /// What somebody can do if it is too large for all publishers.
+    /// Returns advice for content that is too large for every publisher.
     fn remedy(&self) -> &'static str {
         match self {
             Self::Kept(_) => {
@@ -294,7 +294,7 @@ impl Certificate {
 }
 
 impl Failure {
-    /// Of all that were asked.
+    /// Combines the errors of all publishers that were tried.
     pub(super) fn of<'a>(said: impl IntoIterator<Item = (&'a OriginName, &'a Verdict)>) -> Self {
         let mut failure = Self::default();
         for (publisher, verdict) in said {
@@ -303,7 +303,7 @@ impl Failure {
         failure
     }
 
-    /// With what can be done about it.
+    /// Appends advice to the message.
     fn with(mut self, remedy: &str) -> Self {
         self.problem.push_str("; ");
         self.problem.push_str(remedy);
@@ -329,7 +329,7 @@ impl Failure {
         Self { problem, next: Next::WithinBudget, needs_operator: false, asked: 1 }
     }
 
-    /// Another publisher did not store it.
+    /// Adds the error of one more publisher.
     fn add(&mut self, publisher: &OriginName, verdict: &Verdict) {
         let next = match verdict {
             Verdict { may_pass: false, .. } => Next::Refused,
@@ -337,7 +337,7 @@ impl Failure {
             Verdict { paid: Paid::InVain | Paid::ForIt, .. } => Next::Late,
         };
         self.next = self.next.max(next);
-        // One that will take it is enough.
+        // No operator is needed as long as one publisher may still accept the blob.
         self.needs_operator = verdict.needs_operator && (self.asked == 0 || self.needs_operator);
         if !self.problem.is_empty() {
             self.problem.push_str("; ");

@@ -1,4 +1,4 @@
-//! A quilt that lies in a file, read down its columns: some of them are in memory at a time.
+//! Reads a quilt from a file column by column, with only a few columns in memory at a time.
 
 use std::{fs::File, io, os::unix::fs::FileExt as _};
 
@@ -8,10 +8,10 @@ use wcdn_walrus::{
     quilt::{self, NewPatch, QuiltIndex, QuiltPatch, Shape},
 };
 
-/// What each file of a quilt is: its first column, the one behind its last, and the BLAKE3 of its content.
+/// The files of a quilt, each as its first column, its exclusive end column and the BLAKE3 digest of its content.
 pub(super) type Digests = Vec<((u16, u16), [u8; 32])>;
 
-/// A quilt, and which files are in it.
+/// A quilt in a local file, with its index.
 #[derive(Debug)]
 pub(super) struct KeptQuilt {
     columns: Columns,
@@ -23,21 +23,21 @@ struct Columns {
     file: File,
     encoding: Encoding,
     shape: Shape,
-    /// Bytes of a symbol.
+    /// The symbol size in bytes.
     size: usize,
-    /// Those in memory, and the number of the first.
+    /// The buffered columns, starting at column `first`.
     held: Vec<Bytes>,
     first: usize,
 }
 
-/// Bytes of a row that are read at once.
+/// Number of bytes of a row that are read at once.
 const PIECE: usize = 64 << 10;
 
-/// What stands before the content of a file is shorter: a name and tags of 64 KiB each.
+/// Upper bound on the header before a file's content: a name and tags of up to 64 KiB each.
 const MAX_HEAD: usize = 132 << 10;
 
 impl KeptQuilt {
-    /// Opens a blob of so many bytes; none if it is no quilt.
+    /// Opens a blob of `length` bytes. Returns `None` if it is not a quilt.
     pub(super) fn open(encoding: Encoding, file: File, length: u64) -> io::Result<Option<Self>> {
         let Ok(shape) = Shape::of(encoding, length) else { return Ok(None) };
         let size = shape.column_len() / usize::from(encoding.rows());
@@ -48,7 +48,7 @@ impl KeptQuilt {
         Ok(index.map(|index| Self { columns, index }))
     }
 
-    /// What its files are, but for those that are none.
+    /// Computes the digest of each file, and skips malformed patches.
     pub(super) fn digests(&mut self) -> io::Result<Digests> {
         let mut digests = Vec::new();
         for patch in self.index.patches() {
@@ -59,7 +59,7 @@ impl KeptQuilt {
         Ok(digests)
     }
 
-    /// Its files, from which publishers make the same quilt again; none if they would make another one.
+    /// Extracts the files. Returns `None` unless a publisher would rebuild the identical quilt from them.
     pub(super) fn parts(&mut self) -> io::Result<Option<Vec<QuiltPart>>> {
         let mut parts = Vec::new();
         for patch in self.index.patches() {
@@ -84,7 +84,7 @@ impl KeptQuilt {
 }
 
 impl Columns {
-    /// A column. Reading those that follow each other costs the least.
+    /// Returns one column. Sequential access is the cheapest.
     fn get(&mut self, number: u16) -> io::Result<Bytes> {
         let number = usize::from(number);
         if let Some(column) = number.checked_sub(self.first).and_then(|n| self.held.get(n)) {
@@ -107,7 +107,8 @@ impl Columns {
         self.held.first().cloned().ok_or_else(|| io::ErrorKind::InvalidInput.into())
     }
 
-    /// The BLAKE3 of what is in a file, which may be nearly as long as the quilt; none if there is no file.
+    /// Computes the BLAKE3 digest of a file's content, which may be almost as large as the quilt. Returns `None` for a
+    /// malformed patch.
     fn digest(&mut self, patch: &QuiltPatch) -> io::Result<Option<[u8; 32]>> {
         let (mut hasher, mut head, mut left) = (blake3::Hasher::new(), Vec::new(), None);
         for number in patch.start..patch.end {
@@ -123,7 +124,7 @@ impl Columns {
                             content = &column[begins.saturating_sub(before)..];
                             length
                         }
-                        // The name or the tags go on in the next column.
+                        // The name or the tags continue in the next column.
                         None if head.len() < MAX_HEAD => continue,
                         None => return Ok(None),
                     }
@@ -137,7 +138,7 @@ impl Columns {
         Ok((left == Some(0)).then(|| *hasher.finalize().as_bytes()))
     }
 
-    /// Whether these are the bytes of the quilt.
+    /// Returns whether `bytes` equal the quilt's bytes.
     fn are_of(&self, bytes: &[u8]) -> io::Result<bool> {
         if bytes.len() as u64 != self.encoding.symbols() * self.size as u64 {
             return Ok(false);

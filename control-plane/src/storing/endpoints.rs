@@ -1,7 +1,7 @@
-//! Tusky endpoints, each with its key.
+//! Tusky endpoints and their API keys.
 //!
-//! They are those of the configuration: a key is shown to the URL that stands beside it there, whatever the origin pool says.
-//! So nobody who may change the pool learns one.
+//! Endpoints come only from the configuration: a key is sent to the URL configured with it, regardless of the origin
+//! pool. A caller that can change the pool therefore cannot obtain a key.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -15,17 +15,17 @@ use wcdn_walrus::{HttpClient, HttpOptions};
 use super::publishers::CONNECT;
 use crate::config::{Config, OriginConfig};
 
-/// What Tusky endpoints want to be shown, by their names.
+/// API keys of Tusky endpoints, by endpoint name.
 pub(crate) type TuskyKeys = HashMap<OriginName, Key>;
 
-/// All of them. Clones share it.
+/// All configured Tusky endpoints. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct TuskyEndpoints {
     http: HttpClient,
     accounts: Arc<BTreeMap<OriginName, Tusky>>,
 }
 
-/// One of them.
+/// The name and client of one Tusky endpoint.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TuskyAccount<'a> {
     pub(crate) name: &'a OriginName,
@@ -47,18 +47,18 @@ impl TuskyEndpoints {
         Self { http, accounts: Arc::new(accounts) }
     }
 
-    /// The one of this name.
+    /// Returns the endpoint with this name.
     pub(crate) fn get(&self, name: &str) -> Option<TuskyAccount<'_>> {
         let (name, tusky) = self.accounts.iter().find(|(known, _)| known.as_str() == name)?;
         Some(TuskyAccount { name, tusky })
     }
 
-    /// What they are called.
+    /// Returns the names of all endpoints.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.accounts.keys().map(OriginName::as_str)
     }
 
-    /// What they are asked with.
+    /// Returns the HTTP client that the endpoints share.
     pub(crate) fn http(&self) -> &HttpClient {
         &self.http
     }

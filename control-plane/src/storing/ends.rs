@@ -1,4 +1,4 @@
-//! The epoch with which something ends, by the time at which others say that it does.
+//! Derives a blob's end epoch from the expiry time that an external service reports.
 
 use std::time::Duration;
 
@@ -6,21 +6,21 @@ use tokio::{sync::OnceCell, time::timeout};
 
 use crate::committee::Committees;
 
-/// Who knows that.
+/// A converter from expiry times to Walrus end epochs.
 #[derive(Debug)]
 pub(crate) struct Ends {
     committees: Committees,
-    /// Full once the present epoch was waited for.
+    /// Set once the initial wait for the current epoch is over.
     awaited: OnceCell<()>,
 }
 
-/// How long the present epoch is waited for after a start: some networks have nobody who tells it.
+/// Maximum wait for the current epoch after startup. Some networks have no source for it.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Epochs that Walrus has anything for.
+/// Maximum number of epochs for which Walrus stores a blob.
 const MAX_EPOCHS: u32 = 53;
 
-/// By how much others may be wrong about when an epoch begins.
+/// Tolerated error in another service's idea of when an epoch starts.
 const ABOUT_MS: u64 = 3_600_000;
 
 impl Ends {
@@ -28,14 +28,14 @@ impl Ends {
         Self { committees, awaited: OnceCell::new() }
     }
 
-    /// The present epoch; none if nobody tells it.
+    /// Returns the current epoch, or `None` if no source reports it.
     pub(super) async fn present(&self) -> Option<u32> {
         self.awaited.get_or_init(|| self.wait()).await;
         self.committees.epoch()
     }
 
-    /// The epoch at whose beginning something ends: the one that others say, or else by the time that they say, in Unix
-    /// milliseconds. Whatever is not known is 0.
+    /// Returns the epoch at whose start a blob expires: `epoch` if it is known, or else the one derived from
+    /// `expires_at_ms`, in Unix milliseconds. In the arguments and the result, 0 means unknown.
     pub(crate) async fn of(&self, epoch: u32, expires_at_ms: u64) -> u32 {
         if epoch > 0 || expires_at_ms == 0 {
             return epoch;
@@ -53,12 +53,13 @@ impl Ends {
     }
 }
 
-/// Rather one too early than one too late: nobody is told in time of what has ended, and nothing is stored again then.
+/// Converts a time to an epoch, rounding down. With an epoch that is too late, the blob would expire before its warning
+/// or renewal.
 fn epoch_at(at_ms: u64, present: u32, begins_at_ms: impl Fn(u32) -> u64) -> u32 {
     let has_begun = |epoch: &u32| begins_at_ms(*epoch) <= at_ms.saturating_add(ABOUT_MS);
     let (next, last) = (present.saturating_add(1), present.saturating_add(MAX_EPOCHS));
     if has_begun(&last.saturating_add(1)) {
-        // Whoever says so reckons in other epochs than those here.
+        // The source of this time uses a different epoch length.
         return 0;
     }
     (next..=last).take_while(has_begun).last().unwrap_or(next)

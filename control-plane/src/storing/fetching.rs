@@ -1,4 +1,4 @@
-//! Blobs that Walrus has, fetched into the spool from wherever they are: memory does not grow with them.
+//! Downloads blobs from edges or aggregators into the spool, using constant memory.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -18,14 +18,14 @@ use crate::{
     spool::{Spool, SpoolError},
 };
 
-/// A blob that lies in the spool, until it is removed there.
+/// A downloaded blob. It stays in the spool until it is explicitly removed.
 #[derive(Debug)]
 pub(super) struct Fetched {
     pub(super) place: String,
     pub(super) told: CertifiedBlob,
 }
 
-/// Why a source did not give a blob.
+/// The reason why a download from one source failed.
 #[derive(Debug, thiserror::Error)]
 enum FetchError {
     #[error("the origin did not return the blob")]
@@ -44,25 +44,27 @@ enum FetchError {
     Unproved(Refusal),
 }
 
-/// How long a source may be silent: aggregators say nothing until they have all of a blob.
+/// Idle timeout for a source. Aggregators send nothing until they have the whole blob.
 const STALL: Duration = Duration::from_secs(180);
 
-/// Edges that are asked for a blob before some aggregators are, each of another region.
+/// Number of edges, each in a different region, that are tried before the aggregators.
 const EDGES: usize = 2;
 
-/// Bytes that are written at once.
+/// Number of bytes written to the spool at once.
 const PIECE: usize = 1 << 20;
 
-/// Bytes of the largest blob of which only the id is known: each thread that computes it takes a fifteenth of them.
+/// Maximum size of a blob that must be verified by its ID. Each thread that computes the ID needs a fifteenth of the
+/// size in memory.
 const MAX_UNKNOWN: u64 = 512 << 20;
 
-/// Bytes of a quilt of ours beside those of its files, at most: emptier ones cost more than two.
+/// Maximum padding in a quilt that WCDN built. With more, it would cost more than two quilts.
 const MAX_EMPTY: u64 = 32 << 20;
 
 impl Turn {
-    /// What a publisher is given so that Walrus has a blob for longer: its bytes. Of a quilt, of which no digest is known, these
-    /// are its files, for publishers take larger quilts than blobs; unless they would make another one of them, and be paid for
-    /// that.
+    /// Downloads a blob so that a publisher can renew it.
+    ///
+    /// A quilt, which has no known digest, is returned as its files, because publishers accept larger quilts than
+    /// blobs. The exception is a quilt whose files would produce a different quilt, which would be paid for instead.
     pub(super) async fn fetch_again(
         &self,
         blob: &BlobId,
@@ -84,18 +86,18 @@ impl Turn {
             return None;
         }
         let file = shared.spool.file(place).await.ok()?;
-        // It is in memory several times until it is known what it is.
+        // Unpacking and checking a quilt needs several times its size in memory.
         let _one = self.opening.lock().await;
         let encoding = shared.encoding;
         let opening = spawn_blocking(move || match KeptQuilt::open(encoding, file, length)? {
             Some(mut quilt) => quilt.parts(),
             None => Ok(None),
         });
-        // Who cannot read it here cannot send it either, and says so then.
+        // After a read error here, sending the blob fails too, and reports the error.
         opening.await.ok()?.ok()?
     }
 
-    /// A blob, proved by the BLAKE3 of its bytes if that is known, and else by its id.
+    /// Downloads a blob, and verifies it against its BLAKE3 digest if that is known, or else against its ID.
     pub(super) async fn fetch_blob(
         &self,
         blob: &BlobId,
@@ -125,7 +127,7 @@ impl Turn {
         if digest.is_none() && coming.total() > MAX_UNKNOWN {
             return Err(FetchError::Large { length: coming.total() });
         }
-        // An empty one has a place, too.
+        // An empty blob needs a spool entry too.
         spool.append(place, 0, Bytes::new()).await?;
         let (mut hasher, mut buffer, mut at) = (blake3::Hasher::new(), BytesMut::new(), 0);
         loop {
@@ -155,8 +157,8 @@ impl Turn {
         if is_it { Ok(told) } else { Err(FetchError::Other) }
     }
 
-    /// Some edges, and then some aggregators: what is in a cache costs nobody anything. In the next round it is others, so that
-    /// nothing waits for all of them.
+    /// Picks a few edges, whose caches are free to read, and then a few aggregators. The choice is random in each
+    /// round, so that no download waits for every source.
     fn sources(&self) -> Vec<Aggregator> {
         let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
         let mut edges = BTreeMap::new();
@@ -170,10 +172,10 @@ impl Turn {
         self.shared.publishers.sources(edges.into_iter().take(EDGES))
     }
 
-    /// Removes what was fetched.
+    /// Deletes a downloaded blob from the spool.
     pub(super) async fn remove(&self, place: &str) {
         if let Err(error) = self.shared.spool.remove(place).await {
-            // Whoever looks for what is left finds it.
+            // The sweep for orphaned spool entries will delete it.
             tracing::warn!(
                 error = &error as &dyn std::error::Error,
                 "cannot delete a fetched blob from the spool"

@@ -1,4 +1,4 @@
-//! What is told before the end of what was uploaded, and what ends.
+//! Expiry warnings, expiry of uploaded blobs, and emptying of the trash.
 
 use std::time::Duration;
 
@@ -13,18 +13,18 @@ use crate::{
     },
 };
 
-/// Between two looks, unless an epoch begins.
+/// Interval between checks. A new epoch triggers one earlier.
 const ROUND: Duration = Duration::from_secs(600);
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Of so many days before an end it is told, the later one first.
+/// Days before expiry on which a warning is sent, with the last warning first.
 const TOLD: [u32; 2] = [1, 14];
 
-/// How long a file stays in the trash.
+/// Retention of files in the trash.
 const TRASH_MS: u64 = 30 * DAY_MS;
 
-/// Vaults that are told of an end at once.
+/// Number of vaults warned per transaction.
 const VAULTS: usize = 1_000;
 
 /// The pause after an expiry check is at least this many times its duration, which limits the load on a large store.
@@ -34,7 +34,7 @@ const CHECK_PAUSE_FACTOR: u32 = 20;
 const RENEWAL_GRACE_MS: u64 = 3_600_000;
 
 impl Turn {
-    /// Looks at ends, for as long as the turn lasts.
+    /// Expires blobs and empties the trash periodically, while this control plane is the leader.
     pub(super) async fn keep_time(&self) {
         let mut epochs = self.shared.committees.watch();
         loop {
@@ -48,7 +48,7 @@ impl Turn {
     }
 
     async fn expire(&self, present: u32) {
-        // Each transaction of it is short, but there may be many.
+        // This may take many transactions, each of them short.
         match self.store().expire_blobs(self.fence, present).await {
             Ok(0) => {}
             Ok(blobs) => tracing::info!(blobs, epoch = present, "uploaded blobs expired on Walrus"),
@@ -61,7 +61,7 @@ impl Turn {
         }
     }
 
-    /// Counts the files that expire soon, and warns their vaults, for as long as the turn lasts.
+    /// Counts the files that expire soon, and warns their vaults, while this control plane is the leader.
     pub(super) async fn check_expiry(&self) {
         let mut epochs = self.shared.committees.watch();
         loop {

@@ -1,4 +1,4 @@
-//! How storing goes, for Prometheus.
+//! Prometheus metrics for publishing.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use wcdn_proto::OriginName;
 
 use crate::store::uploaded::ends::ExpiryCounts;
 
-/// The metrics of storing. Of several control planes one has something to tell.
+/// The metrics of the publishing job. Only the leading control plane reports values.
 #[derive(Debug)]
 pub(super) struct StoringMetrics {
-    /// What is to be stored.
+    /// The number of blobs waiting to be stored.
     pub(super) open: Gauge,
     pub(super) preloads_skipped: Counter,
     files_expiring: Gauge,
@@ -36,7 +36,7 @@ struct Failure {
     reason: &'static str,
 }
 
-/// From a small blob at a publisher that is idle to a large one.
+/// Histogram buckets in seconds, from a small blob at an idle publisher to a large blob.
 const BUCKETS: [f64; 10] = [1.0, 2.0, 5.0, 10.0, 20.0, 40.0, 80.0, 160.0, 600.0, 3_600.0];
 
 fn histogram() -> Histogram {
@@ -100,7 +100,7 @@ impl StoringMetrics {
         self.failures.get_or_create(&failure).inc();
     }
 
-    /// Nothing is known of any publisher.
+    /// Clears the failing gauge of every publisher.
     pub(super) fn forget_failing(&self) {
         self.failing.clear();
     }

@@ -1,4 +1,4 @@
-//! What is stored next, and which small files share a blob: pure.
+//! Pure logic that decides what to store next, and which small files share a quilt.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,44 +7,44 @@ use wcdn_walrus::Encoding;
 
 use crate::{model::blob_key::BlobKey, store::uploaded::open::OpenBlob};
 
-/// One thing to do.
+/// A unit of work for a publishing worker.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Job {
-    /// To store bytes by themselves, or with the quilt that they are in on Walrus.
+    /// Store one blob, or the quilt that already holds it on Walrus.
     Alone(OpenBlob),
-    /// To make a quilt of small files.
+    /// Build a quilt from small files, and store it.
     Together(Vec<OpenBlob>),
-    /// To store a quilt that was made before.
+    /// Store a quilt that was planned earlier.
     Quilt(BlobId),
-    /// To have Tusky store bytes, or to ask whether it has.
+    /// Send a blob to Tusky, or check whether Tusky has stored it.
     AtTusky(OpenBlob),
 }
 
-/// When files share a blob.
+/// The limits for batching files into quilts.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Batching {
-    /// How long one waits for others.
+    /// The time that a file waits for others to join it.
     pub(super) delay_ms: u64,
-    /// Bytes of all together, and of one that may be among them.
+    /// Maximum total size of a quilt's files, and therefore also of a single one.
     pub(super) bytes: u64,
     pub(super) files: usize,
-    /// For who left it open for how many epochs.
+    /// The default storage term, in epochs.
     pub(super) epochs: u32,
-    /// Of the network: by it a quilt has its length.
+    /// The network's encoding, which determines the length of a quilt.
     pub(super) encoding: Encoding,
 }
 
-/// Files that gather.
+/// Files being collected for one quilt.
 #[derive(Debug, Default)]
 struct Group {
     files: Vec<OpenBlob>,
     bytes: u64,
-    /// Bytes of the longest one.
+    /// The size of the largest file.
     longest: u64,
 }
 
 impl Job {
-    /// Names by which it is known that somebody is at it.
+    /// Returns the keys that mark this job as in progress.
     pub(super) fn names(&self) -> Vec<BlobKey> {
         match self {
             Self::Alone(blob) | Self::AtTusky(blob) => {
@@ -59,7 +59,7 @@ impl Job {
 }
 
 impl Batching {
-    /// What is to be done with what is due, in its order, but for what others are at.
+    /// Plans jobs for the due blobs, in their order, and skips those that are already in progress.
     pub(super) fn plan(
         &self,
         due: Vec<OpenBlob>,
@@ -110,15 +110,16 @@ impl Batching {
         jobs
     }
 
-    /// Whether one more may be among these.
+    /// Returns whether one more file fits into the group.
     fn has_room(&self, group: &Group, blob: &OpenBlob) -> bool {
         let (files, bytes) = (group.files.len() + 1, group.bytes + blob.length);
         let is_small = bytes <= self.bytes && files <= self.files;
         is_small && !self.is_dear(files as u64, bytes, group.longest.max(blob.length))
     }
 
-    /// Whether a quilt of these costs more than two would, about. All of its columns are as long as one, and each file takes
-    /// whole ones: few are left for a long file among many short ones, so they are long, and mostly empty.
+    /// Estimates whether one quilt of these files costs more than two would. All columns have the same length, and each
+    /// file takes whole columns. A large file among many small ones gets few columns, which makes all of them long and
+    /// mostly empty.
     fn is_dear(&self, files: u64, bytes: u64, longest: u64) -> bool {
         let columns = u64::from(self.encoding.columns());
         let column = bytes.div_ceil(columns.saturating_sub(files).max(1)).min(longest);
@@ -126,14 +127,14 @@ impl Batching {
         files > 1 && cost(columns * column) > cost(bytes).saturating_add(cost(0))
     }
 
-    /// Whether it shares a blob with others; what Walrus has already stays where it is.
+    /// Returns whether a blob may join a quilt. A blob that is already on Walrus stays as it is.
     fn is_small(&self, blob: &OpenBlob) -> bool {
         blob.batches && blob.end_epoch.is_none() && blob.length <= self.bytes
     }
 }
 
-/// Whether what is there lasts for most of the time that is wanted: then it is not paid for again, or whoever uploads
-/// the same bytes with every build would pay for them in every epoch.
+/// Returns whether a stored blob's remaining term covers most of the requested one. It is then not bought again;
+/// otherwise a user who uploads the same bytes with every build would pay in every epoch.
 pub(super) fn lasts(end_epoch: u32, present: u32, wanted: u32) -> bool {
     let left = u64::from(end_epoch.saturating_sub(present));
     left * 4 >= u64::from(wanted) * 3

@@ -1,11 +1,11 @@
-//! What storing is likely to cost: pure.
+//! Pure logic that estimates the cost of storage.
 
-/// FROST for each MiB that a blob has on storage nodes, as of late 2026: for an epoch, and once. Storage nodes vote on
-/// both, so they count double until something was paid.
+/// Prices in FROST per encoded MiB, as of late 2026: storage per epoch, and the one-time write fee. Storage nodes vote
+/// on both, so they are doubled until a real purchase has been observed.
 const STORAGE: u64 = 2 * 100_000;
 const WRITE: u64 = 2 * 20_000;
 
-/// The price that was paid last.
+/// A cost model based on the most recent purchase.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Price {
     paid: Option<Paid>,
@@ -13,23 +13,23 @@ pub(crate) struct Price {
 
 #[derive(Debug, Clone, Copy)]
 struct Paid {
-    /// For each unit.
+    /// The cost per storage unit.
     frost: u64,
     epochs: u64,
 }
 
-/// What a blob of so many bytes on storage nodes is paid by.
+/// Returns the number of billed storage units for a blob of `encoded` bytes.
 fn units(encoded: u64) -> u64 {
     encoded.div_ceil(1 << 20).max(1)
 }
 
 impl Price {
-    /// At most so much will a blob cost that has so many bytes on storage nodes, as long as prices stay.
+    /// Returns an upper bound on the cost of a blob of `encoded` bytes, assuming that prices do not change.
     pub(super) fn of(self, encoded: u64, epochs: u32) -> u64 {
         let epochs = u64::from(epochs.max(1));
         let each = match self.paid {
             None => STORAGE.saturating_mul(epochs).saturating_add(WRITE),
-            // What is paid once is in it: for more epochs it does not grow as they do, for fewer it does not shrink.
+            // The observed price includes the one-time fee, so it is scaled up for more epochs but not down for fewer.
             Some(paid) if epochs <= paid.epochs => paid.frost,
             Some(paid) => paid.frost.saturating_mul(epochs).div_ceil(paid.epochs),
         };
@@ -46,9 +46,9 @@ impl Price {
         units(encoded).saturating_mul(each)
     }
 
-    /// Learns from a purchase.
+    /// Updates the model from a purchase.
     pub(super) fn paid(&mut self, frost: u64, encoded: u64, epochs: u32) {
-        // Sometimes a publisher uses what it had.
+        // A publisher that reuses storage it already owns reports no cost.
         if frost > 0 {
             let frost = frost.div_ceil(units(encoded));
             self.paid = Some(Paid { frost, epochs: u64::from(epochs.max(1)) });

@@ -1,4 +1,4 @@
-//! Whom to ask to store something: the publishers of the origin pool, the one first that is likely to do it.
+//! Selects publishers from the origin pool, ranked by how likely they are to succeed.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -28,82 +28,84 @@ use crate::{
     records::Records,
 };
 
-/// What publishers want to be shown, by their names.
+/// Secrets for authenticating to publishers, by publisher name.
 pub(crate) type PublisherSecrets = HashMap<OriginName, TokenSecret>;
 
-/// Those that there are, and how they did.
+/// The available publishers and their recent failures.
 #[derive(Debug)]
 pub(super) struct Publishers {
-    /// Who has the pool.
+    /// The health monitor, which holds the origin pool.
     health: Monitor,
-    /// Of whoever is in the public internet, and of whoever the operator named.
+    /// The client that reaches only public addresses. `own` is for hosts that the operator configured.
     public: HttpClient,
     own: HttpClient,
     allow_private: bool,
     named: BTreeMap<OriginName, BaseUrl>,
-    /// Those of them that are Tusky's: a program of the version before leaves that out when it changes the pool.
+    /// The configured publishers that are Tusky endpoints. The previous release drops that attribute when it changes
+    /// the pool.
     tusky: BTreeSet<OriginName>,
     secrets: PublisherSecrets,
     known: Mutex<HashMap<OriginName, Record>>,
     levels: Mutex<Levels>,
 }
 
-/// One of them.
+/// A publisher to try, with its client.
 #[derive(Debug)]
 pub(super) struct Candidate {
     pub(super) name: OriginName,
     pub(super) client: Publisher,
 }
 
-/// How one did since it last stored something.
+/// A publisher's failures since its last success.
 #[derive(Debug, Clone, Copy, Default)]
 struct Record {
-    /// When it failed last.
+    /// The time of the last failure.
     failed: Option<Instant>,
-    /// How often it did, but for having too much to do.
+    /// The number of failures, excluding overload.
     failures: u32,
-    /// How often in a row it failed as it does with an empty wallet.
+    /// The number of consecutive failures that suggest an empty wallet.
     broke: u32,
-    /// When somebody was told of that last.
+    /// The time of the last alert about the wallet.
     told: Option<Instant>,
 }
 
-/// How healthy each is, as of then.
+/// A cache of each publisher's health level, with the time it was read.
 #[derive(Debug, Default)]
 struct Levels {
     read: Option<Instant>,
     levels: HashMap<OriginName, Level>,
 }
 
-/// By what one is asked before another, the least first.
+/// A publisher's sort key. The lowest is tried first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_ejected: bool,
-    /// Another one was asked last, and may have paid.
+    /// Whether a different publisher was tried last, and may have paid.
     is_another: bool,
     has_just_failed: bool,
     is_worse_than_healthy: bool,
-    /// In the pool.
+    /// The position in the pool.
     place: usize,
 }
 
-/// To connect.
+/// The connect timeout.
 pub(super) const CONNECT: Duration = Duration::from_secs(5);
 
-/// How long others come before one that failed once, and before one that did so again.
+/// Time for which a publisher ranks lower after one failure, and after repeated failures.
 const REST: Duration = Duration::from_secs(30);
 const LONG_REST: Duration = Duration::from_secs(600);
 
-/// Aggregators that are asked for what is stored already.
+/// Number of aggregators tried when downloading a stored blob.
 const AGGREGATORS: usize = 3;
 
-/// How long it is believed how healthy they are.
+/// TTL of the cached health levels.
 const BELIEVED: Duration = Duration::from_secs(10);
 
-/// Failures in a row before somebody is told: one alone may be the fault of what it was to store.
+/// Number of consecutive failures that trigger an alert. A single one may be caused by the blob.
 const BROKE: u32 = 3;
 
-/// How long after that it is told again. The alert lasts an hour from each time, and uploads are tried every half hour at least.
+/// Interval at which that alert is repeated. It fires for an hour each time, and uploads are retried at least every
+/// half hour.
 const REMINDER: Duration = Duration::from_secs(20 * 60);
 
 impl Publishers {
@@ -130,7 +132,7 @@ impl Publishers {
         }
     }
 
-    /// All of them, the best first; before those the one that was asked `last`, if it matters.
+    /// Returns all publishers, best first. If `last` is given, that publisher comes before the others.
     pub(super) async fn candidates(&self, records: &Records, last: Option<&str>) -> Vec<Candidate> {
         self.learn(records).await;
         let (now, known) = (Instant::now(), self.known.lock().clone());
@@ -164,7 +166,7 @@ impl Publishers {
 
     fn candidate(&self, target: Target) -> Candidate {
         let Target { key, url, .. } = target;
-        // Whoever may change the pool must not thereby reach what stands beside the control plane.
+        // Changing the pool must not give access to the control plane's private network (SSRF).
         let is_own = self.named.get(&key.name) == Some(&url);
         let http = if is_own || self.allow_private { &self.own } else { &self.public };
         let client = Publisher::new(http.clone(), url);
@@ -175,8 +177,8 @@ impl Publishers {
         Candidate { name: key.name, client }
     }
 
-    /// Whom to ask for what is stored already: these edges, and some aggregators of the pool that are not ejected, others
-    /// each time.
+    /// Returns the sources for downloading a stored blob: these edges, then a random few of the aggregators that are
+    /// not ejected.
     pub(super) fn sources(&self, edges: impl Iterator<Item = BaseUrl>) -> Vec<Aggregator> {
         let edges = edges.map(|url| Aggregator::new(self.own.clone(), url));
         let mut aggregators = Target::all(&self.health.pools.now());
@@ -186,14 +188,14 @@ impl Publishers {
         edges.chain(aggregators.map(|target| self.health.prober.aggregator(target))).collect()
     }
 
-    /// Knows again how healthy they are, if it has been a while.
+    /// Reloads the health levels if the cached ones have expired.
     async fn learn(&self, records: &Records) {
         let now = Instant::now();
         let is_known = |levels: &Levels| levels.read.is_some_and(|read| now < read + BELIEVED);
         if is_known(&self.levels.lock()) {
             return;
         }
-        // Whoever does not know how they are asks them in their order.
+        // Without health levels, the pool's order applies.
         let Ok(origins) = records.store.in_time(records.store.origins()).await else { return };
         let publishers = origins.into_iter().filter(|(key, _)| key.kind == Kind::Publisher);
         let levels = publishers.map(|(key, origin)| match origin.state {
@@ -203,7 +205,7 @@ impl Publishers {
         *self.levels.lock() = Levels { read: Some(now), levels: levels.collect() };
     }
 
-    /// One stored something.
+    /// Records a successful request to a publisher.
     pub(super) fn stored(&self, name: &OriginName, metrics: &StoringMetrics) {
         let before = self.known.lock().insert(name.clone(), Record::default());
         metrics.failing(name, false);
@@ -212,12 +214,13 @@ impl Publishers {
         }
     }
 
-    /// Knows no more how they did: another control plane asks them now.
+    /// Clears the failure history, after another control plane has taken over.
     pub(super) fn forget(&self) {
         self.known.lock().clear();
     }
 
-    /// One did not, for this reason. If it seems that it cannot pay, somebody is told before the others cannot either.
+    /// Records a failed request. If the publisher seems unable to pay, raises an alert before the others run out of
+    /// funds too.
     pub(super) fn failed(
         &self,
         name: &OriginName,
@@ -239,7 +242,7 @@ impl Publishers {
 }
 
 impl Record {
-    /// It failed for this reason. How often it seemed unable to pay, if somebody is to be told now.
+    /// Records a failure. Returns the number of consecutive payment failures if an alert is due.
     fn fail(&mut self, reason: &str, now: Instant) -> Option<u32> {
         self.failed = Some(now);
         self.failures += u32::from(reason != BUSY);
@@ -252,7 +255,7 @@ impl Record {
         })
     }
 
-    /// Whether others come first.
+    /// Returns whether the publisher is backing off, so that others are tried first.
     fn rests(&self, now: Instant) -> bool {
         let rest = if self.failures > 1 { LONG_REST } else { REST };
         self.failed.is_some_and(|failed| now < failed + rest)

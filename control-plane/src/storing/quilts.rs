@@ -1,7 +1,7 @@
-//! Small files that share a blob.
+//! Batching small files into a quilt.
 //!
-//! The id of each follows from all that are in the quilt. So it is written down which ones are, before a publisher hears of
-//! them: whoever goes on after a crash asks for the same quilt, and it is not paid for twice.
+//! Each file's patch ID depends on all files in the quilt, so the members are recorded before a publisher is contacted.
+//! After a crash the same quilt is requested again, and is not paid for twice.
 
 use std::collections::BTreeMap;
 
@@ -24,26 +24,26 @@ use crate::{
     store::uploaded::open::OpenBlob,
 };
 
-/// A quilt, as it will be on Walrus.
+/// A locally built quilt, with the IDs that it will have on Walrus.
 struct Quilt {
     blob: CertifiedBlob,
     files: Vec<Certified>,
 }
 
 impl Turn {
-    /// Makes a quilt of files, and stores it.
+    /// Builds a quilt from files, and stores it.
     pub(super) async fn store_together(&self, files: Vec<OpenBlob>) {
         let Some((parts, quilt)) = self.make(&files).await else { return };
         let place = |file: &Certified| (file.id, Some(file.content));
         let places: Vec<_> = quilt.files.iter().map(place).collect();
         let vault = files.first().map_or("", |file| &file.vault);
-        // Otherwise the next look plans another quilt.
+        // Otherwise the next planning round builds another quilt.
         if self.surely("place", || self.store().place_blobs(self.fence, vault, &places)).await {
             self.store_made(&files, parts, quilt).await;
         }
     }
 
-    /// Stores one that was made before.
+    /// Stores a quilt that was planned earlier.
     pub(super) async fn store_quilt(&self, id: BlobId) {
         let files = self.surely("look", || self.store().open_blobs_of(&id)).await;
         if files.is_empty() {
@@ -54,7 +54,7 @@ impl Turn {
         if quilt.blob.id == id && files.iter().all(|file| file.vault == *payer) {
             return self.store_made(&files, parts, quilt).await;
         }
-        // One of them was deleted or moved to another vault: the others make another quilt.
+        // A file was deleted or moved to another vault, so the others form a new quilt.
         let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
         self.surely("discard quilt", || self.store().write_off_quilt(self.fence, &id, payer, &ids))
             .await;
@@ -86,7 +86,8 @@ impl Turn {
         }
     }
 
-    /// What is sent, and what becomes of it. A file that cannot be read is put off, and the others will do without it.
+    /// Builds the request parts and the resulting quilt. An unreadable file is postponed, and the others later proceed
+    /// without it.
     async fn make(&self, files: &[OpenBlob]) -> Option<(Vec<QuiltPart>, Quilt)> {
         let mut parts = Vec::with_capacity(files.len());
         for file in files {
@@ -95,7 +96,7 @@ impl Turn {
                 Err(error) => {
                     tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                     let problem = "cannot read the file from the spool".to_owned();
-                    // As if it had been tried: it is given up some time.
+                    // Counts as an attempt, so that the file is eventually given up.
                     let failure =
                         Failure { problem, next: Next::Soon, needs_operator: true, asked: 3 };
                     self.put_off(&file.id.blob(), &[file], &failure).await;
@@ -134,7 +135,7 @@ impl Turn {
     }
 }
 
-/// A file as it goes into a quilt. Its name there is its id: names of files may be alike, and change.
+/// Converts a file to a quilt part. Its ID is the identifier, because file names can collide and change.
 fn part(file: &OpenBlob, content: Bytes) -> QuiltPart {
     let media = Some(&file.media_type).filter(|media| !media.is_empty());
     let tags = media.map(|media| ("content-type".to_owned(), media.clone()));
@@ -151,7 +152,7 @@ fn add_salt(files: &[OpenBlob], parts: &mut [QuiltPart]) {
     part.tags.insert("wcdn-salt".to_owned(), base32::encode(&salt.as_bytes()[..10]));
 }
 
-/// Lays them out as publishers do, and computes the ids. An error says why they make no quilt.
+/// Lays the files out as a publisher does, and computes the IDs. An error explains why they cannot form a quilt.
 fn build(encoding: Encoding, ids: Vec<BlobKey>, parts: Vec<QuiltPart>) -> Result<Quilt, String> {
     let patch = |part| {
         let QuiltPart { identifier, content, tags } = part;

@@ -1,4 +1,4 @@
-//! Regions fetch what was uploaded before anybody asks for it, and it is told which have.
+//! Preloads uploads into the regions before viewers request them, and records which regions have them.
 
 mod budget;
 mod queue;
@@ -22,32 +22,32 @@ use self::{
 use super::Turn;
 use crate::{nodes::tracker::State, store::now_ms};
 
-/// Blobs of one preload: it names as many failures as these can have in five regions.
+/// Number of blobs per preload. A preload can list the failures of this many blobs in five regions.
 const TOGETHER: usize = 20;
 
-/// Preloads of what is new at once.
+/// Number of concurrent preloads of new uploads.
 const PRELOADS: usize = 8;
 
-/// Blobs that are tried again at once, all together: a node fetches four beside each other (`fetch.max_background`), and some places
-/// are left for what is new.
+/// Total number of blobs retried at once. A node fetches four concurrently (`fetch.max_background`), and some slots
+/// must stay free for new uploads.
 const AGAIN: usize = 2;
 
-/// Who had the turn before may not have told of everything that Walrus has since then, and of no more.
+/// Maximum age and number of the certified blobs that the previous leader may not have preloaded.
 const RECENT_MS: u64 = 3_600_000;
 const RECENT: u32 = 1_000;
 
-/// How long a region may take before others are begun with.
+/// Maximum wait for a region before other blobs are started.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-/// Between two looks, should nobody tell.
+/// Polling interval in case no update arrives.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// How long nodes are waited for that have not heard what is certified, and between two looks: those that have know the digest, and
-/// are spared the check.
+/// Timeout and polling interval when waiting for nodes to receive a certification. A node that has it knows the digest,
+/// and can skip verification.
 const HEARD: Duration = Duration::from_millis(500);
 const HEARD_LOOK: Duration = Duration::from_millis(5);
 
-/// Between two looks at what some region lacks all the same.
+/// Interval between scans for blobs that a region still lacks.
 const LACKING: Duration = Duration::from_secs(60);
 
 /// Blobs of one owner that may wait for preloading. Further ones are fetched on demand.
@@ -57,7 +57,7 @@ const MAX_BACKLOG: usize = 1_000;
 const BATCH: usize = 100;
 
 impl Turn {
-    /// Has regions fetch what is certified, for as long as the turn lasts.
+    /// Preloads certified blobs into the regions, while this control plane is the leader.
     pub(super) async fn follow_regions(&self) {
         let since = now_ms().saturating_sub(RECENT_MS);
         let recent = self.surely("look", || self.store().certified_since(since, RECENT)).await;
@@ -71,7 +71,7 @@ impl Turn {
         );
     }
 
-    /// Repeats the latest preloads of the previous turn, as far as one hour's budget goes.
+    /// Repeats the latest preloads of the previous leader, up to one hour's budget.
     async fn resume_preloads(&self, recent: Vec<BlobId>) {
         let (mut budget, mut admitted) = (self.preload_budget(), Vec::new());
         for blob in recent {
@@ -107,7 +107,7 @@ impl Turn {
         Budget::new(self.shared.config.preload_per_hour.bytes())
     }
 
-    /// Has regions fetch what one of them lacks still, however long ago it was certified.
+    /// Periodically queues the blobs that a region still lacks, however long ago they were certified.
     async fn follow_lacking(&self) {
         loop {
             sleep(LACKING).await;
@@ -119,12 +119,12 @@ impl Turn {
         }
     }
 
-    /// Has regions fetch what is in a queue, so many at once.
+    /// Preloads the blobs of one queue, `together` at a time.
     async fn preload(&self, queue: &Queue, together: usize) {
         loop {
             let wanted = queue.take(together).await;
             let blobs: Vec<BlobId> = wanted.iter().map(|wanted| wanted.blob).collect();
-            // What was deleted by now has been removed from edges, and must not come back.
+            // Deleted blobs have been purged from the edges, and must not come back.
             let blobs = self.surely("look", || self.store().not_deleted(&blobs)).await;
             if blobs.is_empty() {
                 continue;
@@ -139,13 +139,13 @@ impl Turn {
         }
     }
 
-    /// Has every region fetch these, and notes which have. Those that one lacks.
+    /// Preloads blobs into every region, and records which regions have them. Returns those that a region lacks.
     async fn fetch(&self, blobs: &[BlobId], of: &Queue) -> Lacking {
         self.until_heard().await;
         let (preloads, began) = (&self.shared.nodes.preloads, Instant::now());
         let begun = preloads.lock().begin(blobs, Vec::new(), began, now_ms());
         let (mut noted, mut lacking) = (BTreeSet::new(), Lacking::default());
-        // No node is there, or too much is under way.
+        // No node is connected, or too many preloads are running.
         let Ok(job) = begun else {
             lacking.unasked.extend(blobs);
             return lacking;
@@ -204,7 +204,7 @@ impl Turn {
         mut lacking: Lacking,
     ) -> Lacking {
         let there = self.regions_there();
-        // Nodes that had no session yet have heard nothing.
+        // Nodes that had no session yet did not receive the preload.
         if there.is_empty() || !there.is_subset(noted) {
             lacking.unasked.extend(blobs);
         }
@@ -230,7 +230,7 @@ impl Turn {
         head
     }
 
-    /// Regions with a node that is not lost.
+    /// Returns the regions that have a node that is not lost.
     fn regions_there(&self) -> BTreeSet<String> {
         let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
         let there = nodes.iter().filter(|node| !matches!(node.state, State::Lost));
@@ -242,18 +242,18 @@ fn is_done(region: &PreloadedRegion) -> bool {
     region.done.saturating_add(region.failed) >= region.wanted
 }
 
-/// Whether a region may fetch more of it: one whose last node is gone fetches nothing.
+/// Returns whether a region can still make progress on a job. A region without nodes cannot.
 fn is_going_on(job: &PreloadJob, there: &BTreeSet<Region>) -> bool {
     let mut open = job.regions.iter().filter(|region| !is_done(region));
     open.any(|region| there.iter().any(|known| known.as_str() == region.region))
 }
 
-/// Those of these blobs that a region has not.
+/// Returns those of these blobs that a region failed to fetch.
 fn without(job: &PreloadJob, region: &PreloadedRegion, blobs: &[BlobId]) -> Vec<BlobId> {
     let failures = job.failures.iter().filter(|failure| failure.region == region.region);
     let failures: Vec<_> = failures.collect();
     if failures.len() < region.failed as usize {
-        // Not all are named.
+        // The list of failures is truncated.
         return blobs.to_vec();
     }
     let failed = failures.into_iter().filter(|failure| !failure.too_large);

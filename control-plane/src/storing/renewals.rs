@@ -1,4 +1,4 @@
-//! Files that are stored again before their end: from wherever they are.
+//! Renewal: stores blobs again before they expire, reading their data from any available source.
 
 use std::time::Duration;
 
@@ -12,17 +12,17 @@ use crate::store::{
     uploaded::ends::{PAGE_ROWS, Renewal},
 };
 
-/// Between two looks, unless an epoch begins: what could not be stored again is tried until it ends.
+/// Interval between scans, unless a new epoch begins first. A failed renewal is retried until the blob expires.
 const ROUND: Duration = Duration::from_secs(1_800);
 
-/// What lasts until the next epoch is there already; one more is the least that is of use.
+/// Minimum number of epochs to buy. The blob already lasts until the next epoch, so fewer would not extend it.
 const LEAST_EPOCHS: u32 = 2;
 
 /// Time before the end of an epoch at which a blob is stored although storage nodes have not reported its end.
 const STATUS_DEADLINE_MS: u64 = 6 * 3_600_000;
 
 impl Turn {
-    /// Stores again what ends with the present epoch, where its vault wants that, for as long as the turn lasts.
+    /// Renews blobs that expire after the current epoch, if their vault enables renewal. Runs while the lease is held.
     pub(super) async fn renew(&self) {
         let mut epochs = self.shared.committees.watch();
         loop {
@@ -43,7 +43,7 @@ impl Turn {
             let looking = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
             let page = self.surely("look", looking).await;
             let found = page.renewals(self.shared.config.epochs);
-            // One that takes long must not keep the others until they have ended.
+            // Renew concurrently, so that one slow blob cannot delay the others until they expire.
             let renewing = |renewal| Box::pin(self.renew_one(renewal, end_epoch > 0, next_epoch));
             stream::iter(found).for_each_concurrent(self.shared.config.at_once, renewing).await;
             last = page.last;
@@ -55,7 +55,7 @@ impl Turn {
 
     async fn renew_one(&self, renewal: Renewal, has_end: bool, next_epoch: u32) {
         let Renewal { blob, .. } = &renewal;
-        // Whoever uploads the same bytes now has them stored for as long, or longer.
+        // A concurrent upload of the same content stores it for at least as long.
         let Some(_claim) = self.claim(vec![*blob]) else { return };
         if !has_end && !self.is_link_due(blob, next_epoch).await {
             return;

@@ -1,17 +1,17 @@
-//! Files that Tusky stores: sent once, and asked about until Walrus has them.
+//! Uploads through Tusky: each file is sent once, then polled until it is on Walrus.
 //!
 //! ```text
-//! begun, its id noted ── sent, on from where it broke off ──▶ there ── asked: 1, 2, 5, 15 s … ──▶ on Walrus, proved, certified
+//! created, ID saved ── sent, resuming if interrupted ──▶ received ── polled: 1, 2, 5, 15 s … ──▶ verified, certified
 //! ```
 //!
-//! Nobody waits at a file that is there: it is looked at again when that is due, as what is tried again is. So a thousand of
-//! them keep no other file waiting, and whoever goes on after a crash asks where the one before stopped. Publishers of Walrus
-//! are asked by others meanwhile, so that an endpoint which is slow, or dead, keeps none of their files waiting.
+//! No worker waits for a received file; its next poll is scheduled like a retry. Pending files therefore block no
+//! others, and polling resumes after a crash. Walrus publishers have separate workers, so a slow or dead Tusky endpoint
+//! does not delay their uploads.
 //!
-//! - `sending`: bytes on their way there
-//! - `proof`: whether Walrus has what was sent
-//! - `resting`: when an endpoint is left alone
-//! - `findings`: what is found out once for many files
+//! - `sending`: transfers the data
+//! - `proof`: verifies that Walrus has the data that was sent
+//! - `resting`: backs off from failing endpoints
+//! - `findings`: caches lookups that many files share
 
 mod findings;
 mod proof;
@@ -43,22 +43,22 @@ use crate::{
     store::{now_ms, uploaded::open::OpenBlob},
 };
 
-/// What is known of endpoints, and of what they have, by each turn for itself.
+/// Cached state of the Tusky endpoints, kept for one lease term.
 #[derive(Debug, Default)]
 pub(super) struct Remotes {
-    /// Vaults by their endpoints and names.
+    /// Remote vault IDs by endpoint and vault name.
     vaults: Findings<(OriginName, String), RemoteId>,
     quilts: Findings<BlobId, Arc<KnownQuilt>>,
     rests: Rests,
-    /// How often it was asked in vain how far a file is.
+    /// Number of unsuccessful status polls per file.
     asked: Mutex<HashMap<BlobKey, u32>>,
 }
 
-/// How far bytes are.
+/// The stage that an upload to Tusky has reached.
 enum Progress {
-    /// The endpoint has them, and Walrus not yet, as far as anybody says.
+    /// The endpoint has the data, but it is not confirmed on Walrus yet.
     There(&'static str),
-    /// Another file has something found out that this one needs, too.
+    /// Another upload is running a lookup that this one also needs.
     Busy(&'static str),
     OnWalrus {
         content: ContentId,
@@ -67,7 +67,7 @@ enum Progress {
     },
 }
 
-/// Why bytes are no further.
+/// An error that stopped an upload to Tusky from progressing.
 #[derive(Debug, thiserror::Error)]
 enum RemoteError {
     #[error(transparent)]
@@ -80,27 +80,27 @@ enum RemoteError {
     Unwanted,
 }
 
-/// How long an answer may take that carries no file.
+/// Timeout for requests that transfer no file data.
 const ANSWER: Duration = Duration::from_secs(30);
 
-/// Seconds until it is asked again how far a file is, ever later: Tusky gathers small ones for a moment. In the second dialect
-/// questions are counted, and the smallest plan has 1,000 a month.
+/// Seconds between successive status polls. Tusky briefly batches small files. API v2 meters requests, and its smallest
+/// plan allows 1,000 a month.
 const PAUSES_V1: [u64; 9] = [1, 2, 5, 15, 30, 60, 120, 240, 300];
 const PAUSES_V2: [u64; 5] = [10, 30, 300, 1_800, 3_600];
 
-/// How long whoever needs what another file has found out just now lets that go on.
+/// Delay before retrying an upload that is waiting for another upload's lookup.
 const BUSY: Duration = Duration::from_secs(1);
 
 const UNSTORED: &str = "received the file but has not stored it on Walrus yet";
 const UNPROVED: &str = "stored the file, but its quilt cannot be fetched for verification yet";
 
 impl Turn {
-    /// Has an endpoint store bytes; if it has them, asks whether Walrus has them, too.
+    /// Uploads a blob to its Tusky endpoint or, if it is already there, polls whether it is on Walrus.
     pub(super) async fn store_at_tusky(&self, blob: OpenBlob) {
         if let Some(end) = blob.end_epoch
             && is_there(end, self.shared.ends.present().await)
         {
-            // Whoever has its id keeps that, so it goes nowhere else before its end.
+            // Clients may hold the existing ID, so the blob is not stored elsewhere before it expires.
             return self.let_last(&blob).await;
         }
         let Some(account) = self.shared.tusky.get(&blob.backend) else {
@@ -120,7 +120,7 @@ impl Turn {
         match progress {
             Progress::There(why) => self.ask_later(account, &blob, why).await,
             Progress::Busy(why) => {
-                // There may be thousands of such files: who waits here writes seldom that they wait.
+                // Thousands of files may be in this state; sleeping here limits the rate of database writes.
                 sleep(BUSY).await;
                 self.wait(&blob, &format!("{} {why}", account.name), 0).await;
             }
@@ -133,7 +133,7 @@ impl Turn {
                     publisher: account.name.clone(),
                     object: String::new(),
                     end_epoch,
-                    // The account there has paid.
+                    // The Tusky account paid.
                     cost_frost: 0,
                     estimated_cost_frost: 0,
                 };
@@ -145,7 +145,7 @@ impl Turn {
         }
     }
 
-    /// Brings bytes as far as they come without waiting for Walrus.
+    /// Advances an upload as far as possible without waiting for Walrus.
     async fn advance(
         &self,
         account: TuskyAccount<'_>,
@@ -154,7 +154,7 @@ impl Turn {
         let begun = id_at(&blob.remote, account.name);
         let file = match &begun {
             Some(id) => match in_time(ANSWER, account.tusky.file(id)).await {
-                // It becomes a file once all of it is there.
+                // An upload becomes a file only once it is complete.
                 Err(TuskyError::NotFound) => None,
                 file => Some(file?),
             },
@@ -173,9 +173,9 @@ impl Turn {
         }
     }
 
-    /// What Walrus has a file as, if it has it, and if it is what was uploaded.
+    /// Checks whether a file is on Walrus and matches the uploaded data, and determines its content ID.
     async fn confirm(&self, blob: &OpenBlob, file: &RemoteFile) -> Result<Progress, RemoteError> {
-        // Of a file in a quilt, some may say the id of that.
+        // For a file in a quilt, some endpoints report the quilt's blob ID.
         let own = file.blob.filter(|id| file.patch.is_none_or(|patch| patch.quilt() != *id));
         if let Some(other) = own.filter(|id| *id != blob.id.blob()) {
             return Err(RemoteError::Other(Verdict::other_blob(&other, &blob.id.blob())));
@@ -197,7 +197,7 @@ impl Turn {
         Ok(Progress::OnWalrus { content, told, end_epoch })
     }
 
-    /// Has it asked again in a while how far a file is, or gives it up.
+    /// Schedules the next status poll, or gives up on the file.
     async fn ask_later(&self, account: TuskyAccount<'_>, blob: &OpenBlob, why: &str) {
         let (problem, count) = (format!("{} {why}", account.name), self.ask_again(&blob.id));
         let age = Duration::from_millis(now_ms().saturating_sub(blob.received_at_ms));
@@ -215,7 +215,7 @@ impl Turn {
         self.surely("wait", waiting).await;
     }
 
-    /// The number of the next question, from 1.
+    /// Increments a file's poll count and returns it, starting at 1.
     fn ask_again(&self, blob: &BlobKey) -> u32 {
         let mut asked = self.remotes.asked.lock();
         let count = asked.entry(*blob).or_default();
@@ -236,7 +236,7 @@ impl Turn {
                 verdict
             }
             RemoteError::Unwanted => {
-                // If a vault has them at all, it wants them elsewhere, which the next look finds.
+                // Any vault that still has the file uses another backend, which the next scan will find.
                 let problem =
                     "the file is no longer in a vault that uploads to this Tusky storage service"
                         .to_owned();
@@ -252,24 +252,24 @@ impl Turn {
             shared.publishers.failed(name, verdict.reason, &shared.records, &shared.metrics);
         }
         let failure = Failure::of([(name, &verdict)]);
-        // Questions about what was begun are no new tries, and would be asked for ever.
+        // Polls of a started upload do not count as attempts, so without this count they would never stop.
         let asked = if blob.remote.is_empty() { 1 } else { self.ask_again(&blob.id) };
         self.put_off(&blob.id.blob(), &[blob], &Failure { asked, ..failure }).await;
     }
 }
 
-/// Whether Walrus still has what ends with this epoch. Of what ends nobody knows when, it may have nothing any more.
+/// Returns whether a blob with this end epoch is still on Walrus. A blob whose end is unknown (0) may have expired.
 fn is_there(end: u32, present: Option<u32>) -> bool {
     end > 0 && present.is_none_or(|present| end > present)
 }
 
-/// What bytes are at this endpoint, if any were sent there.
+/// Returns the remote ID of the upload, if it was started at this endpoint.
 fn id_at(remote: &str, name: &OriginName) -> Option<RemoteId> {
     let (endpoint, id) = remote.split_once(' ')?;
     if endpoint == name.as_str() { id.parse().ok() } else { None }
 }
 
-/// How long until the next question, after so many.
+/// Returns the delay until the next poll, after `count` polls.
 fn pause_ms(dialect: Dialect, count: u32) -> u64 {
     let pauses: &[u64] = match dialect {
         Dialect::V1 => &PAUSES_V1,

@@ -1,4 +1,4 @@
-//! What it means that a publisher did not store something: pure.
+//! Classifies publisher failures. Performs no I/O.
 
 use std::time::Duration;
 
@@ -6,48 +6,48 @@ use wcdn_proto::{BlobId, QuiltPatchId};
 use wcdn_tusky::TuskyError;
 use wcdn_walrus::{Outage, PublisherError};
 
-/// What a failure means.
+/// The classification of a failed attempt to store a blob.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Verdict {
-    /// One word for metrics.
+    /// Label value for metrics.
     pub(super) reason: &'static str,
-    /// What happened, for people, in words that follow the publisher's name.
+    /// Human-readable description, phrased to follow the publisher's name.
     pub(super) told: String,
-    /// Whether the same publisher may store the same bytes later.
+    /// Whether a retry at the same publisher may succeed.
     pub(super) may_pass: bool,
-    /// Whether it goes on failing until somebody has changed something.
+    /// Whether the failure persists until an operator intervenes.
     pub(super) needs_operator: bool,
     pub(super) paid: Paid,
 }
 
-/// What a publisher may have paid for.
+/// What a publisher may have paid for during a failed attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Paid {
     Nothing,
-    /// Something else.
+    /// A different blob.
     InVain,
-    /// The blob, which it may still be storing: another one would pay for it again.
+    /// This blob, which it may still be storing. Another publisher would pay for it again.
     ForIt,
     /// The blob or nothing: an empty wallet and a certify transaction that fails after the payment give the same 500.
     Perhaps,
 }
 
-/// The reason of a failure that is how an empty wallet shows itself, among other things.
+/// Failure reason for an internal publisher error, which is also the symptom of an empty wallet.
 pub(super) const NO_MONEY: &str = "internal";
 
-/// The reason of one where an account at Tusky has no room left, or is not paid for.
+/// Failure reason for a Tusky account that is full or unpaid.
 pub(super) const QUOTA: &str = "quota";
 
-/// The reason of one that says nothing against the publisher.
+/// Failure reason for overload, which does not count against the publisher's health.
 pub(super) const BUSY: &str = "busy";
 
-/// The reason of one that never had all of the bytes.
+/// Failure reason for an upload that could not be read completely from the spool.
 pub(super) const UNREAD: &str = "unread";
 
-/// The reason of one that takes nothing as large.
+/// Failure reason for an upload above the publisher's size limit.
 pub(super) const TOO_LARGE: &str = "too_large";
 
-/// Characters of what a publisher says that are passed on.
+/// Maximum number of characters kept from a publisher's error message.
 const WORDS: usize = 200;
 
 impl Verdict {
@@ -56,7 +56,7 @@ impl Verdict {
         Self { reason, told, may_pass: true, needs_operator: true, paid: Paid::Nothing }
     }
 
-    /// It is busy, slow or away, which passes by itself.
+    /// Marks the failure as transient: the publisher is busy, slow or unreachable.
     fn passing(self) -> Self {
         Self { needs_operator: false, ..self }
     }
@@ -69,7 +69,7 @@ impl Verdict {
         Self { paid: Paid::ForIt, ..Self::later(reason, told) }
     }
 
-    /// Of what it said, or did not say.
+    /// Classifies an error from a Walrus publisher.
     pub(super) fn of(error: &PublisherError) -> Self {
         use PublisherError as E;
         match error {
@@ -116,7 +116,7 @@ impl Verdict {
             },
             E::Unexpected { status } => {
                 let told = format!("returned {status}; check that the URL points to a publisher");
-                // A proxy before it may have given up too early.
+                // A proxy in front of the publisher may have timed out.
                 match status.is_server_error() {
                     true => Self::paid("unexpected", told).passing(),
                     false => Self::later("unexpected", told),
@@ -135,7 +135,7 @@ impl Verdict {
         }
     }
 
-    /// Of what Tusky said, or did not say. Whatever came of an upload is still there, and is gone on with.
+    /// Classifies an error from Tusky. Data that was already received stays there, and the upload resumes from it.
     pub(super) fn of_tusky(error: &TuskyError) -> Self {
         use TuskyError as E;
         match error {
@@ -173,7 +173,7 @@ impl Verdict {
                 "unexpected",
                 format!("returned {status}; check the Tusky URL and dialect"),
             ),
-            // What came of it is there, and the next try goes on behind that.
+            // The next attempt resumes after the data that was received.
             E::Silent { waited } => Self { paid: Paid::Nothing, ..Self::silent(*waited) },
             E::SessionLost => Self::later("lost", "lost the upload session").passing(),
             E::Answer { why } => {
@@ -182,24 +182,24 @@ impl Verdict {
         }
     }
 
-    /// Of one that said nothing for so long.
+    /// Classifies a timeout.
     pub(super) fn silent(waited: Duration) -> Self {
         Self::paid("silent", format!("did not respond within {} s", waited.as_secs())).passing()
     }
 
-    /// Of one that stored another blob, by its own word.
+    /// Classifies a response that reports an unexpected blob ID.
     pub(super) fn other_blob(found: &BlobId, wanted: &BlobId) -> Self {
         let told = format!("returned blob ID {found}, but the uploaded data has blob ID {wanted}");
         Self { paid: Paid::InVain, ..Self::later("other_blob", told) }
     }
 
-    /// Of one that stored other bytes in a quilt, by those themselves.
+    /// Classifies a quilt patch whose data failed verification.
     pub(super) fn other_file(found: &QuiltPatchId, wanted: &BlobId) -> Self {
         let told = format!("stored {found}, whose data does not match blob ID {wanted}");
         Self { paid: Paid::InVain, ..Self::later("other_blob", told) }
     }
 
-    /// The bytes could not be read where they are kept: the publisher has nothing to do with it.
+    /// Classifies a spool read error, which is not the publisher's fault.
     pub(super) fn unread() -> Self {
         Self::later(
             UNREAD,
@@ -208,7 +208,7 @@ impl Verdict {
     }
 }
 
-/// Words of others, in one line and not too many.
+/// Reduces a remote error message to one line of limited length.
 fn words(text: &str) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(WORDS).collect()
 }

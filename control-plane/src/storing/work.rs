@@ -1,4 +1,4 @@
-//! One thing after the other: from the spool to what edges hear of it.
+//! The publishing worker loop: takes uploads from the spool, stores them on Walrus and notifies the edges.
 
 use std::{collections::VecDeque, future::pending, time::Duration};
 
@@ -26,29 +26,29 @@ use crate::{
     },
 };
 
-/// What is to be done next, as it was planned last.
+/// Pending jobs from the most recent plan.
 #[derive(Debug, Default)]
 pub(super) struct Queue(VecDeque<Job>);
 
-/// While it lives, nobody else is at these.
+/// A guard that gives exclusive access to a set of blobs until it is dropped.
 pub(super) struct Claim<'a> {
     turn: &'a Turn,
     names: Vec<BlobKey>,
 }
 
-/// Between two looks whether there is something to store, should nobody tell: other control planes take files in, too.
+/// Interval between scans for pending uploads without a notification. Other control planes also accept uploads.
 const LOOK: Duration = Duration::from_millis(500);
 
-/// What one look finds: more than one quilt has files.
+/// Maximum number of uploads per scan. Larger than the number of files in a quilt.
 const FOUND: u32 = 1_000;
 
-/// The longest pause between two tries.
+/// Maximum delay between retries.
 const LONGEST: Duration = Duration::from_secs(30 * 60);
 
-/// By how much a pause is longer where each try may cost, or is of use only once somebody has changed something.
+/// Backoff multiplier for retries that may cost money, or that cannot succeed until an operator intervenes.
 const COSTLY: u32 = 12;
 
-/// Tries that something has however old it is: it may have waited for others, or for a control plane.
+/// Minimum attempts before giving up, regardless of age. An upload may have waited for others, or for a control plane.
 pub(super) const LEAST_TRIES: u32 = 3;
 
 impl Drop for Claim<'_> {
@@ -61,7 +61,7 @@ impl Drop for Claim<'_> {
 }
 
 impl Turn {
-    /// Has a storer store, for as long as the turn lasts.
+    /// Runs jobs for one kind of backend while the lease is held.
     pub(super) async fn work(&self, at: Storer) {
         loop {
             let (job, _claim) = self.next(at).await;
@@ -74,7 +74,7 @@ impl Turn {
         }
     }
 
-    /// Keeps others away from these; none if somebody is at one of them.
+    /// Claims exclusive access to these blobs. Returns `None` if any of them is already claimed.
     pub(super) fn claim(&self, names: Vec<impl Into<BlobKey>>) -> Option<Claim<'_>> {
         let names: Vec<BlobKey> = names.into_iter().map(Into::into).collect();
         let mut under_way = self.under_way.lock();
@@ -85,17 +85,17 @@ impl Turn {
         Some(Claim { turn: self, names })
     }
 
-    /// What is to be done next. One looks for it, and the others wait for that.
+    /// Returns the next job. One worker scans for jobs while the others wait on the queue's lock.
     async fn next(&self, at: Storer) -> (Job, Claim<'_>) {
         let mut queue = self.queues[at as usize].lock().await;
         loop {
             while let Some(job) = queue.0.pop_front() {
                 if self.rests(&job) {
-                    // All that wait for the same endpoint are put off at once.
+                    // Replan, which postpones all uploads to this endpoint at once.
                     queue.0.clear();
                     break;
                 }
-                // What is stored again by now, before its end, is looked at afterwards.
+                // Skip a blob that is being renewed; a later scan picks it up.
                 if let Some(claim) = self.claim(job.names()) {
                     return (job, claim);
                 }
@@ -110,11 +110,12 @@ impl Turn {
         }
     }
 
-    /// Stores bytes by themselves, unless a quilt has them.
+    /// Stores an upload as its own blob or, if it is already in a quilt, stores that quilt again.
     async fn store_alone(&self, blob: OpenBlob) {
         let epochs = blob.epochs.or(self.shared.config.epochs);
         if let Some(end) = blob.end_epoch {
-            // Where the epoch is not known, the publisher knows it, and pays for nothing that lasts long enough.
+            // If the current epoch is unknown, rely on the publisher, which does not pay for a blob that lasts long
+            // enough.
             let present = self.shared.committees.epoch();
             if present.is_some_and(|present| lasts(end, present, epochs)) {
                 return self.let_last(&blob).await;
@@ -123,14 +124,14 @@ impl Turn {
         let told = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
         let (told, content, fetched) = match &blob.quilt {
             None => (told, Content::Kept(blob.spool.clone()), None),
-            // Whoever has the id of a file has that of its quilt: it stays, and so the quilt is stored for longer.
+            // A patch ID contains the quilt ID. Extend the whole quilt, so that the file keeps its ID.
             Some(quilt) => match self.fetch_again(quilt, None).await {
                 Some((told, content)) => {
                     let fetched = content.place();
                     (told, content, fetched)
                 }
                 None => {
-                    // As if it had been tried: it is given up some time.
+                    // Count this as if the attempts had been made, so that the upload is eventually given up.
                     let problem = "no source returned the quilt that contains the file".to_owned();
                     let (next, asked) = (Next::Late, LEAST_TRIES);
                     let failure = Failure { problem, next, needs_operator: true, asked };
@@ -211,7 +212,7 @@ impl Turn {
             let error = match self.shared.records.log.append(request.clone()).await {
                 Ok(_) => break,
                 Err(LogError::Refused(Refused::Superseded)) => {
-                    // Whoever has the turn now asks again, and hears that it is there.
+                    // The new lease holder will retry and learn that the blob is already stored.
                     pending().await
                 }
                 Err(error) => error,
@@ -222,14 +223,14 @@ impl Turn {
         tracing::debug!(blob = %told.id, %publisher, end_epoch, cost_frost, "blob certified");
     }
 
-    /// Leaves it at what Walrus has. A region may have forgotten that.
+    /// Keeps the existing copy on Walrus, and preloads it because a region may have evicted it.
     pub(super) async fn let_last(&self, blob: &OpenBlob) {
         self.surely("keep existing copy", || self.store().let_last(self.fence, blob)).await;
         self.regions.submit(blob.quilt.unwrap_or(blob.id.blob()));
         self.forget(&[blob]).await;
     }
 
-    /// Has them tried again, or gives them up; `blob` is what they are on Walrus.
+    /// Schedules a retry of the uploads, or gives up on them. `blob` is their blob ID on Walrus.
     pub(super) async fn put_off(&self, blob: &BlobId, blobs: &[&OpenBlob], failure: &Failure) {
         let Failure { problem, next, needs_operator, asked } = failure;
         let (config, now) = (&self.shared.config, now_ms());
@@ -258,7 +259,7 @@ impl Turn {
         self.surely("postpone", postponing).await;
     }
 
-    /// Stops storing them. Their bytes are retained for a retry.
+    /// Gives up on the uploads. Their data is retained for a retry.
     async fn leave(&self, blob: &BlobId, blobs: &[&OpenBlob], problem: &str) {
         let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
         let payer = blobs.first().map_or("", |blob| &blob.vault);
@@ -266,20 +267,20 @@ impl Turn {
         self.surely("leave", giving_up).await;
     }
 
-    /// Removes their bytes, unless they are to be stored again: somebody may want them for longer by now.
+    /// Deletes the uploads from the spool, unless they must be stored again because a longer retention was requested.
     pub(super) async fn forget(&self, blobs: &[&OpenBlob]) {
         let names: Vec<String> = blobs.iter().map(|blob| blob.spool.clone()).collect();
         let needed = self.surely("look", || self.store().needed_in_spool(&names)).await;
         for blob in blobs.iter().filter(|blob| !needed.contains(&blob.spool)) {
             if let Err(error) = self.shared.spool.remove(&blob.spool).await {
-                // Whoever looks for what is left finds them.
+                // The cleanup of orphaned spool files will remove it.
                 tracing::warn!(blob = %blob.id, error = &error as &dyn std::error::Error, "cannot delete a stored upload from the spool");
             }
         }
     }
 }
 
-/// The pause after so many rounds in vain: twice as long each time, a tenth more or less.
+/// Returns the exponential backoff after `rounds` failed rounds, with 10% jitter.
 fn pause(first: Duration, rounds: u32) -> Duration {
     let pause = first.saturating_mul(1 << rounds.min(16)).min(LONGEST);
     pause.mul_f64(rand::random_range(0.9..1.1))

@@ -1,12 +1,13 @@
-//! Cookies of Tusky's servers, at our address.
+//! Rewrites Tusky's cookies for the proxy's address.
 //!
-//! They lead the parts of an upload to the server that has it. A browser sends them together with cookies of ours, so they are told
-//! apart by their names: those of Tusky begin with `tusky.`, or are given such a name on their way out, and theirs back on the way in.
+//! These cookies route the chunks of an upload to the server that holds it. Browsers send them together with WCDN's
+//! cookies, so a name prefix distinguishes them: `tusky.`. Tusky cookies without that prefix are renamed in responses
+//! and restored in requests.
 
 const OWN: &str = "tusky.";
 const RENAMED: &str = "tusky.via.";
 
-/// Those that are Tusky's, as it knows them.
+/// Selects Tusky's cookies and restores their original names.
 pub(super) fn to_endpoint<'a>(sent: impl Iterator<Item = &'a str>) -> String {
     let pairs = sent.flat_map(|cookies| cookies.split(';')).map(str::trim);
     let pairs = pairs.filter(|pair| pair.starts_with(OWN));
@@ -14,7 +15,7 @@ pub(super) fn to_endpoint<'a>(sent: impl Iterator<Item = &'a str>) -> String {
     pairs.join("; ")
 }
 
-/// A `Set-Cookie` for whatever is below this path of ours, and nothing else; none if it makes no sense.
+/// Rewrites a `Set-Cookie` value to apply only under the path `home`. Returns `None` if it is malformed.
 pub(super) fn to_program(set: &str, home: &str) -> Option<String> {
     let (pair, attributes) = set.split_once(';').unwrap_or((set, ""));
     let (name, value) = pair.trim().split_once('=')?;

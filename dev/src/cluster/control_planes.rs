@@ -1,4 +1,4 @@
-//! The control planes of a system, and what they share.
+//! The control planes of a development cluster, and their shared database.
 
 use anyhow::Context;
 use tokio::net::TcpSocket;
@@ -11,18 +11,18 @@ use crate::{
     topology::{CONTROL_ADMIN_PORT, CONTROL_PORT, Ports, Topology},
 };
 
-/// The name of the database that they share.
+/// Name of the shared database.
 const DATABASE: &str = "wcdn";
 
-/// The control planes, in their order.
+/// The cluster's control planes, in index order.
 #[derive(Debug, Default)]
 pub(super) struct ControlPlanes {
     all: Vec<Slot>,
-    /// Where they keep everything, if there are several.
+    /// The shared database, if there are several control planes.
     postgres: Option<Postgres>,
 }
 
-/// The ports of a control plane; 0 for any.
+/// The ports of a control plane. 0 selects any free port.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct ControlPlanePorts {
     pub(crate) grpc: u16,
@@ -30,19 +30,19 @@ pub(crate) struct ControlPlanePorts {
     pub(crate) admin: u16,
 }
 
-/// The place of a control plane.
+/// The state of one control plane, kept across restarts.
 #[derive(Debug, Default)]
 struct Slot {
-    /// It, if it runs.
+    /// The control plane, if it is running.
     control_plane: Option<ControlPlane>,
-    /// Its ports, if it ever ran.
+    /// The ports that it used, if it has ever run.
     ports: Option<ControlPlanePorts>,
-    /// While it is stopped, so that nobody else gets its ports.
+    /// Sockets that reserve its ports while it is stopped.
     reserved: Vec<TcpSocket>,
 }
 
 impl ControlPlanePorts {
-    /// Those of one of several, from 0, that people are told.
+    /// Returns the documented ports of control plane `n`, counting from 0.
     pub(crate) fn documented(n: usize) -> anyhow::Result<Self> {
         let n = u16::try_from(n)?;
         let http = CONTROL_PORT + 2 * n;
@@ -51,7 +51,7 @@ impl ControlPlanePorts {
 }
 
 impl ControlPlanes {
-    /// A database, if they need one.
+    /// Starts PostgreSQL if the topology needs it.
     pub(super) async fn start_database(topology: &Topology, home: &Home) -> anyhow::Result<Self> {
         let is_given = topology.control.store.url.is_some();
         if !topology.control_plane || topology.control_planes < 2 || is_given {
@@ -69,7 +69,7 @@ impl ControlPlanes {
         Ok(Self { postgres: Some(postgres), ..Self::default() })
     }
 
-    /// Drains and stops all of them, then the database.
+    /// Drains and stops all control planes, then stops the database.
     pub(super) async fn stop(self) {
         for control_plane in self.all.into_iter().filter_map(|slot| slot.control_plane) {
             control_plane.stop().await;
@@ -81,24 +81,24 @@ impl ControlPlanes {
 }
 
 impl Cluster {
-    /// Every control plane that there should be, from 0.
+    /// Returns the indexes of the configured control planes.
     pub(crate) fn control_plane_numbers(&self) -> std::ops::Range<usize> {
         let count = if self.topology.control_plane { self.topology.control_planes } else { 0 };
         0..usize::from(count)
     }
 
-    /// Starts the first control plane, at the ports where it was before if it was, with what it knew.
+    /// Starts the first control plane. After a restart it keeps its ports and data.
     ///
     /// # Errors
-    /// When a port is taken, or its folder cannot be used.
+    /// Fails if a port is in use or the data directory is unusable.
     pub async fn start_control_plane(&mut self, place: Option<GossipSocket>) -> anyhow::Result<()> {
         self.start_control_plane_at(0, place).await
     }
 
-    /// The same for one of several, from 0.
+    /// Starts control plane `n`, counting from 0.
     ///
     /// # Errors
-    /// As [`Self::start_control_plane`].
+    /// See [`Self::start_control_plane`].
     pub async fn start_control_plane_at(
         &mut self,
         n: usize,
@@ -148,7 +148,7 @@ impl Cluster {
         })
     }
 
-    /// The configuration of a control plane but for its sockets, and what else makes it one of several.
+    /// Returns the configuration of control plane `n`, without its sockets, and its file locations.
     pub(crate) fn control_plane_files(
         &self,
         n: usize,
@@ -179,12 +179,12 @@ impl Cluster {
         change(&mut self.topology.control);
     }
 
-    /// Stops the first control plane, if it runs.
+    /// Stops the first control plane, if it is running.
     pub async fn stop_control_plane(&mut self) {
         self.stop_control_plane_at(0).await;
     }
 
-    /// Stops one of several, from 0, if it runs.
+    /// Stops control plane `n`, counting from 0, if it is running.
     pub async fn stop_control_plane_at(&mut self, n: usize) {
         let Some(slot) = self.control_planes.all.get_mut(n) else { return };
         if let Some(control_plane) = slot.control_plane.take() {
@@ -195,22 +195,22 @@ impl Cluster {
         }
     }
 
-    /// The first control plane that runs.
+    /// Returns the first running control plane.
     pub fn control_plane(&self) -> Option<&ControlPlane> {
         self.control_planes().next()
     }
 
-    /// Every control plane that runs.
+    /// Returns all running control planes.
     pub fn control_planes(&self) -> impl Iterator<Item = &ControlPlane> {
         self.control_planes.all.iter().filter_map(|slot| slot.control_plane.as_ref())
     }
 
-    /// The database that several control planes share.
+    /// Returns the database that several control planes share.
     pub fn postgres(&self) -> Option<&Postgres> {
         self.control_planes.postgres.as_ref()
     }
 
-    /// What edges need to know of every control plane that runs.
+    /// Returns the connection details of all running control planes, for edges.
     pub(crate) fn contacts(&self) -> Vec<Contact> {
         self.control_planes().map(ControlPlane::contact).collect()
     }

@@ -1,4 +1,4 @@
-//! How people add content: `PUT /_add`.
+//! The `PUT /_add` route, which adds content.
 
 use std::sync::Arc;
 
@@ -12,23 +12,23 @@ use serde::{Deserialize, Serialize};
 
 use super::{Gateway, hostile, hostile::Hostile};
 
-/// Bytes of the largest file.
+/// Maximum file size in bytes.
 const MAX_FILE: usize = 1 << 30;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct How {
-    /// With "/" in it the file is in a folder, beside all others that were added so.
+    /// File name. If it contains "/", the file joins the others that were added to that folder.
     #[serde(default)]
     name: String,
-    /// No file, but this.
+    /// A malicious graph to add instead of a file.
     hostile: Option<Hostile>,
 }
 
 #[derive(Debug, Serialize)]
 struct Answer {
     cid: String,
-    /// The folder that the name begins with, with all that is in it now.
+    /// CID of the name's top-level folder, with its current contents.
     folder: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! What a gateway answers.
+//! The gateway's content route and its responses.
 
 use std::{
     hash::{DefaultHasher, Hash, Hasher},
@@ -26,7 +26,7 @@ use super::{
 };
 use crate::standin::socket::Cut;
 
-/// Why a gateway has no answer.
+/// An error response: a status and a message.
 #[derive(Debug)]
 pub(super) struct Refusal(pub(super) StatusCode, pub(super) String);
 
@@ -87,7 +87,7 @@ async fn answer(
     Ok(response)
 }
 
-/// A block, or a part of it.
+/// Serves a block, or a range of it.
 fn block(known: &Known, cid: &Cid, faults: &Faults, asked: &Parts) -> Result<Response, Refusal> {
     let block = known.get(cid).ok_or_else(|| lacking(asked))?;
     let block = faults.spoil(cid, block);
@@ -111,7 +111,7 @@ fn block(known: &Known, cid: &Cid, faults: &Faults, asked: &Parts) -> Result<Res
     Ok(response)
 }
 
-/// An archive, whose blocks are looked up as they are sent.
+/// Serves a CAR archive, looking up blocks as they are sent.
 fn archive(
     known: Known,
     found: Found,
@@ -147,7 +147,7 @@ fn archive(
     Ok(response)
 }
 
-/// 412 for whoever wants only what is at hand: here that is all there is.
+/// Returns the error for missing content: 412 for an `only-if-cached` request, otherwise 404.
 fn lacking(asked: &Parts) -> Refusal {
     let caching = asked.headers.get(header::CACHE_CONTROL).map(HeaderValue::as_bytes);
     match caching {
@@ -158,7 +158,7 @@ fn lacking(asked: &Parts) -> Refusal {
     }
 }
 
-/// What names these very bytes; of archives weakly, since blocks may come in another order.
+/// Returns the `ETag` of a response. It is weak for archives, because their block order may vary.
 fn etag(found: &Found, path: &[&str], wanted: &Format) -> String {
     let Format::Car(archive) = wanted else { return format!("\"{}.raw\"", found.end) };
     let mut hasher = DefaultHasher::new();
@@ -171,7 +171,7 @@ fn roots(found: &Found) -> String {
     roots.join(",")
 }
 
-/// Whether it is there already where it is asked for.
+/// Returns whether `If-None-Match` matches `etag`.
 fn has(asked: &Parts, etag: &str) -> bool {
     let bare = |etag: &str| etag.trim().trim_start_matches("W/").to_owned();
     let known = asked.headers.get(header::IF_NONE_MATCH).and_then(|value| value.to_str().ok());
@@ -180,7 +180,7 @@ fn has(asked: &Parts, etag: &str) -> bool {
     })
 }
 
-/// The one range that is asked for, if any is.
+/// Parses the single range in a `Range` header, if there is one.
 fn range(asked: &Parts, length: usize) -> Result<Option<Range<usize>>, Refusal> {
     let Some(value) = asked.headers.get(header::RANGE) else { return Ok(None) };
     let read = || {
@@ -203,7 +203,7 @@ fn cut(asked: &Parts) -> Cut {
     asked.extensions.get::<Cut>().cloned().unwrap_or_default()
 }
 
-/// Sets a header; a value that can be none is left out.
+/// Sets a header, unless the value is invalid.
 fn insert(response: &mut Response<Body>, name: HeaderName, value: &str) {
     if let Ok(value) = HeaderValue::from_str(value) {
         response.headers_mut().insert(name, value);

@@ -1,4 +1,4 @@
-//! What a request asks a gateway for, by its query and by `Accept`; the query wins.
+//! Parses the requested format from the query and the `Accept` header. The query takes precedence.
 
 use std::ops::Range;
 
@@ -7,11 +7,11 @@ use serde::Deserialize;
 
 use super::answer::Refusal;
 
-/// Media types of blocks, and of archives of them.
+/// Media types of raw blocks and CAR archives.
 pub(super) const RAW: &str = "application/vnd.ipld.raw";
 pub(super) const CAR: &str = "application/vnd.ipld.car";
 
-/// The parameters that a gateway knows; others mean nothing.
+/// The supported query parameters. Others are ignored.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub(super) struct Parameters {
@@ -23,38 +23,38 @@ pub(super) struct Parameters {
     car_dups: Option<String>,
 }
 
-/// What is to be sent.
+/// The response format.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) enum Format {
-    /// One block.
+    /// A single block.
     Raw,
-    /// Many.
+    /// A CAR archive of blocks.
     Car(Archive),
 }
 
-/// Which blocks an archive has.
+/// Options that select the blocks of an archive.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Archive {
     pub(super) scope: Scope,
     pub(super) bytes: Option<EntityBytes>,
-    /// Whether a block comes as often as it is needed.
+    /// Whether a block is repeated each time it is referenced.
     pub(super) has_duplicates: bool,
 }
 
-/// How much of what a path leads to.
+/// The `dag-scope` parameter: how much of the graph at the end of the path to send.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Scope {
     Block,
-    /// The file, or the folder without what is in it.
+    /// A whole file, or a folder without the contents of its entries.
     Entity,
     All,
 }
 
-/// Bytes of a file, both ends included; those below 0 are counted from its end.
+/// An inclusive byte range of a file. Negative offsets count from the end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct EntityBytes {
     from: i64,
-    /// Up to its end, if it is not given.
+    /// Last byte, or `None` for the end of the file.
     to: Option<i64>,
 }
 
@@ -64,10 +64,10 @@ impl Parameters {
         self.format.is_some()
     }
 
-    /// What is asked for.
+    /// Returns the requested format.
     ///
     /// # Errors
-    /// 400 for what makes no sense, and where nothing is named; 406 for what is offered by other gateways only.
+    /// 400 if the parameters are invalid or name no format; 406 for a format that this gateway does not support.
     pub(super) fn wanted(&self, headers: &HeaderMap) -> Result<Format, Refusal> {
         let values = headers.get_all(header::ACCEPT).into_iter();
         let accepted = values.filter_map(|value| value.to_str().ok());
@@ -95,7 +95,7 @@ impl Parameters {
         if version.is_some_and(|version| version != "1") {
             return Err(bad("only version 1 of CARs is here"));
         }
-        // What may come in any order may come in this one.
+        // Depth-first order also satisfies a request for any order.
         if !matches!(
             self.car_order.as_deref().or_else(|| said("order")),
             None | Some("dfs" | "unk")
@@ -129,7 +129,7 @@ impl EntityBytes {
         read().ok_or_else(|| bad("entity-bytes is FROM:TO, where TO may be *"))
     }
 
-    /// Which bytes that is of a file of so many; none if all of them lie outside.
+    /// Resolves the range for a file of `size` bytes. Returns `None` if it is entirely outside the file.
     pub(super) fn within(self, size: u64) -> Option<Range<u64>> {
         let place = |at: i64| match u64::try_from(at) {
             Ok(at) => at,

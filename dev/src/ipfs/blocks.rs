@@ -1,4 +1,4 @@
-//! The blocks that all gateways have.
+//! The block store that all gateways share.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -10,7 +10,7 @@ use wcdn_ipfs::{Cid, import};
 #[derive(Debug, Default)]
 pub(super) struct Blocks(RwLock<HashMap<Cid, Bytes>>);
 
-/// A file or a folder, and how many bytes all of its blocks have.
+/// An added file or folder, with the total size of its blocks in bytes.
 #[derive(Debug)]
 pub(super) struct Added {
     pub(super) cid: Cid,
@@ -18,12 +18,12 @@ pub(super) struct Added {
 }
 
 impl Blocks {
-    /// A block that is here, or in the CID itself.
+    /// Returns a stored block, or the block inlined in the CID.
     pub(super) fn get(&self, cid: &Cid) -> Option<Bytes> {
         cid.inline().or_else(|| self.0.read().get(cid).cloned())
     }
 
-    /// Keeps a block under a CID, whether it is that of these bytes or not.
+    /// Stores a block under a CID without verifying it.
     pub(super) fn keep(&self, cid: Cid, block: Bytes) {
         self.0.write().insert(cid, block);
     }
@@ -43,12 +43,12 @@ impl Blocks {
             }
         }
         entries.extend(folders.iter().map(|(name, files)| entry(name, self.folder(files))));
-        // Nodes have their links in this order.
+        // dag-pb nodes keep their links sorted by name.
         entries.sort();
         self.add(below(&entries), |keep| import::folder(&entries, keep))
     }
 
-    /// The same without folders in it, however few files there are.
+    /// Adds a sharded folder without subfolders, however few files it has.
     pub(super) fn large_folder(&self, files: &[(&str, Bytes)]) -> Added {
         let entries = files.iter().map(|(name, bytes)| entry(name, self.file(bytes)));
         let mut entries: Vec<_> = entries.collect();
@@ -56,7 +56,7 @@ impl Blocks {
         self.add(below(&entries), |keep| import::sharded(&entries, keep))
     }
 
-    /// Keeps what is made, above blocks of so many bytes.
+    /// Stores the blocks that `make` produces. `below` is the size in bytes of the existing blocks that they link to.
     fn add(&self, below: u64, make: impl FnOnce(&mut dyn FnMut(Cid, Bytes)) -> Cid) -> Added {
         let mut size = below;
         let cid = make(&mut |cid, block| {

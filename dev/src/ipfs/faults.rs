@@ -1,4 +1,4 @@
-//! How a gateway can be made to misbehave, and what it was asked.
+//! Fault injection and request statistics for a gateway.
 
 use std::{collections::BTreeMap, convert::Infallible, sync::Arc, task::Poll, time::Duration};
 
@@ -22,53 +22,53 @@ use crate::standin::{
     socket::{Cut, Ending},
 };
 
-/// The faults of one gateway; all of them together, if several are set.
+/// The faults of one gateway. All faults that are set apply together.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Faults {
-    /// Wait so long before the head.
+    /// Delay before the response headers, in milliseconds.
     pub latency_ms: u64,
-    /// Answer errors with this probability; 1 if only a status is given.
+    /// Probability of an error response. Defaults to 1 if only a status is set.
     pub error_rate: Option<f64>,
-    /// The status of those errors; 500 if only a rate is given.
+    /// Status of error responses. Defaults to 500 if only a rate is set.
     pub status: Option<u16>,
-    /// After how long to come again, as 429, 503 and 504 say; a second if not given.
+    /// `Retry-After` for 429, 503 and 504, in seconds. Defaults to 1.
     pub retry_after_s: Option<u64>,
-    /// Answer 200 with a page.
+    /// Return 200 with an HTML page.
     pub html: bool,
-    /// Close every connection without an answer.
+    /// Close every connection without a response.
     pub refuse: bool,
-    /// Close the connection after so many bytes of a body.
+    /// Close the connection after this many body bytes.
     pub truncate_at: Option<usize>,
-    /// Send nothing more after so many bytes of a body, and keep the connection.
+    /// Stop sending after this many body bytes, but keep the connection open.
     pub stall_at: Option<usize>,
-    /// Wait so long before each block.
+    /// Delay before each block, in milliseconds.
     pub block_ms: u64,
     /// Flip a bit in every block.
     pub corrupt: bool,
     /// Flip a bit in the block of this CID.
     pub corrupt_block: Option<String>,
-    /// Lack the block of this CID: 404, and the end of an archive that comes to it.
+    /// Treat the block with this CID as missing: return 404, and end archives when they reach it.
     pub lacks: Option<String>,
-    /// Say that everything is of this media type.
+    /// Override the `Content-Type` of all content.
     pub content_type: Option<String>,
 
-    /// Have no CARs: 406.
+    /// Reject CAR requests with 406.
     pub without_car: bool,
-    /// End CARs after so many blocks, as if those were all.
+    /// End CAR archives cleanly after this many blocks.
     pub car_blocks: Option<usize>,
-    /// Send blocks of CARs in another order, and say so.
+    /// Send CAR blocks out of order, and declare `order=unk`.
     pub unordered: bool,
-    /// Begin CARs with so many blocks that nobody asked for.
+    /// Start CAR archives with this many unrequested blocks.
     pub extra_blocks: usize,
 }
 
-/// What a gateway was asked for: content only, not what begins with `/_`.
+/// Counts of content requests. Paths that start with `/_` are not counted.
 #[derive(Debug, Clone, Default, Serialize)]
 pub(super) struct Stats {
     requests: u64,
     by_cid: BTreeMap<String, u64>,
-    /// Requests for blocks that were there, and those for CARs.
+    /// Successful requests for blocks, and for CAR archives.
     blocks: u64,
     cars: u64,
 }
@@ -82,7 +82,7 @@ async fn shown(State(gateway): State<Arc<Gateway>>) -> Json<Faults> {
     Json(gateway.faults.lock().clone())
 }
 
-/// Takes JSON whatever its `Content-Type`: curl's default is a form's.
+/// Sets the faults. Accepts JSON with any `Content-Type`, because curl defaults to a form type.
 async fn set(State(gateway): State<Arc<Gateway>>, body: Bytes) -> Response {
     let faults = serde_json::from_slice::<Faults>(&body).map_err(|error| error.to_string());
     match faults.and_then(Faults::checked) {
@@ -103,7 +103,7 @@ async fn stats(State(gateway): State<Arc<Gateway>>) -> Json<Stats> {
     Json(gateway.stats.lock().clone())
 }
 
-/// Counts a request, and lets it misbehave as it should.
+/// Counts a request and applies the configured faults.
 pub(super) async fn before(
     State(gateway): State<Arc<Gateway>>,
     request: Request,
@@ -153,12 +153,12 @@ impl Faults {
         Some(response)
     }
 
-    /// The block that is not there.
+    /// Returns the CID of the block to treat as missing.
     pub(super) fn lacked(&self) -> Option<Cid> {
         self.lacks.as_ref()?.parse().ok()
     }
 
-    /// A block as it is sent.
+    /// Corrupts a block if a fault requires it.
     pub(super) fn spoil(&self, cid: &Cid, block: Bytes) -> Bytes {
         let is_this = |text: &String| text.parse::<Cid>().is_ok_and(|it| it == *cid);
         if !self.corrupt && !self.corrupt_block.as_ref().is_some_and(is_this) {
@@ -170,9 +170,9 @@ impl Faults {
         block.freeze()
     }
 
-    /// The blocks of an archive as they are sent.
+    /// Applies the ordering, truncation and extra-block faults to an archive's blocks.
     pub(super) fn arrange(&self, walk: Walk) -> Box<dyn Iterator<Item = (Cid, Bytes)> + Send> {
-        /// An archive that has no end is never in another order.
+        /// Limit on the blocks buffered for reordering, since an archive may be endless.
         const MOST: usize = 100_000;
         let most = self.car_blocks.unwrap_or(usize::MAX);
         let others = (0..self.extra_blocks).map(|n| {
@@ -186,7 +186,7 @@ impl Faults {
         Box::new(others.chain(blocks.into_iter().rev()).take(most))
     }
 
-    /// The pieces of a body, until it breaks off.
+    /// Streams a body with the delay, stall and truncation faults applied.
     pub(super) fn send(&self, pieces: BoxStream<'static, Bytes>, cut: Cut) -> Body {
         let wait = Duration::from_millis(self.block_ms);
         let mut pieces = match wait.is_zero() {
@@ -226,7 +226,7 @@ impl Stats {
         }
     }
 
-    /// Counts what is about to be answered.
+    /// Counts a response that is about to be sent.
     pub(super) fn sent(&mut self, format: &Format) {
         match format {
             Format::Raw => self.blocks += 1,

@@ -1,4 +1,4 @@
-//! What no honest client would have made: graphs of blocks that lie, or that are a trap.
+//! Malicious block graphs: inconsistent, or built to exhaust a reader.
 
 use aws_lc_rs::digest::{SHA256, digest};
 use bytes::Bytes;
@@ -7,34 +7,34 @@ use wcdn_ipfs::Cid;
 
 use super::blocks::Blocks;
 
-/// Which one.
+/// A kind of malicious graph.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Hostile {
-    /// A file in one block that is larger than blocks may be.
+    /// A single-block file that exceeds the block size limit.
     LargeBlock,
-    /// A file of two parts, of which the second one has other bytes than its CID says.
+    /// A two-part file whose second part does not match its CID.
     OtherBytes,
-    /// A file whose node says that the second of its two parts is longer than it is.
+    /// A two-part file whose node overstates the length of the second part.
     LongerPart,
-    /// The same, shorter.
+    /// A two-part file whose node understates the length of the second part.
     ShorterPart,
-    /// A file of a few bytes below a thousand nodes, one below the other.
+    /// A small file under a chain of 1,000 nodes.
     Deep,
-    /// A file of 2 EiB, of a few dozen blocks: each node has the next one twice.
+    /// A 2 EiB file made of a few dozen blocks: each node links to the next one twice.
     Endless,
-    /// A folder that has one name twice, and one that leads out of it.
+    /// A folder with a duplicate name and a path traversal name.
     Names,
-    /// A part of a large folder that claims to have room for 2³⁰ links.
+    /// A directory shard that declares a fanout of 2³⁰.
     WideShard,
 }
 
-/// Bytes of a part, other than those of the next.
+/// Returns the content of a file part, distinct for each `n`.
 fn part(n: u8) -> Bytes {
     vec![n; 100_000].into()
 }
 
-/// Adds one.
+/// Adds a graph and returns its root CID.
 pub(super) fn add(blocks: &Blocks, graph: Hostile) -> Cid {
     let leaf = |n: u8| keep(blocks, RAW, part(n));
     let length = part(0).len() as u64;
@@ -75,7 +75,7 @@ pub(super) fn add(blocks: &Blocks, graph: Hostile) -> Cid {
     }
 }
 
-/// Codecs of blocks.
+/// Block codecs.
 const RAW: u8 = 0x55;
 const DAG_PB: u8 = 0x70;
 
@@ -85,13 +85,13 @@ fn keep(blocks: &Blocks, codec: u8, block: Bytes) -> Cid {
     cid
 }
 
-/// That of a block by SHA-256.
+/// Computes the SHA-256 CID of a block.
 fn cid(codec: u8, block: &[u8]) -> Cid {
     let cid = [&[1, codec, 0x12, 32][..], digest(&SHA256, block).as_ref()].concat();
     Cid::try_from(&cid[..]).expect("a codec and a digest make a CID")
 }
 
-/// The node of a file whose parts are said to be so long.
+/// Encodes a file node with the given declared part sizes.
 fn file(parts: &[(Cid, u64)]) -> Bytes {
     let size = parts.iter().map(|(_, size)| size).sum();
     let mut about = vec![0x08, 2, 0x18];
@@ -104,7 +104,7 @@ fn file(parts: &[(Cid, u64)]) -> Bytes {
     node(&links, &about)
 }
 
-/// A node of dag-pb: its links, and behind them what UnixFS says of it.
+/// Encodes a dag-pb node: its links, then its UnixFS data.
 fn node(links: &[(&str, Cid, u64)], about: &[u8]) -> Bytes {
     let mut node = Vec::new();
     for (name, cid, size) in links {
@@ -125,7 +125,7 @@ fn field(to: &mut Vec<u8>, key: u8, bytes: &[u8]) {
     to.extend_from_slice(bytes);
 }
 
-/// Writes a number, seven bits a byte.
+/// Appends a varint.
 fn put(to: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         to.push(number.to_le_bytes()[0] | 0x80);

@@ -1,38 +1,38 @@
-//! Nodes of dag-pb, as far as a gateway must know them to find what lies below.
+//! A minimal dag-pb parser, sufficient for a gateway to follow links.
 //!
-//! What it cannot read has nothing below it: whether a node is as it should be is for others to say.
+//! An unparsable node has no links. Validation is left to the client.
 
 use wcdn_ipfs::{Cid, Codec};
 
-/// What there is to know of a block.
+/// A parsed block.
 #[derive(Debug, Default)]
 pub(super) struct Node {
     pub(super) kind: Kind,
     pub(super) links: Vec<Link>,
-    /// Bytes of a file that are in the node itself.
+    /// Number of file bytes stored in the node itself.
     pub(super) own: u64,
 }
 
-/// What a block is.
+/// The type of a block.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Kind {
     /// A file, or a part of one.
     #[default]
     File,
     Folder,
-    /// A part of a large folder; names begin with so many digits, which are all there is to those of further parts.
+    /// A shard of a large folder. Link names start with `digits` digits; links to child shards have nothing after them.
     Shard {
         digits: usize,
     },
     Other,
 }
 
-/// A way to another block.
+/// A link to another block.
 #[derive(Debug)]
 pub(super) struct Link {
     pub(super) name: String,
     pub(super) cid: Cid,
-    /// Bytes of a file that lie there.
+    /// Number of file bytes under this link.
     pub(super) bytes: u64,
 }
 
@@ -60,7 +60,7 @@ impl Node {
         node
     }
 
-    /// Reads what UnixFS says of the node; the bytes below each link.
+    /// Parses the node's UnixFS data. Returns the number of file bytes under each link.
     fn describe(&mut self, data: &[u8]) -> Vec<u64> {
         let (mut kind, mut fanout, mut sizes) = (0, 0, Vec::new());
         for field in Fields(data) {
@@ -84,7 +84,7 @@ impl Node {
         sizes
     }
 
-    /// Bytes of the file that this is.
+    /// Returns the file size in bytes.
     pub(super) fn size(&self) -> u64 {
         self.links.iter().fold(self.own, |sum, link| sum.saturating_add(link.bytes))
     }
@@ -104,7 +104,7 @@ impl Link {
     }
 }
 
-/// The fields of a message of protobuf; they end where it is damaged.
+/// An iterator over the fields of a protobuf message. It stops at malformed data.
 struct Fields<'a>(&'a [u8]);
 
 enum Value<'a> {
@@ -131,7 +131,7 @@ impl<'a> Iterator for Fields<'a> {
     }
 }
 
-/// Takes a number off the front.
+/// Consumes a varint from the front of `bytes`.
 fn number(bytes: &mut &[u8]) -> Option<u64> {
     let mut number = 0;
     for shift in (0..64).step_by(7) {

@@ -1,14 +1,14 @@
-//! Something to look at: a file, and a small website.
+//! Sample content: a file and a small website.
 
 use bytes::Bytes;
 use wcdn_ipfs::Cid;
 
 use super::blocks::Blocks;
 
-/// What is there from the beginning.
+/// The CIDs of the content that is added at startup.
 #[derive(Debug, Clone)]
 pub struct Sample {
-    /// A text.
+    /// A text file.
     pub file: Cid,
     /// A website.
     pub folder: Cid,

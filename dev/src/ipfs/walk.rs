@@ -1,6 +1,6 @@
-//! The way through a graph of blocks: along a path, and then down, depth first.
+//! Block graph traversal: resolves a path, then descends depth-first.
 //!
-//! Blocks are looked up as they are sent, for a few of them may be a file of more bytes than there are.
+//! Blocks are looked up as they are sent, because a few blocks can describe a file that is larger than memory.
 
 use std::{collections::HashMap, ops::Range, sync::Arc};
 
@@ -13,31 +13,31 @@ use super::{
     node::{Kind, Link, Node},
 };
 
-/// What one gateway has.
+/// One gateway's view of the block store.
 #[derive(Debug, Clone)]
 pub(super) struct Known {
     pub(super) blocks: Arc<Blocks>,
-    /// A block that it lacks.
+    /// A block to treat as missing.
     pub(super) lacks: Option<Cid>,
 }
 
-/// Where a path leads.
+/// A resolved path.
 #[derive(Debug)]
 pub(super) struct Found {
-    /// The root, and what each segment leads to; the last one is the end.
+    /// The root, then the target of each path segment. The last one is `end`.
     pub(super) roots: Vec<Cid>,
-    /// All blocks before the end.
+    /// All blocks traversed before `end`.
     passed: Vec<Cid>,
     pub(super) end: Cid,
 }
 
-/// The blocks of an archive.
+/// An iterator over the blocks of an archive.
 #[derive(Debug)]
 pub(super) struct Walk {
     known: Known,
-    /// What comes next is last.
+    /// Stack of blocks still to visit.
     left: Vec<Step>,
-    /// Blocks that were sent, and whether all was that lies below; none where they are sent again.
+    /// Blocks already sent, and whether their descendants were included. `None` if duplicates are sent.
     sent: Option<HashMap<Cid, bool>>,
 }
 
@@ -47,13 +47,13 @@ struct Step {
     below: Below,
 }
 
-/// What is sent of that which lies below a block.
+/// Which descendants of a block to send.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Below {
     Nothing,
-    /// What belongs to the same file or folder,
+    /// The blocks of the same file or folder.
     Entity,
-    /// or, of the file, what has these bytes.
+    /// The blocks that hold this byte range of the file.
     Bytes(Range<u64>),
     All,
 }
@@ -67,12 +67,12 @@ impl Known {
         Some(Node::read(cid, &self.get(cid)?))
     }
 
-    /// Bytes of a file.
+    /// Returns the size of a file in bytes.
     pub(super) fn size(&self, cid: &Cid) -> Option<u64> {
         Some(self.node(cid)?.size())
     }
 
-    /// Goes from a root along names; none if a name or a block is missing.
+    /// Resolves a path from `root`. Returns `None` if a name or a block is missing.
     pub(super) fn find(&self, root: Cid, path: &[&str]) -> Option<Found> {
         self.get(&root)?;
         let mut found = Found { roots: vec![root.clone()], passed: Vec::new(), end: root };
@@ -86,7 +86,8 @@ impl Known {
         Some(found)
     }
 
-    /// From a folder to what is called so in it, both included. A large folder is searched, where others would hash the name.
+    /// Returns the blocks from a folder to its entry `name`, inclusive. Searches a sharded folder instead of hashing
+    /// the name.
     fn way(&self, folder: &Cid, name: &str) -> Option<Vec<Cid>> {
         let node = self.node(folder)?;
         let digits = match node.kind {
@@ -111,7 +112,7 @@ impl Known {
 }
 
 impl Walk {
-    /// Along a path, and through what is asked for at its end.
+    /// Creates a traversal of the path's blocks, followed by the requested scope at its end.
     pub(super) fn new(
         known: Known,
         found: Found,
@@ -131,7 +132,7 @@ impl Walk {
         Self { known, left, sent: (!sends_again).then(HashMap::new) }
     }
 
-    /// Notes that a block is sent; whether it was before, and whether all below it was.
+    /// Marks a block as sent. Returns whether it had been sent before, and whether its descendants had.
     fn note(&mut self, Step { cid, below }: &Step) -> (bool, bool) {
         let Some(sent) = &mut self.sent else { return (false, false) };
         let is_all = matches!(below, Below::Entity | Below::All);
@@ -144,7 +145,7 @@ impl Walk {
 impl Iterator for Walk {
     type Item = (Cid, Bytes);
 
-    /// The next block. Where one is missing all ends, as if that were all.
+    /// Returns the next block. A missing block ends the archive without an error.
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             let step = self.left.pop()?;
@@ -159,7 +160,7 @@ impl Iterator for Walk {
             let Step { cid, below } = step;
             let steps = steps(Node::read(&cid, &block), &below);
             self.left.extend(steps.into_iter().rev());
-            // What is in the CID itself is in no archive.
+            // Blocks inlined in their CID are omitted from archives.
             if !was_sent && cid.inline().is_none() {
                 return Some((cid, block));
             }
@@ -167,7 +168,7 @@ impl Iterator for Walk {
     }
 }
 
-/// What is to be sent of that which lies below a node.
+/// Selects the children of a node to send.
 fn steps(node: Node, below: &Below) -> Vec<Step> {
     let (kind, mut at) = (node.kind, node.own);
     let step = |link: Link| {
@@ -178,7 +179,7 @@ fn steps(node: Node, below: &Below) -> Vec<Step> {
             (Below::All, _) => Below::All,
             (Below::Entity | Below::Bytes(_), Kind::Folder | Kind::Other) => return None,
             (Below::Entity | Below::Bytes(_), Kind::Shard { digits }) => {
-                // Longer names are those of entries.
+                // Longer names belong to entries rather than child shards.
                 return (link.name.len() == digits)
                     .then_some(Step { cid: link.cid, below: Below::Entity });
             }

@@ -1,4 +1,4 @@
-//! What stands on the chain of the stand-in: who its storage nodes are, laid out as Walrus' contract has it.
+//! The simulator's on-chain state: its storage nodes, in the layout of the Walrus contract.
 
 mod layout;
 
@@ -11,64 +11,64 @@ use wcdn_walrus::field_id;
 
 use super::EPOCH;
 
-/// The chain, which tests change while the full node tells of it.
+/// The simulated blockchain. Tests can modify it while the full node serves it.
 #[derive(Debug)]
 pub struct Chain {
     state: Mutex<State>,
 }
 
-/// All that is on it.
+/// The complete on-chain state.
 #[derive(Debug, Clone)]
 pub struct State {
-    /// Every node, in a committee or not.
+    /// All storage nodes, whether or not they are in a committee.
     pub nodes: Vec<ChainNode>,
-    /// Which nodes have shards: by number, from 0. Shard s is at number s modulo their count.
+    /// Indexes of the nodes that own shards. Shard `s` belongs to entry `s` modulo the length.
     pub committee: Vec<usize>,
-    /// The same in the epoch before.
+    /// The committee of the previous epoch.
     pub previous: Vec<usize>,
-    /// Of the network.
+    /// Current epoch of the network.
     pub epoch: u32,
-    /// Whether the change to this epoch is still under way.
+    /// Whether the change to this epoch is still in progress.
     pub is_changing: bool,
-    /// How long one lasts.
+    /// Duration of an epoch.
     pub epoch_duration: Duration,
-    /// Shards of the network.
+    /// Number of shards in the network.
     pub n_shards: u16,
-    /// Of the contract: the rest stands in a field of this number.
+    /// Contract version, which is the key of the dynamic field that holds the rest of the state.
     pub contract: u64,
     started_ms: u64,
     /// The start of the epoch on the clock that the blob store uses.
     started: Instant,
-    /// Rises with each change.
+    /// Object version, incremented on each change.
     version: u64,
 }
 
-/// What a node's operator wrote of it.
+/// A storage node's registration, as its operator wrote it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChainNode {
-    /// What it is called.
+    /// Display name.
     pub name: String,
-    /// Where it answers: whatever the operator wrote.
+    /// Network address. It is not validated.
     pub address: String,
-    /// Its public key, compressed.
+    /// Compressed public key.
     pub network_key: Vec<u8>,
 }
 
-/// An object as the full node tells it.
+/// An object as the full node returns it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Stored {
     pub(super) version: u64,
     pub(super) contents: Vec<u8>,
 }
 
-/// The object from which all of it is found.
+/// ID of the staking object, from which all other state is reached.
 pub const STAKING_OBJECT: ObjectId = ObjectId::from_bytes([0x57; 32]);
 
 /// The version of the contract in August 2026.
 const CONTRACT: u64 = 3;
 
 impl Chain {
-    /// One with these nodes, all of them with shards, in an epoch that has just begun.
+    /// Creates a chain at the start of an epoch, with all `nodes` in the committee.
     pub(super) fn new(nodes: Vec<ChainNode>, n_shards: u16, epoch_duration: Duration) -> Self {
         let committee: Vec<_> = (0..nodes.len()).collect();
         let state = State {
@@ -87,7 +87,7 @@ impl Chain {
         Self { state: Mutex::new(state) }
     }
 
-    /// Changes what stands on it.
+    /// Modifies the on-chain state.
     pub fn change(&self, change: impl FnOnce(&mut State)) {
         let mut state = self.state.lock();
         let epoch = state.epoch;
@@ -119,7 +119,7 @@ impl Chain {
         [current, previous].contains(&Some(node)).then_some(holder == Some(node))
     }
 
-    /// An object, if there is one of this id.
+    /// Returns the object with this ID, if it exists.
     pub(super) fn object(&self, id: &ObjectId) -> Option<Stored> {
         let state = self.state.lock();
         let contents = if *id == STAKING_OBJECT {
@@ -139,7 +139,7 @@ fn owner(committee: &[usize], shard: u16) -> Option<usize> {
     Some(committee[usize::from(shard).checked_rem(committee.len())?])
 }
 
-/// The object of a node, by its number.
+/// Returns the object ID of the node with this index.
 fn node_id(number: usize) -> ObjectId {
     let mut id = [0x4e; 32];
     id[24..].copy_from_slice(&(number as u64).to_be_bytes());

@@ -1,7 +1,8 @@
-//! A full node of Sui that tells of the stand-in's [`Chain`]: by gRPC, without TLS, as those of one's own do.
+//! A simulated Sui full node that serves the simulator's [`Chain`] over gRPC without TLS, like a self-hosted node.
 //!
-//! It answers `GetObject` and `BatchGetObjects` of `sui.rpc.v2.LedgerService`, with the state of now alone, and like the
-//! public ones 100 calls in 30 seconds of each client; a proxy says so by 429, without a word of gRPC.
+//! It implements `GetObject` and `BatchGetObjects` of `sui.rpc.v2.LedgerService`, for the current state only. Like
+//! public nodes, it allows each client 100 calls in 30 seconds, and then returns a proxy's plain 429 without a gRPC
+//! status.
 
 use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
 
@@ -29,34 +30,34 @@ use wcdn_walrus::sui::{
 
 use super::chain::Chain;
 
-/// The full node; tests make it misbehave.
+/// A simulated full node with fault injection.
 #[derive(Debug)]
 pub struct FullNode {
     chain: Arc<Chain>,
     faults: Mutex<FullNodeFaults>,
-    /// When the calls of each client came that still count.
+    /// Times of each client's calls within the rate limit window.
     calls: Mutex<HashMap<IpAddr, Vec<Instant>>>,
 }
 
-/// What is wrong with it.
+/// Faults to inject into the full node.
 #[derive(Debug, Clone, Default)]
 pub struct FullNodeFaults {
-    /// Every call is answered so.
+    /// Fail every call with this gRPC code.
     pub code: Option<Code>,
-    /// Every call is answered by a proxy, with this status and a page.
+    /// Fail every call as a proxy would, with this HTTP status and an HTML page.
     pub status: Option<StatusCode>,
-    /// Calls without this `x-token` are refused.
+    /// Reject calls without this `x-token`.
     pub token: Option<String>,
 }
 
-/// Of public ones.
+/// Rate limit of public full nodes.
 const CALLS: usize = 100;
 const WITHIN: Duration = Duration::from_secs(30);
 
-/// Objects of one call.
+/// Maximum number of objects in one call.
 const MOST: usize = 1_000;
 
-/// What is told where a call does not say.
+/// Fields returned if a call has no read mask.
 const DEFAULT_MASK: [&str; 3] = ["object_id", "version", "digest"];
 
 impl FullNode {
@@ -64,12 +65,12 @@ impl FullNode {
         Arc::new(Self { chain, faults: Mutex::default(), calls: Mutex::default() })
     }
 
-    /// Sets all faults anew.
+    /// Replaces all faults.
     pub fn misbehave(&self, faults: FullNodeFaults) {
         *self.faults.lock() = faults;
     }
 
-    /// Why a call is not answered, if it is not.
+    /// Returns the error response if the rate limit or a fault rejects the call.
     fn refusal(&self, client: IpAddr, request: &Request) -> Option<Response> {
         let faults = self.faults.lock().clone();
         let mut calls = self.calls.lock();

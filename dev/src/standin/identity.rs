@@ -1,4 +1,4 @@
-//! Who a storage node is: its network key, and the certificate that it makes itself.
+//! A storage node's TLS identity: its network key and self-signed certificate.
 
 use std::{io, sync::Arc};
 
@@ -12,20 +12,21 @@ use tokio_rustls::{
     },
 };
 
-/// A node's key and how it shows it.
+/// A node's network key and the TLS acceptor that presents it.
 #[derive(Clone)]
 pub(super) struct Identity {
-    /// As it stands on the chain.
+    /// The public key in its on-chain form.
     pub(super) network_key: Vec<u8>,
     pub(super) tls: TlsAcceptor,
 }
 
 impl Identity {
-    /// A new one, as real nodes have that were given no certificate: signed by the key itself, with two names.
+    /// Generates a key and a self-signed certificate with two names, as a real node does if no certificate is
+    /// configured.
     pub(super) fn new(host: &str) -> io::Result<Self> {
         let pair = KeyPair::generate().map_err(io::Error::other)?;
         let network_key = compressed(pair.public_key_raw())?;
-        // Without the zeros in front of a byte.
+        // Each byte is written without a leading zero.
         let digits: String = network_key.iter().take(4).map(|byte| format!("{byte:x}")).collect();
         let names = [host.to_owned(), format!("{digits}.network.walrus.alt")];
         let shown = CertificateParams::new(names).and_then(|params| params.self_signed(&pair));
@@ -45,7 +46,7 @@ impl std::fmt::Debug for Identity {
     }
 }
 
-/// A point with X and Y in the form that has X and the side of Y.
+/// Compresses a P-256 point to X and the parity of Y.
 fn compressed(point: &[u8]) -> io::Result<Vec<u8>> {
     match point {
         [4, rest @ .., last] if rest.len() == 63 => Ok([&[2 + (last & 1)], &rest[..32]].concat()),

@@ -1,4 +1,4 @@
-//! Ids in paths, refused in the words of the real daemons.
+//! ID path parameters, rejected with the same messages as in the real Walrus daemons.
 
 use serde::Deserialize;
 use wcdn_walrus::{BlobId, ObjectId, QuiltPatchId};
@@ -7,7 +7,7 @@ use wcdn_walrus::{BlobId, ObjectId, QuiltPatchId};
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Id<T>(pub(super) T);
 
-/// What a malformed id is called.
+/// An ID type with a name for use in parse errors.
 pub(super) trait Named: std::str::FromStr {
     const NAME: &'static str;
 }
@@ -26,7 +26,7 @@ impl Named for QuiltPatchId {
 
 struct IdVisitor<T>(std::marker::PhantomData<T>);
 
-/// The framework names parameter and value only for errors that come from within a visitor.
+/// axum includes the parameter and its value only in errors raised inside a visitor.
 impl<T: Named> serde::de::Visitor<'_> for IdVisitor<T> {
     type Value = Id<T>;
 

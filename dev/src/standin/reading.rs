@@ -1,4 +1,4 @@
-//! How an aggregator gets what a request needs: from storage nodes, all of it before it answers at all.
+//! Simulates an aggregator's read from storage nodes, which completes before the response starts.
 
 use std::{
     hash::{DefaultHasher, Hash, Hasher},
@@ -18,24 +18,24 @@ use super::{
     faults::Faults,
 };
 
-/// How long an aggregator asks for a row that no storage node gives.
+/// Time that an aggregator waits for a row that no storage node returns.
 pub(super) const DEAD_ROW: Duration = Duration::from_secs(10);
 
-/// How long it asks for a blob of which too little is there: six times, with pauses between.
+/// Time that an aggregator spends on an unavailable blob: six attempts with backoff.
 const UNAVAILABLE_MS: u64 = 17_000;
 
-/// What of a blob a request needs.
+/// The part of a blob that a request needs.
 #[derive(Debug)]
 pub(super) enum Part {
-    /// All of it, compared with its hashes or not.
+    /// The whole blob, with or without a consistency check.
     Whole { is_checked: bool },
-    /// These bytes, and with them the whole rows that they lie in.
+    /// A byte range, which requires every row that overlaps it.
     Bytes(Range<usize>),
-    /// So many columns, as files of quilts take.
+    /// A number of columns, for files in a quilt.
     Columns(u16),
 }
 
-/// The line through which an aggregator reads everything.
+/// The network link that all reads of an aggregator share.
 #[derive(Debug)]
 pub(super) struct Line(Semaphore);
 
@@ -46,18 +46,18 @@ impl Default for Line {
 }
 
 impl Line {
-    /// How long one request has the line before it is another's turn.
+    /// Time for which one request holds the link before yielding it.
     const TURN: Duration = Duration::from_millis(50);
 
-    /// Has the line for so long, in turns with others: N who come at once take N times as long. Whoever
-    /// is dropped leaves the line to them.
+    /// Occupies the link for `time`, in slices shared with other requests: N concurrent reads take N times as long.
+    /// Dropping the future releases the link.
     async fn hold(&self, time: Duration) {
         let mut left = time;
         while !left.is_zero() {
             let _turn = self.0.acquire().await.expect("nobody closes the line");
             let begun = Instant::now();
             sleep(left.min(Self::TURN)).await;
-            // Sleeps are a little longer than asked for, which many turns would add up.
+            // Subtract the measured time, because sleeps overshoot and the error would accumulate.
             left = left.saturating_sub(begun.elapsed());
         }
     }
@@ -67,7 +67,7 @@ impl Daemon {
     /// Waits until a part of a blob of `length` bytes has been read.
     ///
     /// # Errors
-    /// What the aggregator answers where storage nodes do not give enough.
+    /// Returns the aggregator's error response if storage nodes return too little data.
     pub(super) async fn gather(
         &self,
         id: &BlobId,
@@ -104,12 +104,12 @@ impl Daemon {
 }
 
 impl Faults {
-    /// Whether a row lies on dead storage nodes: the same for every aggregator with the same share, and
-    /// still so with a larger one.
+    /// Returns whether a row is on dead storage nodes. All aggregators with the same `dead_rows` fraction agree, and a
+    /// lost row stays lost at a larger fraction.
     pub(super) fn has_lost(&self, id: &BlobId, row: usize) -> bool {
         let mut hasher = DefaultHasher::new();
         (id, row).hash(&mut hasher);
-        // A double has room for 53 bits.
+        // An `f64` has 53 bits of precision.
         let place = (hasher.finish() >> 11) as f64 / (1_u64 << 53) as f64;
         place < self.dead_rows
     }

@@ -1,14 +1,14 @@
-//! Slivers as storage nodes send them (BCS):
+//! BCS encoding of slivers, as storage nodes send them:
 //!
 //! ```text
-//! ULEB128 count of bytes ‖ symbols ‖ bytes of a symbol u16 LE ‖ number of the row or column u16 LE
+//! ULEB128 byte count ‖ symbols ‖ symbol size u16 LE ‖ row or column index u16 LE
 //! ```
 //!
-//! Of the columns only those that consist of the blob's own bytes.
+//! Only source columns, which hold the blob's own bytes, are supported.
 
 use wcdn_walrus::{Encoding, symbols::Symbols};
 
-/// A row of the source, which is a primary sliver.
+/// Encodes a source row as a primary sliver.
 pub(super) fn row(encoding: Encoding, blob: &[u8], row: u16) -> Option<Vec<u8>> {
     let symbol = encoding.symbol_size(blob.len() as u64).ok()?;
     let length = usize::from(encoding.columns()) * symbol;
@@ -18,7 +18,7 @@ pub(super) fn row(encoding: Encoding, blob: &[u8], row: u16) -> Option<Vec<u8>> 
     })
 }
 
-/// A column of the source, which is a secondary sliver.
+/// Encodes a source column as a secondary sliver.
 pub(super) fn column(encoding: Encoding, blob: &[u8], column: u16) -> Option<Vec<u8>> {
     let symbol = encoding.symbol_size(blob.len() as u64).ok()?;
     let at = |row| (row * usize::from(encoding.columns()) + usize::from(column)) * symbol;
@@ -29,7 +29,7 @@ pub(super) fn column(encoding: Encoding, blob: &[u8], column: u16) -> Option<Vec
     })
 }
 
-/// Bytes of the source matrix, which is zero behind the blob.
+/// Returns bytes of the source matrix, zero-padded past the end of the blob.
 fn padded(blob: &[u8], at: usize, length: usize) -> Vec<u8> {
     let rest = blob.get(at..).unwrap_or_default();
     let mut bytes = rest[..rest.len().min(length)].to_vec();
@@ -37,7 +37,7 @@ fn padded(blob: &[u8], at: usize, length: usize) -> Vec<u8> {
     bytes
 }
 
-/// A row that extends the source, which is a primary sliver, too.
+/// Encodes a recovery row as a primary sliver.
 pub(super) fn extended(encoding: Encoding, all: &Symbols, row: u16) -> Option<Vec<u8>> {
     let symbols = (0..encoding.columns()).map(|column| Some(all.get(row, column)?.bytes));
     let symbols = symbols.collect::<Option<Vec<_>>>()?.concat();
@@ -54,7 +54,7 @@ fn sliver(symbols: &[u8], symbol: usize, number: u16) -> Vec<u8> {
     out
 }
 
-/// A ULEB128 number.
+/// Appends a length as ULEB128.
 pub(super) fn put_length(out: &mut Vec<u8>, mut length: usize) {
     while length >= 0x80 {
         out.push(length.to_le_bytes()[0] | 0x80);

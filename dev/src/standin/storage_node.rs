@@ -1,4 +1,4 @@
-//! What a storage node answers: the hashes of every blob, and the slivers of its own shards.
+//! Storage node routes: the metadata of every blob, and the slivers of the node's own shards.
 
 use std::sync::Arc;
 
@@ -90,7 +90,7 @@ async fn metadata(
         internal()
     })?;
     let mut metadata = found.ok_or(METADATA_NOT_FOUND)?.to_vec();
-    // What stands in front is the node's word.
+    // The leading blob ID is only the node's claim.
     metadata[..32].copy_from_slice(id.as_bytes());
     if let Some(byte) = faults.flip_bit_at.and_then(|at| metadata.get_mut(at)) {
         *byte ^= 1;
@@ -123,7 +123,7 @@ async fn status(State(daemon): State<Arc<Daemon>>, Path(Id(id)): Path<Id<BlobId>
     success(&status)
 }
 
-/// The two slivers of a pair.
+/// The type of a sliver within a pair.
 #[derive(Debug, Clone, Copy, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Sliver {
@@ -155,7 +155,7 @@ async fn sliver(
         return Err(SLIVER_NOT_FOUND.into());
     }
     if daemon.faults.lock().has_lost(&id, pair.into()) {
-        // Its node would not answer at all.
+        // A dead node would not respond at all.
         sleep(DEAD_ROW).await;
         return Err(internal().into());
     }
@@ -205,13 +205,13 @@ impl Daemon {
         self.chain.has_slivers(node, shard, self.store.stored_at(id)?)
     }
 
-    /// Whether this node gives what it has of a blob. Nobody gives a blob marked invalid.
+    /// Returns whether this node serves a blob. No node serves a blob marked invalid.
     pub(super) fn serves(&self, id: &BlobId) -> bool {
         let is_invalid = self.faults.lock().inconsistent;
         !self.is_missing(id) && !is_invalid
     }
 
-    /// Whether this node is to behave as if a blob had not reached it yet.
+    /// Returns whether to simulate that a blob has not reached this node yet.
     fn is_missing(&self, id: &BlobId) -> bool {
         let first = self.faults.lock().missing_first;
         if first == 0 {

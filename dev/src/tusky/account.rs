@@ -1,4 +1,4 @@
-//! An account: what it has, the bytes of its files, and the way from there to Walrus.
+//! The state of a Tusky account: its resources, file contents and Walrus publisher.
 
 use std::collections::{HashMap, HashSet};
 
@@ -14,33 +14,33 @@ use super::{
     uploads::Uploading,
 };
 
-/// One account, whoever opens it.
+/// The single account that all credentials share.
 #[derive(Debug)]
 pub(super) struct Account {
     key: &'static str,
     pub(super) things: Mutex<Things>,
-    /// What the user says of itself.
+    /// The user's profile.
     pub(super) user: Mutex<Thing>,
-    /// By the ids of files: Tusky has them from the start, and whatever becomes of them on Walrus.
+    /// File contents by file ID. Tusky serves them immediately, regardless of their state on Walrus.
     pub(super) contents: Mutex<HashMap<String, Bytes>>,
     pub(super) uploads: Mutex<HashMap<String, Uploading>>,
-    /// Tokens that wallets were given.
+    /// Session tokens issued to wallets.
     pub(super) sessions: Mutex<HashSet<String>>,
     pub(super) faults: Mutex<Faults>,
     pub(super) walrus: Walrus,
-    /// Files on their way to Walrus, as long as this is not cancelled.
+    /// Tasks that store files on Walrus. They run until `shutdown`.
     pub(super) tasks: TaskTracker,
     pub(super) shutdown: CancellationToken,
 }
 
-/// Where files end up.
+/// The Walrus network on which files are stored.
 #[derive(Debug, Clone)]
 pub(super) struct Walrus {
     pub(super) encoding: Encoding,
     pub(super) publisher: Publisher,
 }
 
-/// Whose account it is.
+/// Wallet address of the account's owner.
 pub(super) const OWNER: &str = "0x7a05c1d1a3e2f00000000000000000000000000000000000000000000000beef";
 
 impl Walrus {
@@ -72,17 +72,17 @@ impl Account {
         }
     }
 
-    /// Whether this is a key of the account that is not revoked.
+    /// Returns whether `key` is an active API key of the account.
     pub(super) fn has_key(&self, key: &str) -> bool {
         let is_good = |it: &Thing| text(it, "key") == key && text(it, "status") == "active";
         key == self.key || self.things.lock().all(Kind::ApiKey).any(is_good)
     }
 }
 
-/// An object of JSON.
+/// Converts a JSON object to a resource.
 ///
 /// # Panics
-/// When it is something else.
+/// Panics if the value is not an object.
 pub(super) fn thing(json: Value) -> Thing {
     match json {
         Value::Object(thing) => thing,

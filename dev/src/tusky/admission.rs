@@ -1,4 +1,4 @@
-//! Who is let in: keys, and wallets that signed what they were told to.
+//! Authentication by API key or by a wallet's signed challenge.
 
 use std::sync::Arc;
 
@@ -19,7 +19,8 @@ use super::{
     things::new_id,
 };
 
-/// How wallets and accounts of others sign in. Whoever signs is the owner: signatures are not checked.
+/// Returns the sign-in routes for wallets and third-party accounts. Signatures are not verified; every signer is the
+/// owner.
 pub(super) fn routes() -> Router<Arc<Account>> {
     Router::new()
         .route("/auth/create-challenge", post(challenge))
@@ -46,7 +47,7 @@ async fn token(State(account): State<Arc<Account>>, Json(asked): Json<Value>) ->
     Ok(Json(json!({"idToken": id, "accessToken": access, "refreshToken": refresh})))
 }
 
-/// A token of the form that programs read: three parts, the second of which says how long it is good.
+/// Creates a session token in JWT form, because clients read the expiry from its claims.
 fn session(account: &Account) -> String {
     let end = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 3_600;
     let part = |json: Value| URL_SAFE_NO_PAD.encode(json.to_string());
@@ -56,7 +57,7 @@ fn session(account: &Account) -> String {
     token
 }
 
-/// Refuses whoever shows nothing that opens the account.
+/// Rejects requests without valid credentials.
 pub(super) async fn before(
     State(account): State<Arc<Account>>,
     request: Request,
@@ -69,7 +70,7 @@ pub(super) async fn before(
     }
 }
 
-/// Whether a request shows a key or a session.
+/// Returns whether a request has a valid API key or session token.
 pub(super) fn is_owner(account: &Account, headers: &HeaderMap) -> bool {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let session = text(header::AUTHORIZATION.as_str()).and_then(|it| it.strip_prefix("Bearer "));

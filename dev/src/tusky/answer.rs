@@ -1,4 +1,4 @@
-//! How each of them says that something went wrong.
+//! Error response formats of each API version.
 
 use axum::{
     Json,
@@ -7,11 +7,11 @@ use axum::{
 use http::StatusCode;
 use serde_json::{Value, json};
 
-/// An answer that is no success; whoever stands around the routes gives it its shape.
+/// An error response. A middleware renders it in the format of the API version.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Trouble(pub(super) StatusCode, pub(super) &'static str);
 
-/// What a call answers.
+/// The result of a JSON handler.
 pub(super) type Answer = Result<Json<Value>, Trouble>;
 
 impl Trouble {
@@ -31,17 +31,17 @@ impl IntoResponse for Trouble {
     }
 }
 
-/// The first dialect.
+/// Renders errors in the v1 API format.
 pub(super) async fn as_msg(response: Response) -> Response {
     shaped(response, |_, why| json!({"msg": why}))
 }
 
-/// Its CDN.
+/// Renders errors in the v1 CDN format.
 pub(super) async fn as_message(response: Response) -> Response {
     shaped(response, |_, why| json!({"message": why}))
 }
 
-/// The second dialect, which also says in each answer how much may still be asked.
+/// Renders errors in the v2 format, and adds rate limit headers to every response.
 pub(super) async fn as_error(response: Response) -> Response {
     let mut response = shaped(response, |status, why| {
         let code = match status.as_u16() {

@@ -1,4 +1,4 @@
-//! The bytes of files: everybody's in public vaults, and ciphertext for those who are let in elsewhere.
+//! File downloads: open to all in public vaults, and as ciphertext for authenticated clients in encrypted vaults.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use super::{
     things::{Kind, text},
 };
 
-/// The CDN of the first dialect.
+/// Builds the router of the v1 CDN.
 pub(super) fn router(account: Arc<Account>) -> Router {
     Router::new()
         .route("/{id}", get(of_file))

@@ -1,4 +1,4 @@
-//! How a Tusky can be made to misbehave.
+//! Fault injection for the Tusky simulator.
 
 use std::{sync::Arc, time::Duration};
 
@@ -17,25 +17,25 @@ use serde::{Deserialize, Serialize};
 use super::{account::Account, answer::Trouble};
 use crate::standin::faults::Refused;
 
-/// The faults of one account; all of them together, if several are set.
+/// The faults of one account. All faults that are set apply together.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Faults {
-    /// Close every connection without an answer.
+    /// Close every connection without a response.
     pub refuse: bool,
-    /// Wait so long before the head.
+    /// Delay before the response headers, in milliseconds.
     pub latency_ms: u64,
-    /// Answer everything with this status.
+    /// Return this status for every request.
     pub status: Option<u16>,
-    /// Have no room left: uploads are 402.
+    /// Reject uploads with 402, as if the quota were exhausted.
     pub full: bool,
-    /// Take files, tell their blob ids, and never bring them to Walrus.
+    /// Accept files and report their blob IDs, but never store them on Walrus.
     pub uncertified: bool,
-    /// Take so long for each step of a file on its way to Walrus; 300 ms if not given.
+    /// Duration of each step in storing a file on Walrus, in milliseconds. Defaults to 300.
     pub step_ms: Option<u64>,
 }
 
-/// What no fault touches.
+/// Returns the control routes, which faults do not affect.
 pub(super) fn routes() -> Router<Arc<Account>> {
     let faults = get(shown).put(set).delete(cleared);
     Router::new().route("/_faults", faults).route("/_uploads", delete(forget_uploads))
@@ -45,7 +45,7 @@ async fn shown(State(account): State<Arc<Account>>) -> Json<Faults> {
     Json(account.faults.lock().clone())
 }
 
-/// Takes JSON whatever its `Content-Type`: curl's default is a form's.
+/// Sets the faults. Accepts JSON with any `Content-Type`, because curl defaults to a form type.
 async fn set(State(account): State<Arc<Account>>, body: Bytes) -> Response {
     match serde_json::from_slice::<Faults>(&body) {
         Ok(faults) => {
@@ -61,12 +61,12 @@ async fn cleared(State(account): State<Arc<Account>>) -> Json<Faults> {
     Json(Faults::default())
 }
 
-/// Loses the sessions of all uploads.
+/// Drops all upload sessions.
 async fn forget_uploads(State(account): State<Arc<Account>>) {
     account.uploads.lock().clear();
 }
 
-/// Lets a request misbehave as it should.
+/// Applies the configured faults to a request.
 pub(super) async fn before(
     State(account): State<Arc<Account>>,
     request: Request,
@@ -87,7 +87,7 @@ pub(super) async fn before(
 }
 
 impl Faults {
-    /// How long a file stays as it is on its way to Walrus.
+    /// Returns the duration of each step in storing a file on Walrus.
     pub(super) fn step(&self) -> Duration {
         Duration::from_millis(self.step_ms.unwrap_or(300))
     }

@@ -1,4 +1,4 @@
-//! What becomes of a file once all of it has come: Tusky serves it at once, and brings it to Walrus in its own time.
+//! The lifecycle of a completed upload: Tusky serves it immediately and stores it on Walrus in the background.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -16,13 +16,13 @@ use super::{
     uploads::{About, Uploading, place},
 };
 
-/// Files below this size share a blob with others.
+/// Size in bytes below which files are batched into quilts.
 const BATCHED: usize = 1 << 20;
 
-/// For how many epochs Tusky stores. Each has a day in the stand-in Walrus.
+/// Number of epochs that Tusky buys. An epoch lasts one day in the Walrus simulator.
 const EPOCHS: u32 = 26;
 
-/// Files that are brought to Walrus together.
+/// How a group of files is stored on Walrus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Packing {
     /// Each as a blob of its own.
@@ -32,7 +32,7 @@ pub(super) enum Packing {
 }
 
 impl Account {
-    /// Makes a file of an upload, under the same id; of an archive that is to be unpacked, all that are in it.
+    /// Turns an upload into a file with the same ID, or into the contained files if it is an archive to extract.
     pub(super) fn keep(self: &Arc<Self>, id: &str, upload: Uploading) -> Result<(), Trouble> {
         let Uploading { mut about, bytes, .. } = upload;
         let bytes = Bytes::from(bytes);
@@ -80,7 +80,7 @@ impl Account {
         Ok(())
     }
 
-    /// Brings files to Walrus, step by step.
+    /// Stores files on Walrus, updating their status after each step.
     async fn bring(&self, files: Vec<(String, Bytes)>, packing: Packing) -> anyhow::Result<()> {
         self.step().await;
         for (id, content) in &files {
@@ -101,7 +101,7 @@ impl Account {
         Ok(())
     }
 
-    /// Has the publisher store files.
+    /// Stores files through the publisher.
     pub(super) async fn store(
         &self,
         files: Vec<(String, Bytes)>,
@@ -146,7 +146,7 @@ impl Account {
     }
 
     fn note(&self, id: &str, facts: Thing) {
-        // Whoever has deleted it meanwhile does not mind.
+        // The file may have been deleted in the meantime.
         let _file_or_not = self.things.lock().change(Kind::File, id, facts).is_ok();
     }
 

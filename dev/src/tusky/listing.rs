@@ -1,4 +1,4 @@
-//! Lists, a page at a time: what changed last comes first, so that what changes meanwhile may be missed or come twice.
+//! Paginated lists, most recently updated first. An item that changes during pagination may be skipped or repeated.
 
 use serde::Deserialize;
 
@@ -8,7 +8,7 @@ use super::{
     things::{Kind, Thing, is_trashed, text},
 };
 
-/// What a list is asked for.
+/// Filters and pagination parameters of a list request.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Asked {
@@ -22,11 +22,11 @@ pub(super) struct Asked {
     next_token: Option<String>,
 }
 
-/// Some of a list, and where the rest begins.
+/// One page of items, and the cursor of the next page.
 pub(super) type Page = (Vec<Thing>, Option<String>);
 
 impl Account {
-    /// So many things at most.
+    /// Returns a page of at most `limit` items.
     pub(super) fn page(&self, kind: Kind, asked: &Asked, limit: usize) -> Page {
         let things = self.things.lock();
         let mut found: Vec<&Thing> = things.all(kind).filter(|thing| asked.wants(thing)).collect();
@@ -45,7 +45,7 @@ impl Account {
 }
 
 impl Asked {
-    /// The same of one vault.
+    /// Restricts the query to one vault.
     pub(super) fn within(self, vault: String) -> Self {
         Self { vault_id: Some(vault), ..self }
     }
@@ -66,7 +66,7 @@ impl Asked {
     }
 }
 
-/// When a thing was changed, and its id: no two have the same.
+/// Returns a resource's unique sort key: its update time and ID.
 fn place(thing: &Thing) -> (u64, &str) {
     (text(thing, "updatedAt").parse().unwrap_or_default(), text(thing, "id"))
 }

@@ -1,4 +1,4 @@
-//! Who else gets into a vault.
+//! Vault membership.
 
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ use super::{
 };
 
 impl Account {
-    /// Lets somebody in by the address of a wallet.
+    /// Adds a member by wallet address.
     pub(super) fn add_member(&self, vault: &str, asked: &Thing) -> Result<Thing, Trouble> {
         let mut things = self.things.lock();
         let around = things.get(Kind::Vault, vault)?;
@@ -17,7 +17,7 @@ impl Account {
         if !["owner", "contributor", "viewer"].contains(&role) || address.is_empty() {
             return Err(Trouble::bad("an address and a role are wanted"));
         }
-        // Both are texts in answers, whatever they were in the request.
+        // Both fields are strings in responses, whatever their type in the request.
         let as_text = |key: &str| asked.get(key).filter(|it| !it.is_null()).map(Value::to_string);
         let member = thing(json!({
             "vaultId": vault, "owner": OWNER, "memberAddress": address, "role": role,
@@ -30,7 +30,7 @@ impl Account {
         Ok(things.add(Kind::Member, member))
     }
 
-    /// Lets somebody in no more; the membership stays in the list, and says so.
+    /// Revokes a membership or key. It stays listed with the status `revoked`.
     pub(super) fn revoke(&self, kind: Kind, id: &str) -> Result<Thing, Trouble> {
         self.things.lock().change(kind, id, thing(json!({"status": "revoked"})))
     }

@@ -1,4 +1,4 @@
-//! Both as publishers of a control plane, beside the one of Walrus.
+//! Registers the Tusky simulators as additional publishers of a control plane.
 
 use std::path::Path;
 
@@ -12,7 +12,7 @@ use super::{KEY_V1, KEY_V2, Tuskys};
 use crate::secret_file;
 
 impl Tuskys {
-    /// Adds them to a configuration, as `tusky-v1` and `tusky-v2`, with their keys in this folder.
+    /// Adds the publishers `tusky-v1` and `tusky-v2` to `config`, and writes their keys to `home`.
     pub(crate) fn introduce(&self, config: &mut Config, home: &Path) -> anyhow::Result<()> {
         let dialects = [PublisherDialect::TuskyV1, PublisherDialect::TuskyV2];
         let both = [(&self.v1, KEY_V1), (&self.v2, KEY_V2)];

@@ -1,4 +1,4 @@
-//! What may be done with vaults, folders and files.
+//! Operations on vaults, folders and files.
 
 use http::StatusCode;
 use serde_json::{Value, json};
@@ -9,10 +9,10 @@ use super::{
     things::{Kind, Thing, Things, is_trashed, text},
 };
 
-/// The folder in which everything lies that is trashed, from whatever vault.
+/// ID of the trash folder, which all vaults share.
 pub(super) const TRASH: &str = "7a05c1d1-0000-4000-a000-00000000dead";
 
-/// What can be changed of anything.
+/// Fields that an update may change.
 const CHANGEABLE: [&str; 8] =
     ["name", "description", "tags", "status", "parentId", "role", "expiresAt", "keys"];
 
@@ -25,7 +25,7 @@ impl Account {
             "tags": asked.get("tags"), "encrypted": is_encrypted, "status": "active",
         }));
         if is_encrypted {
-            // Lists are read by the one name, and single vaults by the other.
+            // Clients read one field name in lists and the other in single vaults.
             let keys = asked.get("keys").cloned().unwrap_or_default();
             vault.extend(thing(json!({"keys": keys, "__keys__": keys, "__encrypted__": true})));
         }
@@ -42,7 +42,7 @@ impl Account {
         Ok(things.add(Kind::Folder, folder))
     }
 
-    /// Changes something. What goes to the trash, or comes back, takes along what is in it.
+    /// Updates a resource. Trashing or restoring a folder also applies to its contents.
     pub(super) fn change(&self, kind: Kind, id: &str, mut by: Thing) -> Result<Thing, Trouble> {
         by.retain(|key, _| CHANGEABLE.contains(&key.as_str()));
         let mut things = self.things.lock();
@@ -58,7 +58,7 @@ impl Account {
         things.change(kind, id, by)
     }
 
-    /// Removes something for good: vaults that are empty, and what is in the trash.
+    /// Permanently deletes a resource. A vault must be empty, and a file or folder must be in the trash.
     pub(super) fn remove(&self, kind: Kind, id: &str) -> Result<(), Trouble> {
         let mut things = self.things.lock();
         let is_trashed = is_trashed(things.get(kind, id)?);
@@ -88,7 +88,7 @@ impl Account {
         Ok(())
     }
 
-    /// The trash as a folder.
+    /// Returns the trash as a folder resource.
     pub(super) fn trash(&self) -> Thing {
         let things = self.things.lock();
         let files = things.all(Kind::File).filter(|file| is_trashed(file));
@@ -109,7 +109,7 @@ impl Account {
     }
 }
 
-/// What a folder or file has from where it is: the root of the vault, if no parent is named.
+/// Returns the fields that a folder or file inherits from its location. An empty `parent` means the vault's root.
 pub(super) fn place_in(things: &Things, vault: &str, parent: &str) -> Result<Thing, Trouble> {
     let around = things.get(Kind::Vault, vault)?;
     let parent = if parent.is_empty() { vault } else { parent };

@@ -1,4 +1,4 @@
-//! An account as people had them: vaults with folders, and files of which Walrus has most in quilts.
+//! Sample data for a typical account: vaults, folders, and files that are mostly stored in quilts.
 
 use std::sync::Arc;
 
@@ -14,14 +14,14 @@ use super::{
     uploads::About,
 };
 
-/// Every so many files, one has a blob of its own: each costs the stand-in Walrus up to a quarter of a second.
+/// One in this many files gets its own blob. Each blob takes the Walrus simulator up to 250 ms.
 const ALONE: usize = 100;
 
 const VAULTS: [&str; 2] = ["photos", "papers"];
 const FOLDERS: [&str; 2] = ["2024", "2025"];
 
-/// Puts so many files into vaults and folders by turns. Batched ones have no blob id of their own here, which takes as long to
-/// compute as a blob takes to store.
+/// Distributes `files` files round-robin over vaults and folders. Batched files get no blob ID of their own, because
+/// computing one takes as long as storing a blob.
 pub(super) async fn fill(account: &Arc<Account>, files: usize) -> anyhow::Result<()> {
     let refused = |Trouble(_, why)| anyhow!(why);
     let mut places = Vec::new();
@@ -49,7 +49,7 @@ pub(super) async fn fill(account: &Arc<Account>, files: usize) -> anyhow::Result
         let pile = if n.is_multiple_of(ALONE) { &mut alone } else { &mut batched };
         pile.push((id, content));
     }
-    // A quilt has room for two files to three shards, less its list.
+    // A quilt holds two files for every three shards, minus the space for its index.
     for batch in batched.chunks(usize::from(account.walrus.encoding.n_shards() / 2)) {
         account.store(batch.to_vec(), Packing::Batched).await?;
     }

@@ -1,4 +1,4 @@
-//! What an account has, as JSON objects with an id.
+//! An account's resources, stored as JSON objects with an ID.
 
 use std::{
     collections::BTreeMap,
@@ -9,10 +9,10 @@ use serde_json::{Map, Value};
 
 use super::answer::Trouble;
 
-/// Something that an account has, as the first dialect shows it.
+/// A resource in its v1 JSON form.
 pub(super) type Thing = Map<String, Value>;
 
-/// What it is.
+/// The type of a resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
     Vault,
@@ -24,12 +24,12 @@ pub(super) enum Kind {
     Collection,
 }
 
-/// All that an account has.
+/// All resources of an account.
 #[derive(Debug, Default)]
 pub(super) struct Things(BTreeMap<(Kind, String), Thing>);
 
 impl Things {
-    /// Adds one, with an id if it has none, and the times at which it was made and changed.
+    /// Adds a resource with creation and update times, and generates an ID if it has none.
     pub(super) fn add(&mut self, kind: Kind, mut thing: Thing) -> Thing {
         thing.retain(|_, value| !value.is_null());
         let id = thing.entry("id").or_insert_with(|| new_id().into());
@@ -45,7 +45,7 @@ impl Things {
         self.0.get(&(kind, id.to_owned())).ok_or(Trouble::NOT_FOUND)
     }
 
-    /// Puts in what is not null.
+    /// Merges the non-null fields of `by` into a resource.
     pub(super) fn change(&mut self, kind: Kind, id: &str, by: Thing) -> Result<Thing, Trouble> {
         let thing = self.0.get_mut(&(kind, id.to_owned())).ok_or(Trouble::NOT_FOUND)?;
         thing.extend(by.into_iter().filter(|(_, value)| !value.is_null()));
@@ -61,7 +61,7 @@ impl Things {
         self.0.iter().filter(move |((it, _), _)| *it == kind).map(|(_, thing)| thing)
     }
 
-    /// The folders and files in a folder or vault, at whatever depth.
+    /// Returns all descendants of a folder or vault.
     pub(super) fn below(&self, id: &str) -> Vec<(Kind, String)> {
         let (mut found, mut around) = (Vec::new(), vec![id.to_owned()]);
         while let Some(parent) = around.pop() {
@@ -78,29 +78,29 @@ impl Things {
     }
 }
 
-/// A text of a thing; empty if it has none.
+/// Returns a string field, or an empty string if it is absent.
 pub(super) fn text<'a>(thing: &'a Thing, key: &str) -> &'a str {
     thing.get(key).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// Whether it lies in the trash.
+/// Returns whether a resource is in the trash.
 pub(super) fn is_trashed(thing: &Thing) -> bool {
     text(thing, "status") == "deleted"
 }
 
-/// A random UUID.
+/// Generates a random UUID.
 pub(super) fn new_id() -> String {
     let (a, b, c): (u32, u16, u64) = rand::random();
     let (d, e) = (b & 0xfff, c & 0xffff_ffff_ffff);
     format!("{a:08x}-{b:04x}-4{d:03x}-a{d:03x}-{e:012x}")
 }
 
-/// Unix milliseconds, as the first dialect writes them.
+/// Returns the current time in the v1 format: Unix milliseconds as a string.
 pub(super) fn now() -> String {
     UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().to_string()
 }
 
-/// The same, so many days from now.
+/// Returns the time `days` days from now, as a string of Unix milliseconds.
 pub(super) fn in_days(days: u64) -> String {
     let then = SystemTime::now() + std::time::Duration::from_secs(days * 86_400);
     then.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis().to_string()

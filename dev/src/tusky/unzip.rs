@@ -1,11 +1,11 @@
-//! Archives that are to become the files in them.
+//! Extraction of uploaded zip archives.
 
 use std::io::{Cursor, Read as _};
 
 use bytes::Bytes;
 use zip::{ZipArchive, result::ZipResult};
 
-/// The files of an archive, by their paths in it.
+/// Returns the files of an archive with their paths.
 pub(super) fn unzip(archive: Bytes) -> ZipResult<Vec<(String, Bytes)>> {
     let mut archive = ZipArchive::new(Cursor::new(archive))?;
     let mut files = Vec::new();

@@ -1,7 +1,7 @@
-//! Uploads by [tus](https://tus.io/protocols/resumable-upload) 1.0.0, and such in one request.
+//! Resumable uploads by [tus](https://tus.io/protocols/resumable-upload) 1.0.0, and single-request uploads.
 //!
-//! Many servers stand behind one name, and each knows its own uploads only: who goes on with one without the cookie of its
-//! session meets another server.
+//! Tusky runs many servers behind one host name, and each knows only its own uploads. A request without the session
+//! cookie reaches a different server.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -25,10 +25,10 @@ use super::{
     things::{Thing, Things, new_id},
 };
 
-/// An upload that has not ended.
+/// An incomplete upload.
 #[derive(Debug)]
 pub(super) struct Uploading {
-    /// What was said of the file, by the names that tus has for it.
+    /// File metadata, keyed by its tus names.
     pub(super) about: About,
     length: u64,
     pub(super) bytes: Vec<u8>,
@@ -42,7 +42,7 @@ const TUS: (&str, &str) = ("tus-resumable", "1.0.0");
 
 const TOO_LARGE: Trouble = Trouble(StatusCode::PAYLOAD_TOO_LARGE, "the file is too large");
 
-/// The routes behind a prefix.
+/// Returns the upload routes under `prefix`.
 pub(super) fn routes(prefix: &str) -> Router<Arc<Account>> {
     Router::new()
         .route(&format!("{prefix}/uploads"), post(create))
@@ -98,7 +98,7 @@ async fn append(
     Ok((StatusCode::NO_CONTENT, [TUS], headers).into_response())
 }
 
-/// How much is there. An upload that has become a file is forgotten.
+/// Reports an upload's offset. A completed upload is no longer found.
 async fn offset(State(account): Its, Path(id): Path<String>) -> Result<Response, Trouble> {
     let uploads = account.uploads.lock();
     let upload = uploads.get(&id).ok_or(Trouble::NOT_FOUND)?;
@@ -118,7 +118,7 @@ fn is_of_session(headers: &HeaderMap, id: &str) -> bool {
     cookies.flat_map(|it| it.split(';')).any(|cookie| cookie.trim() == session)
 }
 
-/// Whether there is room for a file, and a place.
+/// Checks the quota and that the destination exists.
 fn admit(account: &Account, about: &About) -> Result<(), Trouble> {
     if account.faults.lock().full {
         return Err(Trouble::QUOTA);
@@ -126,13 +126,13 @@ fn admit(account: &Account, about: &About) -> Result<(), Trouble> {
     place(&account.things.lock(), about).map(drop)
 }
 
-/// What a file has from where it is to be.
+/// Returns the fields that a file inherits from its destination.
 pub(super) fn place(things: &Things, about: &About) -> Result<Thing, Trouble> {
     let text = |key: &str| about.get(key).map(String::as_str).unwrap_or_default();
     place_in(things, text("vaultId"), text("parentId"))
 }
 
-/// Takes what comes, and keeps it also if the line breaks; how much is there then.
+/// Appends the request body, keeping partial data if the connection drops. Returns the new offset.
 async fn receive(account: &Arc<Account>, id: &str, mut body: Body) -> Result<u64, Trouble> {
     while let Some(Ok(frame)) = body.frame().await {
         let mut uploads = account.uploads.lock();
@@ -154,8 +154,8 @@ async fn receive(account: &Arc<Account>, id: &str, mut body: Body) -> Result<u64
     Ok(has)
 }
 
-/// `Upload-Metadata`: keys, each with its value in base64. Whoever sends a file in one request may name it as
-/// `Content-Disposition` does.
+/// Parses `Upload-Metadata`, whose values are base64. A single-request upload may name the file in
+/// `Content-Disposition`.
 fn metadata(headers: &HeaderMap) -> About {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let pairs = text("upload-metadata").unwrap_or_default().split(',').filter_map(|pair| {

@@ -1,4 +1,4 @@
-//! The API of the first dialect: every call that its official SDK makes.
+//! The Tusky v1 API: every call that the official SDK makes.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use super::{
 
 type Its = State<Arc<Account>>;
 
-/// The largest page, and that of whoever does not say how large.
+/// Maximum and default page sizes.
 const MAX_PAGE: usize = 1_000;
 const PAGE: usize = 100;
 
@@ -101,12 +101,12 @@ fn listed(account: &Account, kind: Kind, asked: &Asked) -> Answer {
         return Err(Trouble::bad("the limit lies between 1 and 1000"));
     }
     let (items, next) = account.page(kind, asked, limit);
-    // The end is a text, as it was.
+    // The real API ended lists with the string "null".
     let next = next.unwrap_or_else(|| "null".to_owned());
     Ok(Json(json!({"items": items, "nextToken": next})))
 }
 
-/// What a request carries: an object, or nothing.
+/// Parses a request body that is a JSON object or empty.
 fn sent(body: &Bytes) -> Result<Thing, Trouble> {
     if body.is_empty() {
         return Ok(Map::new());
@@ -172,7 +172,7 @@ async fn add_folder(State(account): Its, body: Bytes) -> Answer {
     Ok(Json(account.add_folder(&sent(&body)?)?.into()))
 }
 
-/// Makes folders by their paths, those around others first.
+/// Creates folders from a list of paths, parents first.
 async fn add_folders(State(account): Its, body: Bytes) -> Answer {
     let asked = sent(&body)?;
     let (vault, mut ids) = (asked.get("vaultId"), Map::new());

@@ -1,4 +1,4 @@
-//! The API of the second dialect, as far as files need it: volumes, folders, files and uploads.
+//! The file-related part of the Tusky v2 API: volumes, folders, files and uploads.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ use super::{
 
 type Its = State<Arc<Account>>;
 
-/// The largest page, and that of whoever does not say how large.
+/// Maximum and default page sizes.
 const MAX_PAGE: usize = 100;
 const PAGE: usize = 20;
 
@@ -92,7 +92,7 @@ async fn file(State(account): Its, Path(id): Path<String>) -> Answer {
     Ok(Json(shown(Kind::File, account.things.lock().get(Kind::File, &id)?)))
 }
 
-/// Files have no trash here.
+/// Deletes a file permanently. API v2 has no trash for files.
 async fn remove_file(State(account): Its, Path(id): Path<String>) -> Result<StatusCode, Trouble> {
     account.change(Kind::File, &id, thing(json!({"status": "deleted"})))?;
     account.remove(Kind::File, &id)?;
@@ -110,7 +110,7 @@ fn listed(account: &Account, kind: Kind, asked: &Asked) -> Answer {
     Ok(Json(json!({"data": data, "hasMore": next.is_some(), "nextCursor": next})))
 }
 
-/// A thing by the names that this dialect has. It tells no state: a file has ids of Walrus once Walrus has it.
+/// Converts a resource to its v2 form. There is no status field: a file gets its Walrus IDs once it is stored.
 fn shown(kind: Kind, thing: &Thing) -> Value {
     let (id, name, volume) = (thing.get("id"), thing.get("name"), thing.get("vaultId"));
     let time = |key: &str| -> Option<String> {

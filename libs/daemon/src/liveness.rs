@@ -1,55 +1,54 @@
-//! Whether a process still does its work, or only a new start helps.
+//! Detects a hung process that needs a restart.
 //!
-//! Load is no hang: a thread that has much to do goes from task to task, and one that hangs stays in the same.
+//! Load is not a hang: a busy thread moves from task to task, while a hung thread stays in one.
 
 use std::{mem, time::Duration};
 
 use tokio::{runtime::RuntimeMetrics, time::Instant};
 
-/// Why only a new start helps.
+/// The reason why a process needs a restart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Hang {
-    /// Threads of the runtime do not come out of a task; what waits for that task waits for ever.
+    /// Runtime threads are blocked in a task, so anything that awaits that task waits forever.
     #[error("{count} of {all} worker threads are stuck")]
     Threads {
-        /// Those that hang.
+        /// Number of stuck threads.
         count: usize,
-        /// All that there are.
+        /// Total number of worker threads.
         all: usize,
     },
-    /// A part that the process cannot do without has ended.
+    /// An essential component has stopped.
     #[error("{0} stopped unexpectedly")]
     Part(&'static str),
 }
 
-/// What is known of that.
+/// State of the hang detector.
 #[derive(Debug, Default)]
 pub(crate) struct Liveness {
-    /// The first needed part that ended before its time.
+    /// The first essential component that stopped unexpectedly.
     pub(crate) ended: Option<&'static str>,
-    /// Each thread as it was found, and for how long it has been so.
+    /// Each thread's last observed progress, and how long it has been unchanged.
     threads: Vec<(Progress, Duration)>,
     looked_at: Option<Instant>,
 }
 
-/// How far a thread of the runtime is. While it has work, it notes after every few dozen tasks how long they took.
+/// Progress counters of a runtime thread. A busy thread updates its busy time every few dozen tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Progress {
-    /// How often it went to sleep and woke up: odd while it sleeps.
+    /// Number of parks and unparks. Odd while the thread is parked.
     turns: u64,
-    /// How long it has worked.
+    /// Total busy time.
     busy: Duration,
 }
 
-/// How long a thread may be in the same tasks. Those of ours take milliseconds.
+/// Time without progress after which a thread counts as stuck. WCDN's tasks take milliseconds.
 const STUCK: Duration = Duration::from_secs(30);
 
-/// What counts between two looks at most: of a process that was stopped, or a machine that stood still, nobody knows
-/// whether it hangs.
+/// Maximum time counted between two checks. A suspended process or paused host is not evidence of a hang.
 const LOOK: Duration = Duration::from_secs(15);
 
 impl Liveness {
-    /// What is wrong now. Whoever wants to know must ask again and again: it is found by comparing.
+    /// Returns the current hang, if any. Call it periodically: it compares progress between calls.
     pub(crate) fn hang(
         &mut self,
         now: Instant,
@@ -72,7 +71,7 @@ impl Liveness {
 }
 
 impl Progress {
-    /// That of each thread.
+    /// Samples the progress of each worker thread.
     pub(crate) fn of(runtime: &RuntimeMetrics) -> impl Iterator<Item = Self> {
         (0..runtime.num_workers()).map(move |worker| Self {
             turns: runtime.worker_park_unpark_count(worker),

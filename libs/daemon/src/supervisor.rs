@@ -1,7 +1,6 @@
-//! What the supervisor of a process is told: systemd, or whoever else gives it a `NOTIFY_SOCKET`.
+//! Status notifications to systemd, or any other supervisor that sets `NOTIFY_SOCKET`.
 //!
-//! That it is ready, that it lives, and that it stops, as `sd_notify(3)` says it. Without that variable nobody is told
-//! anything.
+//! Sends the ready, watchdog and stopping messages of `sd_notify(3)`. Nothing is sent if the variable is unset.
 
 use std::{
     env,
@@ -23,27 +22,27 @@ use crate::{
     health::{Health, Readiness},
 };
 
-/// The supervisor of this process, if it has one that listens.
+/// A notifier for the process supervisor, if there is one.
 #[derive(Debug)]
 pub struct Supervisor {
-    /// Ends once it knows that the process stops.
+    /// Finishes once the stopping notification has been sent.
     telling: TaskTracker,
 }
 
-/// Where it listens.
+/// The supervisor's notification socket.
 #[derive(Debug, Clone)]
 struct Socket {
     address: SocketAddr,
 }
 
-/// Beats in the time after which a supervisor takes a silent process for one that hangs: some may be late.
+/// Number of heartbeats per watchdog timeout, which allows some to be late.
 const BEATS: u32 = 4;
 
-/// How long a supervisor that does not listen may hold up the end.
+/// Maximum time that an unresponsive supervisor can delay shutdown.
 const LAST_WORD: Duration = Duration::from_secs(1);
 
 impl Supervisor {
-    /// Begins to tell how this process is; from `shutdown` on it stops.
+    /// Starts sending status notifications. The process is reported as stopping once `shutdown` is cancelled.
     pub fn tell(health: &Health, shutdown: &CancellationToken) -> Self {
         Self::tell_by(|name| env::var_os(name), health, shutdown)
     }
@@ -60,7 +59,7 @@ impl Supervisor {
             Ok(Some(address)) => {
                 let socket = Socket { address };
                 if let Some(patience) = patience(variable) {
-                    // Nobody waits for this task: it beats until the runtime ends, or hangs.
+                    // This task is detached: it sends heartbeats until the runtime stops or hangs.
                     TaskTracker::new().spawn(socket.clone().beat(health.clone(), patience / BEATS));
                 }
                 telling.spawn(socket.tell_course(health.clone(), shutdown.clone()));
@@ -72,7 +71,7 @@ impl Supervisor {
         Self { telling }
     }
 
-    /// Waits until the supervisor was told that the process stops.
+    /// Waits until the stopping notification has been sent.
     pub async fn told(self) {
         drain::finish(&self.telling, LAST_WORD).await;
     }
@@ -87,7 +86,7 @@ impl Socket {
         self.tell("STOPPING=1").await;
     }
 
-    /// Says that the process lives, as long as it does. What hangs is ended by who hears nothing more.
+    /// Sends watchdog heartbeats while the process is healthy. The supervisor kills the process once they stop.
     async fn beat(self, health: Health, every: Duration) {
         let (mut beats, mut known) = (interval(every), None);
         beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -112,7 +111,7 @@ impl Socket {
         }
     }
 
-    /// By a socket of its own each time: the supervisor may have another one since the last.
+    /// Sends one message over a new socket, because the supervisor may have recreated its own since the last message.
     async fn send(&self, words: &str) -> io::Result<()> {
         let socket = std::os::unix::net::UnixDatagram::unbound()?;
         socket.set_nonblocking(true)?;
@@ -121,7 +120,7 @@ impl Socket {
     }
 }
 
-/// Of a path, or on Linux of a name that is in no folder: it begins with `@`.
+/// Parses a socket path or, on Linux, an abstract name that starts with `@`.
 fn address(socket: &OsStr) -> io::Result<SocketAddr> {
     #[cfg(target_os = "linux")]
     {
@@ -133,10 +132,10 @@ fn address(socket: &OsStr) -> io::Result<SocketAddr> {
     SocketAddr::from_pathname(socket)
 }
 
-/// How long the supervisor waits for a beat of this process, if it does.
+/// Returns the supervisor's watchdog timeout, if it is enabled for this process.
 fn patience(variable: impl Fn(&str) -> Option<OsString>) -> Option<Duration> {
     let number = |name| variable(name)?.to_str()?.parse::<u64>().ok();
-    // It may be meant for the process that started this one.
+    // The variables may be meant for the parent process.
     let is_ours = number("WATCHDOG_PID").is_none_or(|id| id == u64::from(process::id()));
     number("WATCHDOG_USEC").filter(|&time| is_ours && time > 0).map(Duration::from_micros)
 }

@@ -1,9 +1,9 @@
-//! Which version of WCDN a program is.
+//! The version of a WCDN program.
 
 use std::sync::LazyLock;
 
-/// What `--version` and a panic tell: the version, and the commit if `WCDN_COMMIT` was set when the
-/// program was built. All our crates have one version.
+/// The version shown by `--version` and in panics, with the commit if `WCDN_COMMIT` was set at build time. All WCDN
+/// crates share one version.
 pub(crate) static VERSION: LazyLock<String> = LazyLock::new(|| {
     let version = env!("CARGO_PKG_VERSION");
     match option_env!("WCDN_COMMIT") {

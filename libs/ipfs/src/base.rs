@@ -1,6 +1,6 @@
-//! Bytes as letters and digits, in the bases of multibase that CIDs are written in.
+//! The multibase encodings used for CIDs.
 //!
-//! Every text has one meaning and every meaning one text in each base: what could be left out is refused.
+//! Each value has exactly one encoding in each base. Non-canonical input is rejected.
 
 use std::sync::LazyLock;
 
@@ -16,7 +16,7 @@ const BASE58: &[u8] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwx
 const BASE36_LOWER: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
 const BASE36_UPPER: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
-/// The bytes that digits behind this prefix stand for. Takes time by the square of their number.
+/// Decodes `digits` in the base that `prefix` selects. Takes time quadratic in the length.
 pub(crate) fn decode(prefix: u8, digits: &[u8]) -> Option<Vec<u8>> {
     match prefix {
         b'b' => BASE32_LOWER.decode(digits).ok(),
@@ -34,7 +34,7 @@ pub(crate) fn decode(prefix: u8, digits: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
-/// Bytes in base32, without its prefix.
+/// Encodes bytes as base32, without the multibase prefix.
 pub(crate) fn base32(bytes: &[u8]) -> String {
     BASE32_LOWER.encode(bytes)
 }
@@ -45,7 +45,7 @@ fn lowercase(upper: &Encoding) -> Encoding {
     Specification { symbols, ..Specification::new() }.encoding().expect("the alphabet is valid")
 }
 
-/// Digits of one large number. Zeros before it would be bytes of their own, and no CID begins with one.
+/// Decodes digits as one large number. Rejects leading zeros: they would encode zero bytes, and no CID starts with one.
 fn convert(alphabet: &[u8], digits: &[u8]) -> Option<Vec<u8>> {
     let mut bytes: Vec<u8> = Vec::with_capacity(digits.len());
     for digit in digits {

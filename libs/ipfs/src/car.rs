@@ -1,4 +1,4 @@
-//! Blocks in a stream: CAR files of version 1.
+//! Streaming reader and writer for CAR version 1 archives.
 //!
 //! ```text
 //! length ‖ header    DAG-CBOR: {"roots": [CID, …], "version": 1}
@@ -6,8 +6,8 @@
 //! …
 //! ```
 //!
-//! A stream may end behind any block, so whoever reads one must know which blocks it needs. Nothing is said of roots:
-//! they are what the sender says, and a reader knows what it asked for.
+//! A stream may end after any block, so the caller must know which blocks it needs. Roots are not exposed: they are
+//! only the sender's claim, and the caller knows what it requested.
 
 use std::collections::VecDeque;
 
@@ -15,72 +15,73 @@ use bytes::{Buf as _, Bytes};
 
 use crate::{Cid, InvalidCid, MAX_BLOCK, varint};
 
-/// Reads blocks as the bytes of a stream come, however they are cut.
+/// An incremental CAR parser that accepts input split at any position.
 ///
-/// After an error, nothing behind it can be read. Beside what was pushed and not read yet, it holds one block.
+/// Nothing can be read after an error. It buffers one block in addition to the unread input.
 #[derive(Debug, Default)]
 pub struct Reader {
     waiting: VecDeque<Bytes>,
-    /// As much of a length as has come.
+    /// The bytes of a length prefix received so far.
     length: Vec<u8>,
     section: Option<Section>,
     has_header: bool,
 }
 
-/// What stands behind a length, as much as has come.
+/// A partly received, length-prefixed section.
 #[derive(Debug)]
 struct Section {
     length: usize,
     bytes: Vec<u8>,
 }
 
-/// Why bytes are no stream of blocks, or one that lies.
+/// An error for a malformed or corrupt CAR stream.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidCar {
-    /// It begins with something else.
+    /// The stream does not start with a CAR version 1 header.
     #[error("the response does not start with the header of an IPFS archive (CAR version 1)")]
     Header,
-    /// A block is larger than blocks are, or there is none where one should be.
+    /// A section is empty or exceeds the block size limit.
     #[error(
         "the IPFS archive (CAR file) declares a block that is empty or larger than {} bytes",
         MAX_BLOCK
     )]
     Length,
-    /// A block has no name, or one by which it cannot be verified.
+    /// A block's CID is malformed or cannot be verified.
     #[error("a block in the IPFS archive (CAR file) has no verifiable CID")]
     Cid(#[from] InvalidCid),
-    /// A block is another than it is called.
+    /// A block does not match its CID.
     #[error("the content of block {0} in the IPFS archive (CAR file) does not match its CID")]
     OtherBlock(Cid),
 }
 
-/// Bytes of the longest header that is read: it has room for hundreds of roots, and gateways send one.
+/// Maximum header size in bytes. Enough for hundreds of roots; gateways send one.
 const MAX_HEADER: usize = 16 << 10;
 
-/// Bytes of the longest CID with its block.
+/// Maximum size in bytes of a CID and its block.
 const MAX_SECTION: usize = 256 + MAX_BLOCK;
 
-/// DAG-CBOR of a map of two, the first of which is a list of one link.
+/// DAG-CBOR prefix of a two-entry map whose first entry is a list of one link.
 const ROOT: &[u8] = b"\xa2\x65roots\x81\xd8\x2a";
 
-/// DAG-CBOR of what follows the roots.
+/// DAG-CBOR of the version entry, which follows the roots.
 const VERSION: &[u8] = b"\x67version\x01";
 
 impl Reader {
-    /// Of a stream that has not begun.
+    /// Creates a reader at the start of a stream.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Takes what came.
+    /// Appends received bytes.
     pub fn push(&mut self, bytes: Bytes) {
         self.waiting.push_back(bytes);
     }
 
-    /// The next block, proved by its CID; `None` until more comes. It has memory of its own.
+    /// Returns the next block, verified against its CID, or `None` if more input is needed. The block has its own
+    /// allocation.
     ///
     /// # Errors
-    /// [`InvalidCar`]: whoever sends this is broken, or lies.
+    /// [`InvalidCar`] if the sender is faulty or malicious.
     #[allow(clippy::should_implement_trait, reason = "None is not the end, so this is no iterator")]
     pub fn next(&mut self) -> Result<Option<(Cid, Bytes)>, InvalidCar> {
         while let Some(section) = self.section()? {
@@ -95,13 +96,13 @@ impl Reader {
         Ok(None)
     }
 
-    /// Whether the stream may end here: its header was there, and no block was begun.
+    /// Returns whether the stream may end here: the header has been read and no block is incomplete.
     pub fn is_at_boundary(&self) -> bool {
         let is_between = self.section.is_none() && self.length.is_empty();
         self.has_header && is_between && self.waiting.iter().all(Bytes::is_empty)
     }
 
-    /// What stands behind the next length, once all of it is there.
+    /// Returns the next section once it is complete.
     fn section(&mut self) -> Result<Option<Bytes>, InvalidCar> {
         while let Some(piece) = self.waiting.front_mut() {
             if piece.is_empty() {
@@ -122,7 +123,7 @@ impl Reader {
         Ok(None)
     }
 
-    /// Room for what a length announces, once that is whole. It is refused before anything of it is kept.
+    /// Allocates a section once its length prefix is complete. Rejects an invalid length before buffering any data.
     fn announced(&mut self) -> Result<Option<Section>, InvalidCar> {
         let is_whole = self.length.last().is_some_and(|byte| *byte < 0x80);
         if !is_whole && self.length.len() < varint::MAX_BYTES {
@@ -153,18 +154,18 @@ fn block(section: &Bytes) -> Result<(Cid, Bytes), InvalidCar> {
     Ok((cid, section.slice_ref(rest)))
 }
 
-/// The beginning of a stream, which names what was asked for.
+/// Encodes a CAR header with one root.
 pub fn header(root: &Cid) -> Vec<u8> {
     let cid = root.as_written();
-    // A link is a byte string: a zero, then the CID.
+    // A link is a byte string: a zero byte, then the CID.
     let length = u8::try_from(cid.len() + 1).expect("a CID is shorter than 256 bytes");
     let (short, long) = ([0x40 | length], [0x58, length]);
     let string = if length < 24 { &short[..] } else { &long[..] };
     behind_length(&[ROOT, string, &[0], &cid, VERSION])
 }
 
-/// A block of a stream. Readers that follow links expect the very CID of the link that led to it, so that is the one
-/// to give: it is written in the version that it was read in.
+/// Encodes one block of a stream. Pass the CID from the link to the block, because readers expect exactly that CID. It
+/// is written in the version in which it was parsed.
 pub fn section(cid: &Cid, block: &[u8]) -> Vec<u8> {
     behind_length(&[&cid.as_written(), block])
 }

@@ -1,4 +1,4 @@
-//! CIDs: what IPFS calls blocks, by the hashes of their bytes.
+//! CIDs: the content hashes that identify IPFS blocks.
 
 use std::{
     cmp::Ordering,
@@ -12,34 +12,34 @@ use bytes::Bytes;
 
 use crate::{base, varint};
 
-/// Bytes of the largest block that programs of IPFS send each other.
+/// Maximum size in bytes of a block that IPFS implementations exchange.
 pub const MAX_BLOCK: usize = 2 << 20;
 
-/// What IPFS calls content.
+/// An IPFS content identifier.
 ///
-/// One of version 0 is equal to that of version 1 with the same codec and hash. Its text is that of version 1 in
-/// base32, so equal CIDs have equal text, and it is safe as a cache key.
+/// A version 0 CID equals the version 1 CID with the same codec and hash. CIDs are displayed as version 1 in base32, so
+/// equal CIDs have equal text, which is safe as a cache key.
 #[derive(Clone)]
 pub struct Cid {
     codec: Codec,
     hash: Multihash,
-    /// Whether it was written as version 0. Folders and streams repeat it as it was: the hash of a folder depends on
-    /// that, and some readers of streams look for the CID that they know from a link.
+    /// Whether it was parsed as version 0. Folders and CAR streams preserve the version, because a folder's hash
+    /// depends on it and some CAR readers look for the exact CID from a link.
     is_version_0: bool,
 }
 
-/// How the bytes of a block are to be read.
+/// The format of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Codec {
-    /// As they are.
+    /// Raw bytes.
     Raw,
-    /// As a node of dag-pb: a part of a file or of a folder.
+    /// A dag-pb node: part of a file or folder.
     DagPb,
-    /// In another way, by its number in the table of multicodec.
+    /// Another format, identified by its multicodec code.
     Other(u64),
 }
 
-/// A hash, or the bytes themselves.
+/// A digest, or the inlined content itself.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 enum Multihash {
     Identity(Box<[u8]>),
@@ -50,58 +50,58 @@ enum Multihash {
     Unsupported(u64, Box<[u8]>),
 }
 
-/// Why a text or bytes are no [`Cid`], or none that is served.
+/// An error for a malformed or unsupported [`Cid`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidCid {
-    /// It is not written as a CID is.
+    /// The text is not a valid CID encoding.
     #[error("invalid CID; an IPFS CID starts with Qm or with a multibase prefix, as in bafy…")]
     Text,
-    /// It ends too early or too late.
+    /// The CID is truncated or has trailing data.
     #[error(
         "the CID is truncated or has extra characters; check that you copied exactly the whole CID"
     )]
     Length,
-    /// Its version is not known.
+    /// The CID version is unsupported.
     #[error("unsupported CID version {0}; only versions 0 and 1 are supported")]
     Version(u64),
-    /// Nothing can be verified by its hash here.
+    /// The hash function is unsupported.
     #[error(
         "the CID uses the unsupported hash function {0:#x}; sha2-256, blake3 and blake2b-256 are supported"
     )]
     Function(u64),
-    /// Its hash was cut short, or bytes that stand in it are too many.
+    /// The digest is truncated, or the inline content is too long.
     #[error(
         "the CID's digest is {bytes} bytes long; it must be 32 bytes, or at most {} bytes for inline content",
         MAX_INLINE
     )]
     Digest {
-        /// Bytes of it.
+        /// Digest length in bytes.
         bytes: usize,
     },
 }
 
-/// Bytes that may stand in a CID instead of a hash.
+/// Maximum size in bytes of content inlined in a CID.
 const MAX_INLINE: usize = 128;
 
-/// Characters of the longest CID, in the base that takes most.
+/// Maximum length of a CID's text, in the least compact base.
 const MAX_TEXT: usize = 1 + 2 * (4 * varint::MAX_BYTES + MAX_INLINE);
 
-/// Characters of a blob id and of a quilt patch id.
+/// Text lengths of a blob ID and a quilt patch ID.
 const WALRUS_TEXTS: [usize; 2] = [43, 50];
 
-/// Hash functions by their numbers in the table of multicodec.
+/// Multicodec codes of the hash functions.
 const IDENTITY: u64 = 0;
 const SHA2_256: u64 = 0x12;
 const BLAKE3: u64 = 0x1e;
 const BLAKE2B_256: u64 = 0xb220;
 
 impl Cid {
-    /// How its block is to be read.
+    /// Returns the format of the block.
     pub fn codec(&self) -> Codec {
         self.codec
     }
 
-    /// Its bytes as version 1.
+    /// Returns the binary encoding as version 1.
     pub fn to_bytes(&self) -> Vec<u8> {
         let (function, digest) = self.hash.parts();
         let mut bytes = Vec::with_capacity(8 + digest.len());
@@ -112,14 +112,14 @@ impl Cid {
         bytes
     }
 
-    /// Its bytes in the version that it was read in.
+    /// Returns the binary encoding in the version in which the CID was parsed.
     pub(crate) fn as_written(&self) -> Vec<u8> {
         let mut bytes = self.to_bytes();
         // Version 0 is the hash alone, without version and codec.
         if self.is_version_0 { bytes.split_off(2) } else { bytes }
     }
 
-    /// Whether these are the bytes of its block.
+    /// Returns whether `block` matches this CID.
     pub fn verifies(&self, block: &[u8]) -> bool {
         match &self.hash {
             Multihash::Identity(inline) => **inline == *block,
@@ -143,7 +143,7 @@ impl Cid {
         }
     }
 
-    /// The block, where it stands in the CID itself. Nobody is asked for such blocks, and streams leave them out.
+    /// Returns the block if it is inlined in the CID. Such blocks are never fetched, and CAR streams omit them.
     pub fn inline(&self) -> Option<Bytes> {
         match &self.hash {
             Multihash::Identity(inline) => Some(Bytes::copy_from_slice(inline)),
@@ -151,26 +151,26 @@ impl Cid {
         }
     }
 
-    /// Whether a part of a path that may name something on Walrus, too, is a CID.
+    /// Returns whether a path segment, which could also be a Walrus ID, is a CID.
     ///
-    /// Some blob ids read as CIDs that hold a few bytes instead of a hash. No CID with a hash is as long as an id of
-    /// Walrus, so a text of that length is none here; where only CIDs may stand, parse it instead.
+    /// Some blob IDs parse as CIDs with inline content. No hashed CID has the length of a Walrus ID, so text of that
+    /// length is rejected. Where only CIDs are allowed, parse the text instead.
     pub fn is_text(text: &str) -> bool {
         !WALRUS_TEXTS.contains(&text.len()) && text.parse::<Self>().is_ok()
     }
 
-    /// What a block is called here.
+    /// Computes the SHA2-256 CID of a block.
     pub(crate) fn of(codec: Codec, block: &[u8]) -> Self {
         Self::with_sha2(codec, digest(&SHA256, block).as_ref())
     }
 
-    /// That of a block with this SHA2-256.
+    /// Creates a CID from a SHA2-256 digest.
     pub(crate) fn with_sha2(codec: Codec, digest: &[u8]) -> Self {
         let hash = Multihash::Sha2(digest.try_into().expect("SHA2-256 has 32 bytes"));
         Self { codec, hash, is_version_0: false }
     }
 
-    /// Takes a CID off the front of bytes.
+    /// Consumes a CID from the front of `bytes`.
     pub(crate) fn take(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
         let cid = Self::take_any(bytes)?;
         cid.verifiable().map(|()| cid)
@@ -204,7 +204,7 @@ impl Cid {
         Ok(Self { codec: codec.into(), hash, is_version_0: false })
     }
 
-    /// What makes two of them equal.
+    /// Returns the fields that determine equality.
     fn content(&self) -> (Codec, &Multihash) {
         (self.codec, &self.hash)
     }

@@ -1,7 +1,7 @@
-//! Files and folders as graphs of blocks, with the CIDs that `ipfs add --cid-version=1` gives them.
+//! Encodes files and folders as block graphs, with the same CIDs as `ipfs add --cid-version=1`.
 //!
-//! Other settings of IPFS give the same bytes other CIDs. With these, files are cut into chunks of 256 KiB, each a raw
-//! block, under nodes of 174 links, and all chunks are equally deep.
+//! Other IPFS settings give different CIDs for the same content. These settings split a file into raw blocks of 256
+//! KiB, in a balanced tree with up to 174 links per node.
 
 mod folder;
 
@@ -19,27 +19,27 @@ use crate::{
     },
 };
 
-/// Bytes of a file in one block.
+/// Number of file bytes per block.
 const CHUNK: usize = 256 << 10;
 
-/// Links of a node in a file.
+/// Maximum number of links in a file node.
 const MAX_LINKS: usize = 174;
 
-/// The CID of a file whose bytes come one after the other. It keeps a hash and some links, and no bytes.
+/// An incremental hasher that computes a file's CID. It keeps a hash state and some links, but no content.
 pub struct Hasher {
     chunk: Context,
-    /// Bytes of the chunk so far; fewer than it may have.
+    /// Number of bytes in the current chunk. Always less than a full chunk.
     length: usize,
     tree: Tree,
 }
 
 impl Hasher {
-    /// Of a file of which nothing came yet.
+    /// Creates a hasher with no input.
     pub fn new() -> Self {
         Self { chunk: Context::new(&SHA256), length: 0, tree: Tree::new(MAX_LINKS) }
     }
 
-    /// Takes what comes next.
+    /// Hashes the next bytes of the file.
     pub fn update(&mut self, bytes: &[u8]) {
         let mut rest = bytes;
         while !rest.is_empty() {
@@ -53,7 +53,7 @@ impl Hasher {
         }
     }
 
-    /// The CID of all that came.
+    /// Returns the CID of the input.
     pub fn finish(mut self) -> Cid {
         if self.length > 0 {
             self.end_chunk();
@@ -81,7 +81,7 @@ impl fmt::Debug for Hasher {
     }
 }
 
-/// The CID of a file. `keep` gets each of its blocks, those that are there twice as often as they are there.
+/// Returns the CID of a file and passes each block to `keep`. A repeated block is passed once per occurrence.
 pub fn file(bytes: &[u8], keep: &mut dyn FnMut(Cid, Bytes)) -> Cid {
     chunked(bytes, CHUNK, MAX_LINKS, keep)
 }
@@ -96,17 +96,17 @@ fn chunked(bytes: &[u8], chunk: usize, max_links: usize, keep: &mut dyn FnMut(Ci
     tree.finish(keep)
 }
 
-/// Nodes above the chunks of a file, made as soon as they are full.
+/// A builder for the tree above a file's chunks. It emits each node as soon as it is full.
 struct Tree {
     max_links: usize,
-    /// What has no node above it yet, chunks first. There is always something in the last level.
+    /// Parts that have no parent yet, by level, starting with chunks. The last level is never empty.
     levels: Vec<Vec<Part>>,
 }
 
-/// A part of a file, as the node above it has it.
+/// A child of a file node.
 struct Part {
     link: Entry,
-    /// Bytes of the file in it.
+    /// Number of file bytes in the part.
     size: u64,
 }
 
@@ -132,7 +132,7 @@ impl Tree {
         }
     }
 
-    /// Puts what waits in a level under a node.
+    /// Emits a parent node for the pending parts of a level.
     fn close(&mut self, level: usize, keep: &mut dyn FnMut(Cid, Bytes)) {
         let parts = mem::take(&mut self.levels[level]);
         let (links, sizes): (Vec<_>, Vec<_>) =
@@ -162,7 +162,7 @@ impl Tree {
     }
 }
 
-/// Makes a node of dag-pb, and the link to it that stands in the one above.
+/// Emits a dag-pb node and returns the link to it.
 fn node(name: &str, links: &[Entry], said: &UnixFs<'_>, keep: &mut dyn FnMut(Cid, Bytes)) -> Entry {
     let block = Bytes::from(dag_pb::write(links, &said.write()));
     let cid = Cid::of(Codec::DagPb, &block);

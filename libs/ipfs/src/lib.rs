@@ -1,13 +1,13 @@
-//! What IPFS is, without its network: CIDs, and the files and folders that blocks make.
+//! IPFS data formats, without networking: CIDs, and files and folders made of blocks.
 //!
-//! - [`Cid`]: what a block is called, and what proves its bytes
-//! - [`Node`]: a block that was read, as a part of a file or of a folder
-//! - [`ShardPath`]: the way to one name in a folder of very many
-//! - [`car`]: blocks that come or go one after the other
-//! - [`import`]: files and folders as graphs of blocks
+//! - [`Cid`]: identifies and verifies a block
+//! - [`Node`]: a parsed block of a file or folder
+//! - [`ShardPath`]: looks up a name in a sharded folder
+//! - [`car`]: reads and writes streams of blocks
+//! - [`import`]: encodes files and folders as block graphs
 //!
-//! Blocks are bounded here: their bytes, their links, and what their sizes add up to. How deep a graph may go and
-//! how many blocks may be read for a request is up to whoever follows its links.
+//! This crate limits each block: its size, its links and the sum of its declared sizes. The caller must limit graph
+//! depth and the number of blocks read per request.
 
 mod base;
 pub mod car;

@@ -1,9 +1,9 @@
-//! MurmurHash3, by which folders with very many entries are divided.
+//! MurmurHash3, the hash function of sharded folders.
 
 const C1: u64 = 0x87c3_7b91_1142_53d5;
 const C2: u64 = 0x4cf5_ad43_2745_937f;
 
-/// The first 64 bits of what its variant for 64-bit machines gives, with the seed 0.
+/// Returns the first 64 bits of the x64 variant with seed 0.
 pub(crate) fn hash(bytes: &[u8]) -> u64 {
     let (mut h1, mut h2) = (0_u64, 0_u64);
     let (blocks, tail) = bytes.as_chunks::<16>();

@@ -1,11 +1,11 @@
-//! Blocks that were read: parts of files and folders, as UnixFS makes them.
+//! Parsed UnixFS blocks: the parts of files and folders.
 //!
 //! ```text
-//! block      dag-pb: links with names, and data (`node/dag_pb.rs`)
-//!   data     UnixFS: what the block is, bytes of a file, sizes of its parts (`node/unixfs.rs`)
+//! block      dag-pb: named links and data (`node/dag_pb.rs`)
+//! └ data     UnixFS: node type, file content, part sizes (`node/unixfs.rs`)
 //! ```
 //!
-//! A block of the codec raw is the bytes of a file and nothing else.
+//! A block with the raw codec contains only file content.
 
 pub(crate) mod dag_pb;
 mod file;
@@ -23,72 +23,72 @@ pub use self::{
 };
 use crate::{Cid, Codec, InvalidCid, MAX_BLOCK};
 
-/// What a block is.
+/// A parsed block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Node {
     /// A file, or a part of one.
     File(FileNode),
-    /// A folder, in the order that it has. If a name stands there twice, the first one counts.
+    /// A folder's entries in stored order. For a duplicate name, the first entry applies.
     Folder(Vec<Entry>),
-    /// A part of a folder with very many entries.
+    /// A shard of a large folder.
     Shard(Shard),
-    /// A path to somewhere else, relative to the folder that this stands in.
+    /// A symbolic link, relative to its containing folder.
     Symlink(Box<str>),
 }
 
-/// Links of one block.
+/// Maximum number of links in a block.
 pub(crate) const MAX_LINKS: usize = 20_000;
 
-/// Why a block is no part of a file or of a folder, or none that is served.
+/// An error for a block that is not a valid, supported part of a file or folder.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidNode {
-    /// It has more bytes than a block may have.
+    /// The block exceeds the size limit.
     #[error(
         "the IPFS block is {bytes} bytes, which exceeds the limit of {}; add the file to IPFS in chunks",
         MAX_BLOCK
     )]
     TooLarge {
-        /// Bytes of it.
+        /// Block size in bytes.
         bytes: usize,
     },
-    /// Its codec is another one.
+    /// The codec is neither raw nor dag-pb.
     #[error("the IPFS block is not a file or folder: its codec is {0:#x}, not raw or dag-pb")]
     Codec(u64),
-    /// It is not dag-pb, or what is in it is not UnixFS.
+    /// The block is not valid dag-pb, or its data is not valid UnixFS.
     #[error("the IPFS block is not a valid file or folder (dag-pb with UnixFS data)")]
     Malformed,
-    /// It has more links than are followed.
+    /// The block exceeds the link limit.
     #[error("the IPFS block has more than {} links", MAX_LINKS)]
     Links,
-    /// One of its links leads nowhere.
+    /// A link has an invalid CID.
     #[error("the IPFS block contains a link with an invalid CID")]
     Link(#[from] InvalidCid),
-    /// It is something that UnixFS has a number for, and that is not served.
+    /// The UnixFS type is unsupported.
     #[error(
         "the IPFS block has the unsupported UnixFS type {0}; only files, folders and symbolic links are supported"
     )]
     Kind(u64),
-    /// A file is longer or shorter than its parts.
+    /// The file size differs from the sum of its parts.
     #[error("the sizes of the file's chunks do not add up to the file size")]
     Sizes,
-    /// A folder is divided in a way that nobody does.
+    /// The folder uses unsupported sharding parameters.
     #[error(
         "the IPFS folder uses unsupported sharding (fanout {fanout}, hash function {hash:#x}); the fanout \
          must be 8 to 1024 and the hash function murmur3"
     )]
     Fanout {
-        /// Into how many parts.
+        /// Number of slots per shard.
         fanout: u64,
-        /// By which function, as multicodec numbers it.
+        /// Multicodec code of the hash function.
         hash: u64,
     },
 }
 
 impl Node {
-    /// Reads a block. That its bytes are those of the CID is for [`Cid::verifies`] to say.
+    /// Parses a block without verifying it. Use [`Cid::verifies`] for that.
     ///
     /// # Errors
-    /// [`InvalidNode`]: no other bytes of the same CID would do.
+    /// [`InvalidNode`]. Fetching the same CID again cannot fix it.
     pub fn read(cid: &Cid, block: Bytes) -> Result<Self, InvalidNode> {
         match cid.codec() {
             _ if block.len() > MAX_BLOCK => Err(InvalidNode::TooLarge { bytes: block.len() }),
@@ -98,7 +98,7 @@ impl Node {
         }
     }
 
-    /// How many other blocks it leads to.
+    /// Returns the number of links to other blocks.
     pub fn links(&self) -> usize {
         match self {
             Self::File(file) => file.parts.len(),

@@ -1,10 +1,10 @@
-//! Numbers as CIDs, protobuf and CAR write them: seven bits to a byte, the lowest first.
+//! Varints as used by CIDs, protobuf and CAR: seven bits per byte, least significant first.
 
-/// Bytes of the longest.
+/// Maximum encoded length in bytes.
 pub(crate) const MAX_BYTES: usize = 10;
 
-/// Takes a number off the front of bytes. `None` if it does not end, has more than 64 bits, or could be shorter: equal
-/// CIDs are to have equal bytes.
+/// Consumes a varint from the front of `bytes`. Returns `None` if it is truncated, exceeds 64 bits or is not minimal,
+/// because equal CIDs must have equal bytes.
 pub(crate) fn take(bytes: &mut &[u8]) -> Option<u64> {
     let (all, mut number) = (*bytes, 0);
     for (at, byte) in all.iter().take(MAX_BYTES).enumerate() {
@@ -21,7 +21,7 @@ pub(crate) fn take(bytes: &mut &[u8]) -> Option<u64> {
     None
 }
 
-/// Writes a number behind what is there.
+/// Appends a varint.
 pub(crate) fn put(out: &mut Vec<u8>, number: u64) {
     let mut rest = number;
     while rest >= 0x80 {

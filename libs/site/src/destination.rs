@@ -1,4 +1,4 @@
-//! Where a rule leads: to a path of the site, or to another one.
+//! Redirect targets: a path on this site, or an external URL.
 
 use percent_encoding::{
     AsciiSet, CONTROLS, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode,
@@ -7,15 +7,15 @@ use wcdn_proto::composed;
 
 use super::pattern::is_of_name;
 
-/// An address with places for what the path had that was asked for: `/blog/:splat`, `https://example.com/:year`. It
-/// is a path of the site with one slash at its beginning, or has a scheme and a host that no path can change.
+/// A target URL with placeholders, such as `/blog/:splat` or `https://example.com/:year`. It is either a local path
+/// with one leading slash, or has a scheme and host that no request path can change.
 #[derive(Debug)]
 pub(super) struct Destination(Box<str>);
 
-/// Bytes of the longest address.
+/// Maximum length of a target URL in bytes.
 const MAX_ADDRESS: usize = 8 << 10;
 
-/// What cannot be in an address as it is. A `%` can: people write addresses encoded, and also as they read them.
+/// Characters to percent-encode in a target. `%` is excluded, because users write both encoded and unencoded URLs.
 const TEXT: &AsciiSet = &CONTROLS
     .add(b' ')
     .add(b'"')
@@ -28,10 +28,10 @@ const TEXT: &AsciiSet = &CONTROLS
     .add(b'|')
     .add(b'}');
 
-/// The same of a query.
+/// Characters to percent-encode in a query.
 const QUERY: &AsciiSet = &TEXT.add(b'#');
 
-/// What would mean something else in an address than in a path that was decoded.
+/// Characters to percent-encode when a decoded path is inserted into a URL.
 const VALUE: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
@@ -43,19 +43,19 @@ const VALUE: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b',');
 
 impl Destination {
-    /// An address as rules have it; `None` if it is neither of this site nor of one on the web.
+    /// Parses a rule's target. Returns `None` unless it is a local path or an HTTP(S) URL.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let address = utf8_percent_encode(text, TEXT).to_string();
         let is_here = address.starts_with('/') && !address.starts_with("//");
         (is_here || is_elsewhere(&address)).then(|| Self(address.into()))
     }
 
-    /// Whether it is a path of this site.
+    /// Returns whether the target is a path on this site.
     pub(super) fn is_here(&self) -> bool {
         self.0.starts_with('/')
     }
 
-    /// The address with values in its places; `None` if it becomes too long.
+    /// Substitutes `values` for the placeholders. Returns `None` if the URL becomes too long.
     pub(super) fn address(&self, values: &[(&str, &str)]) -> Option<String> {
         let (mut address, mut rest) = (String::new(), &*self.0);
         while let Some((before, behind)) = rest.split_once(':') {
@@ -72,7 +72,7 @@ impl Destination {
             rest = behind;
         }
         address.push_str(rest);
-        // With two slashes at its beginning a path would be the name of a host.
+        // A path with two leading slashes would be read as a host name.
         match address.strip_prefix("//") {
             Some(path) => Some(format!("/{}", path.trim_start_matches('/'))),
             None => Some(address),
@@ -80,19 +80,19 @@ impl Destination {
     }
 }
 
-/// The address of a path of this site.
+/// Encodes a site path as a URL path.
 pub(super) fn address_of(path: &str) -> String {
     format!("/{}", utf8_percent_encode(path.trim_start_matches('/'), VALUE))
 }
 
-/// The path of this site that is at an address.
+/// Decodes the site path from a local URL.
 pub(super) fn path_at(address: &str) -> Option<String> {
     let path = address.strip_prefix('/')?.split(['?', '#']).next()?;
     let path = percent_decode_str(path).decode_utf8().ok()?;
     Some(composed(&path).into_owned())
 }
 
-/// An address with the query that was asked with, unless it has one of its own.
+/// Appends the request's query to a URL, unless the URL has its own.
 pub(super) fn with_query(address: String, query: Option<&str>) -> String {
     let query = query.filter(|query| !query.is_empty() && !address.contains('?'));
     let Some(query) = query else { return address };
@@ -103,7 +103,7 @@ pub(super) fn with_query(address: String, query: Option<&str>) -> String {
     }
 }
 
-/// Whether an address has a scheme of the web and a whole host, without a name and a password before it.
+/// Returns whether a URL has an HTTP(S) scheme and a complete host, without credentials.
 fn is_elsewhere(address: &str) -> bool {
     let behind = ["https://", "http://"].into_iter().find_map(|it| address.strip_prefix(it));
     let Some(authority) = behind.and_then(|rest| rest.split(['/', '?', '#']).next()) else {

@@ -1,8 +1,8 @@
-//! Which headers the files of a website can say. All websites share an address with each other, and with the edge.
+//! The response headers that a site may set. All sites share one origin with each other and with the edge.
 
 use http::HeaderName;
 
-/// Those that say how bytes are sent, or what they are compared by.
+/// Headers that control transfer or validation.
 const OF_TRANSFER: [&str; 18] = [
     "accept-ranges",
     "age",
@@ -24,7 +24,7 @@ const OF_TRANSFER: [&str; 18] = [
     "upgrade",
 ];
 
-/// Those that browsers heed for a whole host, and so for all other sites at the same address.
+/// Headers that browsers apply to the whole host, and so to all other sites on it.
 const OF_HOST: [&str; 13] = [
     "accept-ch",
     "alt-svc",
@@ -41,7 +41,7 @@ const OF_HOST: [&str; 13] = [
     "www-authenticate",
 ];
 
-/// Those by which an edge tells of itself, or keeps its promises.
+/// Headers that the edge sets to describe itself or enforce its guarantees.
 const OF_EDGE: [&str; 9] = [
     "cache-status",
     "server",
@@ -54,15 +54,15 @@ const OF_EDGE: [&str; 9] = [
     "x-source",
 ];
 
-/// How others begin. CORS is the operator's to decide; for the rest a proxy before an edge sends files of its own, or keeps what
-/// is not for everybody, whatever `Cache-Control` says.
+/// Reserved header prefixes. CORS is the operator's decision. The others make a proxy in front of the edge serve its
+/// own files, or cache private content regardless of `Cache-Control`.
 const OF_OTHERS: [&str; 6] =
     ["access-control-", "edge-control", "surrogate-", "x-accel-", "x-lighttpd-", "x-sendfile"];
 
-/// How those end that say to some caches what `Cache-Control` says to all (RFC 9213).
+/// Suffix of targeted cache control headers (RFC 9213).
 const OF_CACHES: &str = "-cache-control";
 
-/// Whether a site may say it of its own files.
+/// Returns whether a site may set this header on its files.
 pub(super) fn is_of_site(name: &HeaderName) -> bool {
     let name = name.as_str();
     let is_listed = [&OF_TRANSFER[..], &OF_HOST, &OF_EDGE].iter().any(|it| it.contains(&name));

@@ -1,4 +1,4 @@
-//! `_headers`: a path in a line of its own, then headers for it, each in a line.
+//! Parser for `_headers`: each path line is followed by its headers, one per line.
 
 use http::{
     HeaderMap, HeaderName, HeaderValue,
@@ -17,40 +17,40 @@ use super::{
     table::Table,
 };
 
-/// Blocks in their order: all that are for a path apply to it.
+/// The blocks of a `_headers` file, in order. All blocks that match a path apply to it.
 #[derive(Debug, Default)]
 pub(super) struct Headers {
     blocks: Table<Block>,
-    /// Lines of all of them.
+    /// Total number of lines in all blocks.
     lines: usize,
     /// Whether any block sets `Content-Encoding`.
     pub(super) has_encodings: bool,
 }
 
-/// What is said of the paths of one line.
+/// The headers under one path line.
 #[derive(Debug, Default)]
 struct Block {
-    /// Of these, nothing stays that blocks before said.
+    /// Headers whose values from earlier blocks are discarded.
     replaced: Vec<HeaderName>,
     added: Vec<(HeaderName, HeaderValue)>,
     media: Option<MediaType>,
-    /// Of all its lines.
+    /// Total size of the block's lines in bytes.
     bytes: usize,
-    /// The number of its path line.
+    /// Line number of the block's path.
     line: usize,
 }
 
-/// Blocks of a file, its lines, and characters of a line: policies are long.
+/// Limits on blocks per file, lines per file and characters per line. Security policies can be long.
 const MAX_BLOCKS: usize = 1_000;
 const MAX_LINES: usize = 10_000;
 const MAX_LINE: usize = 2_000;
 
-/// Bytes of a block, and of all that are for one path: many a client refuses a larger head.
+/// Maximum size in bytes of a block, and of all blocks for one path. Many clients reject larger response headers.
 const MAX_BYTES: usize = 16 << 10;
 
 const TOO_LARGE: Reason = Reason::HeadersTooLarge { limit: MAX_BYTES };
 
-/// Those of which several values hold together, wherever they are said.
+/// Headers whose values accumulate across blocks.
 const JOINED: [HeaderName; 5] = [
     CONTENT_SECURITY_POLICY,
     CONTENT_SECURITY_POLICY_REPORT_ONLY,
@@ -102,12 +102,12 @@ impl Headers {
         crowded.map(|(_, block)| Ignored { line: Some(block.line), reason: TOO_LARGE })
     }
 
-    /// How many lines there are.
+    /// Returns the number of accepted lines.
     pub(super) fn len(&self) -> usize {
         self.lines
     }
 
-    /// What all blocks together say of a path. Where several say a header the last one counts, unless it is joined.
+    /// Merges the headers of all blocks that match a path. The last block wins, except for multi-value headers.
     pub(super) fn of(&self, path: &str) -> HeaderMap {
         let (mut headers, mut room) = (HeaderMap::new(), MAX_BYTES);
         for (_, block) in self.blocks.matching(path) {
@@ -177,7 +177,7 @@ fn header_name(text: &str) -> Result<HeaderName, Reason> {
     HeaderName::from_bytes(text.trim().as_bytes()).map_err(|_| Reason::HeaderName(excerpt(text)))
 }
 
-/// Whether a line is one with a path; one with a whole URL is for a host, of which nothing is known here.
+/// Returns whether a line starts a block. A full URL also does, although host-specific rules are unsupported.
 fn is_path(line: &[u8]) -> bool {
     [&b"/"[..], b"https://", b"http://"].into_iter().any(|beginning| line.starts_with(beginning))
 }

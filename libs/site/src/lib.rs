@@ -1,7 +1,7 @@
-//! A vault as a website: which file answers a path, and what `_redirects` and `_headers` in the vault say of that, as
-//! Netlify, Cloudflare Pages and gateways of IPFS read them.
+//! Serves a vault as a website: resolves paths to files, and applies the vault's `_redirects` and `_headers` files as
+//! Netlify, Cloudflare Pages and IPFS gateways do.
 //!
-//! Nothing here asks anybody: whoever serves reads the two files, and tells a [`Search`] which names there are.
+//! This crate performs no I/O. The caller reads both files and reports to a [`Search`] which file names exist.
 
 mod destination;
 mod header_names;
@@ -27,30 +27,30 @@ pub use self::{
     search::{Search, Step},
 };
 
-/// What the file with redirects is called in a vault.
+/// Name of the redirect rules file in a vault.
 pub const REDIRECTS: &str = "_redirects";
 
-/// What the file with headers is called there.
+/// Name of the header rules file in a vault.
 pub const HEADERS: &str = "_headers";
 
-/// Bytes of the largest such file that is read.
+/// Maximum size of a rules file in bytes.
 pub const MAX_FILE: usize = 256 << 10;
 
-/// Bytes that a line takes once it is read, beside its text.
+/// Memory used by a parsed line in addition to its text, in bytes.
 const A_LINE: usize = 500;
 
-/// What both files say. A line that is not known is passed over, never half obeyed.
+/// The parsed rules of both files. An unsupported line is ignored entirely, never partly applied.
 #[derive(Debug, Default)]
 pub struct Rules {
     redirects: Redirects,
     headers: Headers,
     passed_over: usize,
-    /// Of both files, as far as they were read.
+    /// Total size in bytes of the text that was parsed.
     text: usize,
 }
 
 impl Rules {
-    /// Reads both files; one that is not there is empty.
+    /// Parses both files. Pass an empty slice for a missing file.
     pub fn parse(redirects: &[u8], headers: &[u8]) -> Self {
         let too_large = [redirects, headers].iter().filter(|file| file.len() > MAX_FILE).count();
         let (redirects, headers) = (readable(redirects), readable(headers));
@@ -61,20 +61,20 @@ impl Rules {
         Self { redirects, headers, passed_over, text }
     }
 
-    /// About how many bytes of memory they take: many times as many as the files have, where lines are short.
+    /// Estimates the memory usage in bytes. With short lines, it is many times the size of the files.
     pub fn size(&self) -> usize {
         size_of::<Self>() + 2 * self.text + A_LINE * (self.redirects.len() + self.headers.len())
     }
 
-    /// How many lines were passed over: they are not known, or beyond a limit. A file that is too large counts as one.
+    /// Returns the number of lines ignored as unsupported or over a limit. An oversized file counts as one.
     pub fn passed_over(&self) -> usize {
         self.passed_over
     }
 
-    /// What is said of a path, decoded and composed as for a [`Search`]: headers to go beside those of the edge.
+    /// Returns the headers to add to the edge's own for a path, which must be decoded and composed as for a [`Search`].
     ///
-    /// None of them can harm other sites at the same address. A `Content-Security-Policy` has to be appended to that of
-    /// the edge and not to replace it: where there are several, each restricts further.
+    /// None of them can harm other sites on the same origin. Append a `Content-Security-Policy` to the edge's policy
+    /// instead of replacing it: each additional policy restricts further.
     pub fn headers(&self, path: &str) -> HeaderMap {
         self.headers.of(path)
     }
@@ -84,7 +84,8 @@ impl Rules {
         self.headers.has_encodings
     }
 
-    /// The media type that is said of a path. It is apart from the headers since what browsers may run follows from it.
+    /// Returns the media type set for a path. It is separate from the headers because it determines what browsers may
+    /// execute.
     pub fn media_type(&self, path: &str) -> Option<&MediaType> {
         self.headers.media_type(path)
     }
@@ -110,8 +111,8 @@ pub fn ignored(name: &str, file: &[u8]) -> Vec<Ignored> {
     ignored
 }
 
-/// A file in UTF-8, whatever an editor or a shell saved it in; as it is, where some of it is no text. Nothing of one that is too
-/// large: its end may be what matters.
+/// Converts a file to UTF-8, or returns it unchanged if it is not valid text. An oversized file becomes empty rather
+/// than truncated, because its end may matter.
 fn readable(file: &[u8]) -> Cow<'_, [u8]> {
     if file.len() > MAX_FILE {
         return Cow::default();

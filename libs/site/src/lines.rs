@@ -1,4 +1,4 @@
-//! The lines of a file of rules, however it was saved.
+//! Splits a rules file into lines, with any line ending.
 
 use crate::ignored::Reason;
 

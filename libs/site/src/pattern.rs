@@ -1,34 +1,34 @@
-//! Which paths a rule is for: `/blog`, `/blog/*`, `/:year/:month`, `/*.js`.
+//! Path patterns of rules: `/blog`, `/blog/*`, `/:year/:month`, `/*.js`.
 
 use std::mem;
 
 use percent_encoding::percent_decode_str;
 use wcdn_proto::composed;
 
-/// Paths that are alike. A slash at the end of a path makes no difference to whether it is one of them.
+/// A path pattern. A trailing slash on the path does not affect matching.
 ///
-/// Whether it is takes one look at the path, whatever both are: nothing is tried twice.
+/// Matching takes one pass over the path, without backtracking.
 #[derive(Debug)]
 pub(super) struct Pattern {
-    /// What comes first: texts, and parts between them. The last one is a text.
+    /// Literals with placeholders between them. The last piece is a literal.
     pieces: Vec<Piece>,
-    /// What comes last, behind a `*`.
+    /// The suffix after a `*`.
     end: Option<Box<str>>,
 }
 
 #[derive(Debug)]
 enum Piece {
-    /// As it stands there.
+    /// Literal text.
     Text(Box<str>),
-    /// Whatever is between two slashes, and what it is called.
+    /// A named placeholder that matches one path segment.
     Part(Box<str>),
 }
 
-/// What is called so that stands for a `*`.
+/// Placeholder name for the text that `*` matches.
 const SPLAT: &str = "splat";
 
 impl Pattern {
-    /// A path as rules have it; `None` if it is none, or says more than is known here: a query, a second `*`.
+    /// Parses a rule's path. Returns `None` if it is invalid or unsupported, such as with a query or a second `*`.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let path = text.strip_prefix('/').filter(|path| !path.contains(['?', '#']))?;
         let (beginning, end): (_, Option<Box<str>>) = match path.split_once('*') {
@@ -49,7 +49,7 @@ impl Pattern {
                 None => text.push_str(&decoded(part)?),
             }
         }
-        // Of `/:name*` nobody can say where the name ends.
+        // In `/:name*`, the end of the placeholder is ambiguous.
         if end.is_some() && text.is_empty() && !pieces.is_empty() {
             return None;
         }
@@ -57,7 +57,7 @@ impl Pattern {
         Some(Self { pieces, end })
     }
 
-    /// The one path that it is for, without a slash at its end.
+    /// Returns the path, without a trailing slash, if the pattern has no placeholder or wildcard.
     pub(super) fn exact(&self) -> Option<&str> {
         match (self.pieces.as_slice(), &self.end) {
             ([Piece::Text(path)], None) => Some(path),
@@ -71,12 +71,12 @@ impl Pattern {
         start.chain(self.end.iter().flat_map(|end| ["*", end])).collect()
     }
 
-    /// Whether a path is one of them; it has no slash at its beginning.
+    /// Returns whether a path, given without its leading slash, matches.
     pub(super) fn matches(&self, path: &str) -> bool {
         self.compare(path, |_, _| ())
     }
 
-    /// What a path that is one of them has in its places, by their names.
+    /// Returns the placeholder names and values for a matching path.
     pub(super) fn values<'v>(&'v self, path: &'v str) -> Vec<(&'v str, &'v str)> {
         let mut values = Vec::new();
         self.compare(path, |name, value| values.push((name, value)));
@@ -92,7 +92,7 @@ impl Pattern {
             rest = match piece {
                 Piece::Text(text) => match rest.strip_prefix(&**text) {
                     Some(rest) => rest,
-                    // `/blog/*` is for `/blog`, too.
+                    // `/blog/*` also matches `/blog`.
                     None if self.end.is_some()
                         && at + 1 == self.pieces.len()
                         && text.strip_suffix('/') == Some(rest) =>
@@ -118,7 +118,7 @@ impl Pattern {
     }
 }
 
-/// Text of a path as names in vaults have it.
+/// Percent-decodes and normalizes text to the form of file names in vaults.
 fn decoded(text: &str) -> Option<String> {
     let text = percent_decode_str(text).decode_utf8().ok()?;
     Some(composed(&text).into_owned())
@@ -128,7 +128,7 @@ fn is_name(text: &str) -> bool {
     text.starts_with(|c: char| c.is_ascii_alphabetic()) && text.chars().all(is_of_name)
 }
 
-/// Whether a character can be in the name of a place.
+/// Returns whether a character is valid in a placeholder name.
 pub(super) fn is_of_name(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }

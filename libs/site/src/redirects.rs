@@ -1,4 +1,4 @@
-//! `_redirects`: in each line a path, where it leads, and with which status.
+//! Parser for `_redirects`: each line has a path, a target and a status.
 
 use http::StatusCode;
 
@@ -14,7 +14,7 @@ use super::{
 #[derive(Debug, Default)]
 pub(super) struct Redirects(Table<Redirect>);
 
-/// Where paths lead. With a status that is no redirection it is to a file of the site.
+/// A rule's target and status. With a non-redirect status, the rule rewrites to a file on the site.
 #[derive(Debug)]
 struct Redirect {
     to: Destination,
@@ -23,16 +23,16 @@ struct Redirect {
     is_forced: bool,
 }
 
-/// What a rule says of a path.
+/// The action of a rule that matches a path.
 #[derive(Debug, Clone)]
 pub(super) enum Found {
-    /// The browser is to ask there.
+    /// Redirect the client.
     Elsewhere { to: String, status: StatusCode },
-    /// What is at this path answers.
+    /// Serve the file at this path.
     Page { path: String, status: StatusCode },
 }
 
-/// Rules of a file, and characters of a line.
+/// Limits on rules per file and characters per line.
 const MAX_RULES: usize = 2_000;
 const MAX_LINE: usize = 1_000;
 
@@ -55,7 +55,7 @@ impl Redirects {
         (Self(rules), ignored)
     }
 
-    /// How many there are.
+    /// Returns the number of rules.
     pub(super) fn len(&self) -> usize {
         self.0.len()
     }
@@ -75,7 +75,7 @@ impl Redirect {
         if !status.is_redirection() {
             return Some(Found::Page { path: page?, status });
         }
-        // Whoever is sent to where they are asks the same again, and again.
+        // A redirect to the requested path would loop forever.
         let is_elsewhere = page.as_deref() != Some(path);
         is_elsewhere.then(|| Found::Elsewhere { to: with_query(address, query), status })
     }

@@ -1,4 +1,4 @@
-//! The way from a path of a website to the file that answers it.
+//! Resolves a website path to the file to serve.
 
 use std::{iter, vec};
 
@@ -10,7 +10,7 @@ use super::{
     redirects::Found,
 };
 
-/// A search whose steps are taken with the answer to the last one.
+/// A state machine that resolves a path, using the result of each lookup to choose the next step.
 ///
 /// Only the first matching rule counts. If it is forced, it applies at once. Otherwise it applies if the file itself,
 /// `path.html` and `path/index.html` are all missing. The nearest `404.html` comes last. The target of a rule is not
@@ -22,41 +22,41 @@ pub struct Search<'r> {
     query: Option<String>,
     /// The result of the first matching rule, until it is applied.
     rule: Option<Found>,
-    /// Where it goes on when there is no name left to look for.
+    /// The stage to enter once `tries` is exhausted.
     stage: Stage,
-    /// Names to look for, each with what to do if there is such a file.
+    /// Candidate file names, each with the action to take if the file exists.
     tries: vec::IntoIter<(String, Then)>,
-    /// What to do if there is the file last looked for.
+    /// The action to take if the last candidate exists.
     then: Option<Then>,
-    /// Whether what it looks for answers in the place of the files that the path itself means.
+    /// Whether the candidates are fallbacks or rewrite targets, rather than the path's own files.
     stands_in: bool,
 }
 
-/// What to do next.
+/// The caller's next action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
-    /// Find out whether there is a file of this name, and come back.
+    /// Check whether a file with this name exists, then continue the search.
     Look(String),
-    /// The file last looked for answers, with this status.
+    /// Serve the last file looked up, with this status.
     Serve(StatusCode),
-    /// The browser is to ask elsewhere.
+    /// Redirect the client.
     Redirect {
-        /// `https://…`, `http://…`, or a path with one `/` at its beginning, before which the address of the site goes.
-        /// It is encoded.
+        /// The encoded target: `https://…`, `http://…`, or a path with one leading `/` to append to the site's base
+        /// URL.
         to: String,
-        /// With which status.
+        /// The redirect status.
         status: StatusCode,
     },
-    /// There is nothing, not even a page that says so.
+    /// No file matches, and there is no 404 page.
     Nothing,
 }
 
-/// What follows if there is a file.
+/// The action to take if a candidate file exists.
 #[derive(Debug, Clone, Copy)]
 enum Then {
-    /// It answers.
+    /// Serve the file.
     Serve(StatusCode),
-    /// It is at the same path with a slash at its end, or without.
+    /// Redirect to the same path with the trailing slash added or removed.
     Move,
 }
 
@@ -69,12 +69,12 @@ enum Stage {
     End,
 }
 
-/// Folders in which a `404.html` is looked for, from the top of the site on.
+/// Maximum number of folders, starting at the root, that are checked for a `404.html`.
 const MAX_FOLDERS: usize = 8;
 
 impl<'r> Search<'r> {
-    /// The search for a path, decoded and [composed](wcdn_proto::composed), without a slash at its beginning. The query
-    /// is as it was sent.
+    /// Starts a search. `path` must be decoded and [composed](wcdn_proto::composed), without a leading slash. `query`
+    /// is the raw query string.
     pub fn new(rules: &'r Rules, path: &str, query: Option<&str>) -> Self {
         Self {
             rules,
@@ -88,7 +88,8 @@ impl<'r> Search<'r> {
         }
     }
 
-    /// The next step; `is_there` answers [`Step::Look`], and says nothing the first time.
+    /// Returns the next step. `is_there` is the result of the previous [`Step::Look`], and is ignored on the first
+    /// call.
     pub fn next(&mut self, is_there: bool) -> Step {
         if let Some(then) = self.then.take().filter(|_| is_there) {
             (self.stage, self.tries) = (Stage::End, Vec::new().into_iter());
@@ -131,12 +132,12 @@ impl<'r> Search<'r> {
         }
     }
 
-    /// Whether the page that answers stands in for a file: there is none at the path, or a rule says so.
+    /// Returns whether the result is a substitute page, because the path has no file or a rule rewrote it.
     pub fn stands_in(&self) -> bool {
         self.stands_in
     }
 
-    /// Every name that it has still to look for if there is none of them, 14 at most: so one question can answer all.
+    /// Returns all remaining candidate names, at most 14, so that the caller can look them up in one request.
     pub fn names(&self) -> Vec<String> {
         let mut search = self.clone();
         let names = iter::from_fn(|| match search.next(false) {
@@ -146,7 +147,7 @@ impl<'r> Search<'r> {
         names.collect()
     }
 
-    /// Does what the first rule says that is for the path, if there is one.
+    /// Applies the first matching rule, if there is one.
     fn obey(&mut self) -> Option<Step> {
         match self.rule.take()? {
             Found::Elsewhere { to, status } => {
@@ -161,7 +162,7 @@ impl<'r> Search<'r> {
         }
     }
 
-    /// The files that the path itself may mean.
+    /// Returns the candidate files for the path itself.
     fn files(&self) -> Vec<(String, Then)> {
         let mut files = served(names_of(&self.path), StatusCode::OK);
         if let [_, .., (_, then)] = files.as_mut_slice() {
@@ -170,8 +171,8 @@ impl<'r> Search<'r> {
         files
     }
 
-    /// To the same path with a slash at its end, or without: the links of what is there are meant from there. With the next
-    /// upload it may be the other way round, so browsers are not to remember it.
+    /// Redirects to add or remove the trailing slash, so that relative links resolve correctly. The redirect is
+    /// temporary, because the next upload may reverse it.
     fn moved(&self) -> Step {
         let to = match self.path.strip_suffix('/') {
             Some(file) => address_of(file),
@@ -181,7 +182,7 @@ impl<'r> Search<'r> {
         Step::Redirect { to, status: StatusCode::TEMPORARY_REDIRECT }
     }
 
-    /// The pages of folders above that say that something is not there, the nearest first.
+    /// Returns the `404.html` names of the ancestor folders, nearest first.
     fn pages_above(&self) -> Vec<String> {
         let folders = self.path.match_indices('/').filter_map(|(at, _)| self.path.get(..=at));
         let folders = iter::once("").chain(folders).take(MAX_FOLDERS);
@@ -191,7 +192,8 @@ impl<'r> Search<'r> {
     }
 }
 
-/// The names of files that a path may mean. The last of several is at the path with a slash at its end, or without.
+/// Returns the candidate file names for a path. If there are several, the last one belongs to the path with its
+/// trailing slash added or removed.
 fn names_of(path: &str) -> Vec<String> {
     match path.strip_suffix('/') {
         Some(folder) => vec![format!("{path}index.html"), format!("{folder}.html")],

@@ -1,16 +1,16 @@
-//! Rules by the paths that they are for.
+//! An index of rules by path pattern.
 
 use std::{collections::HashMap, iter};
 
 use super::pattern::Pattern;
 
-/// Rules in their order. Those for one path are looked up; only those for many are compared, one after the other.
+/// Rules in file order. Exact paths use a hash lookup; only patterns are scanned linearly.
 #[derive(Debug)]
 pub(super) struct Table<T> {
     rules: Vec<(Pattern, T)>,
-    /// The places of rules for one path, which has no slash at its end.
+    /// Indexes of the rules for each exact path, without its trailing slash.
     exact: HashMap<Box<str>, Vec<usize>>,
-    /// The places of all others.
+    /// Indexes of all other rules.
     patterns: Vec<usize>,
 }
 
@@ -39,12 +39,12 @@ impl<T> Table<T> {
         self.rules.iter()
     }
 
-    /// The rule that was added last.
+    /// Returns the most recently added rule.
     pub(super) fn last_mut(&mut self) -> Option<&mut T> {
         self.rules.last_mut().map(|(_, rule)| rule)
     }
 
-    /// The rules for a path, in their order, each found when it is asked for.
+    /// Returns a lazy iterator over the rules that match a path, in order.
     pub(super) fn matching(&self, path: &str) -> impl Iterator<Item = &(Pattern, T)> {
         let key = path.strip_suffix('/').unwrap_or(path);
         let mut exact = self.exact.get(key).into_iter().flatten().copied().peekable();

@@ -1,7 +1,7 @@
-//! What Tusky says about vaults, folders and files, in JSON.
+//! Parses Tusky's JSON responses for vaults, folders and files.
 //!
-//! Where the dialects differ in names alone, one type reads both: `items` and `data`, `nextToken` and `nextCursor`,
-//! `vaultId` and `volumeId`.
+//! Where the API versions differ only in field names, one type reads both: `items` and `data`, `nextToken` and
+//! `nextCursor`, `vaultId` and `volumeId`.
 
 use serde::{Deserialize, Deserializer, de::DeserializeOwned};
 use wcdn_proto::moment_ms;
@@ -10,12 +10,12 @@ use crate::{
     Dialect, Page, RemoteFile, RemoteFolder, RemoteId, RemoteVault, Sealing, Status, TuskyError,
 };
 
-/// Something that Tusky tells of.
+/// A resource that can be parsed from a Tusky response.
 pub(crate) trait Told: Sized {
-    /// Its JSON.
+    /// The wire format.
     type Json: DeserializeOwned;
 
-    /// What the JSON means.
+    /// Converts from the wire format.
     fn read(json: Self::Json, dialect: Dialect) -> Result<Self, TuskyError>;
 }
 
@@ -71,23 +71,22 @@ pub(crate) struct FileJson {
     chunk_size: Option<u64>,
 }
 
-/// A number, which may also come as its digits. Times are Unix milliseconds, and may come as RFC 3339. What else may come is
-/// none.
+/// A number, sent as a JSON number or string. Times are Unix milliseconds or RFC 3339. Any other value becomes `None`.
 #[derive(Clone, Copy)]
 struct Number(Option<u64>);
 
-/// Bytes of a piece that Tusky's own programs encrypt: 5,000,000, a nonce and a tag.
+/// Size in bytes of a chunk encrypted by Tusky's clients: 5,000,000 plus a nonce and a tag.
 const SEALED_CHUNK: u64 = 5_000_028;
 
 const NO_JSON: TuskyError = TuskyError::Answer { why: "unexpected JSON format" };
 const NO_ID: TuskyError = TuskyError::Answer { why: "it contains a malformed ID" };
 
-/// Reads one thing.
+/// Parses a single resource.
 pub(crate) fn one<T: Told>(answer: &[u8], dialect: Dialect) -> Result<T, TuskyError> {
     T::read(serde_json::from_slice(answer).map_err(|_| NO_JSON)?, dialect)
 }
 
-/// Reads a page of things. The first dialect ends the last one with `null`, also as a text.
+/// Parses a page of resources. In API v1, the last page's token is `null` or the string `"null"`.
 pub(crate) fn page<T: Told>(answer: &[u8], dialect: Dialect) -> Result<Page<T>, TuskyError> {
     let page: PageJson<T::Json> = serde_json::from_slice(answer).map_err(|_| NO_JSON)?;
     let items = page.items.into_iter().map(|item| T::read(item, dialect));
@@ -137,11 +136,11 @@ impl Told for RemoteFile {
             folder: parent(json.parent_id, &json.vault_id)?,
             vault: id(&json.vault_id)?,
             name: json.name.unwrap_or_default(),
-            // It goes into headers and databases, and not all of them take everything.
+            // The value goes into headers and databases, which may reject control characters.
             media_type: some(json.mime_type).filter(|it| !it.contains(char::is_control)),
             size,
             status,
-            // One that is malformed leads nowhere, as none does: Tusky itself still has the file.
+            // Treat a malformed ID as absent. Tusky itself still has the file.
             blob: json.blob_id.and_then(|id| id.parse().ok()),
             patch: json.quilt_patch_id.and_then(|id| id.parse().ok()),
             sealing,
@@ -153,8 +152,8 @@ impl Told for RemoteFile {
 }
 
 impl FileJson {
-    /// The first dialect says how far a file is by the times that it has. The second one says nothing: it has ids of
-    /// Walrus once Walrus has the file.
+    /// Derives the file's status. API v1 indicates it by timestamps. API v2 only adds Walrus IDs once the file is
+    /// stored.
     fn status(&self, dialect: Dialect) -> Status {
         let mut ids = [&self.blob_id, &self.quilt_patch_id].into_iter().flatten();
         let has_id = ids.any(|id| !id.is_empty());
@@ -185,12 +184,12 @@ fn id(text: &str) -> Result<RemoteId, TuskyError> {
     text.parse().map_err(|_| NO_ID)
 }
 
-/// What is at the root of a vault has the vault around it.
+/// Parses a parent folder ID. Items at the root of a vault have the vault's ID as their parent.
 fn parent(parent: Option<String>, vault: &str) -> Result<Option<RemoteId>, TuskyError> {
     some(parent).filter(|parent| parent != vault).map(|parent| id(&parent)).transpose()
 }
 
-/// What is not there may also come as an empty text.
+/// Treats an empty string as absent.
 fn some(text: Option<String>) -> Option<String> {
     text.filter(|text| !text.is_empty())
 }

@@ -1,4 +1,4 @@
-//! Requests to the API of one account.
+//! Authenticated requests to the Tusky API.
 
 use bytes::Bytes;
 use http::{Method, Request, Response};
@@ -7,17 +7,17 @@ use wcdn_walrus::{Body, HttpClient, Payload};
 
 use crate::{Endpoint, RemoteFile, RemoteId, TuskyError, answer};
 
-/// The API of one account. Cheap to clone.
+/// An HTTP client for one account. Cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct Api {
     http: HttpClient,
     pub(crate) endpoint: Endpoint,
 }
 
-/// Bytes of an answer that are read: a page has 1,000 files, and a name of some kB each where it is encrypted.
+/// Maximum response size in bytes. A page has 1,000 files, and each encrypted name takes several kB.
 const MAX_ANSWER: usize = 16 << 20;
 
-/// Bytes of an error that are read.
+/// Maximum size of an error body in bytes.
 const MAX_ERROR: usize = 16 << 10;
 
 impl Api {
@@ -25,7 +25,7 @@ impl Api {
         Self { http, endpoint }
     }
 
-    /// A request with the key.
+    /// Builds a request with the account's key.
     pub(crate) fn request(&self, method: Method, path: &str, body: Payload) -> Request<Payload> {
         let (name, value) = self.endpoint.key.header();
         let mut request = Request::new(body);
@@ -35,7 +35,7 @@ impl Api {
         request
     }
 
-    /// Sends a request; what comes is a success.
+    /// Sends a request, and converts any unsuccessful status to an error.
     pub(crate) async fn send(
         &self,
         request: Request<Payload>,
@@ -46,7 +46,7 @@ impl Api {
             return Ok(response);
         }
         let (head, body) = response.into_parts();
-        // An error that breaks off, or has no end, has said enough by its status.
+        // If the error body is truncated or too long, the status is enough.
         let words = Limited::new(body, MAX_ERROR).collect().await;
         let words = words.map(|words| words.to_bytes()).unwrap_or_default();
         Err(TuskyError::from_parts(head.status, &head.headers, &words))
@@ -61,12 +61,12 @@ impl Api {
     }
 }
 
-/// What a request carries that only asks.
+/// Returns an empty request body.
 pub(crate) fn nothing() -> Payload {
     Full::<Bytes>::default().into()
 }
 
-/// All that an answer says.
+/// Reads a whole response body.
 pub(crate) async fn whole(response: Response<Body>) -> Result<Bytes, TuskyError> {
     let body = Limited::new(response.into_body(), MAX_ANSWER).collect().await;
     let body =

@@ -1,4 +1,4 @@
-//! A client of one account.
+//! The Tusky client.
 
 use std::time::Duration;
 
@@ -17,18 +17,18 @@ use crate::{
     api::{Api, nothing, whole},
 };
 
-/// One account. Cheap to clone.
+/// A client for one Tusky account. Cheap to clone.
 ///
-/// No deadline but that of connecting: whoever asks knows how long it can wait, and says so by [`in_time`].
+/// Only connecting has a timeout. Callers set their own request timeout with [`in_time`].
 #[derive(Debug, Clone)]
 pub struct Tusky {
     api: Api,
 }
 
-/// Waits so long for an answer, and no longer.
+/// Applies a timeout to a request.
 ///
 /// # Errors
-/// [`TuskyError::Silent`], and those of the answer.
+/// [`TuskyError::Silent`] on timeout, or the request's own error.
 pub async fn in_time<T>(
     limit: Duration,
     answer: impl Future<Output = Result<T, TuskyError>>,
@@ -37,17 +37,17 @@ pub async fn in_time<T>(
 }
 
 impl Tusky {
-    /// The account that this key opens.
+    /// Creates a client for the account at `endpoint`.
     pub fn new(http: HttpClient, endpoint: Endpoint) -> Self {
         Self { api: Api::new(http, endpoint) }
     }
 
-    /// Where it is.
+    /// Returns the endpoint.
     pub fn endpoint(&self) -> &Endpoint {
         &self.api.endpoint
     }
 
-    /// The vaults, but for those in the trash.
+    /// Lists vaults, excluding those in the trash.
     ///
     /// # Errors
     /// [`TuskyError`].
@@ -55,7 +55,7 @@ impl Tusky {
         self.list(self.vaults_path(), "", after).await
     }
 
-    /// Makes a vault whose files anybody may read. Programs of Tusky's own would encrypt it.
+    /// Creates a public vault. Tusky's own clients would create an encrypted one.
     ///
     /// # Errors
     /// [`TuskyError`].
@@ -68,7 +68,7 @@ impl Tusky {
         answer::one(&whole(self.api.send(request).await?).await?, self.api.endpoint.dialect)
     }
 
-    /// All folders of a vault, at whatever depth, but for those in the trash.
+    /// Lists a vault's folders at any depth, excluding those in the trash.
     ///
     /// # Errors
     /// [`TuskyError`].
@@ -80,7 +80,7 @@ impl Tusky {
         self.list_within("folders", vault, after).await
     }
 
-    /// All files of a vault, in whatever folder, but for those in the trash.
+    /// Lists a vault's files in all folders, excluding those in the trash.
     ///
     /// # Errors
     /// [`TuskyError`].
@@ -92,7 +92,7 @@ impl Tusky {
         self.list_within("files", vault, after).await
     }
 
-    /// A file.
+    /// Fetches a file's metadata.
     ///
     /// # Errors
     /// [`TuskyError`].
@@ -100,7 +100,7 @@ impl Tusky {
         self.api.file(id).await
     }
 
-    /// The bytes of a file as they lie there, from the moment that it was uploaded.
+    /// Downloads a file's content as stored. It is available as soon as the upload completes.
     ///
     /// # Errors
     /// [`TuskyError`].
@@ -113,18 +113,18 @@ impl Tusky {
         Ok(Content::of(self.api.send(request).await?))
     }
 
-    /// Begins an upload.
+    /// Starts an upload.
     ///
     /// # Errors
-    /// [`TuskyError`]; also [`TuskyError::Empty`] and [`TuskyError::TooLarge`], without asking.
+    /// [`TuskyError`]. [`TuskyError::Empty`] and [`TuskyError::TooLarge`] are returned without sending a request.
     pub async fn begin(&self, file: &NewFile) -> Result<Upload, TuskyError> {
         Upload::begin(self.api.clone(), file).await
     }
 
-    /// Goes on with an upload of so many bytes that another process began.
+    /// Resumes an upload of `length` bytes that another process started.
     ///
     /// # Errors
-    /// [`TuskyError`]; [`TuskyError::SessionLost`] if a new one must begin.
+    /// [`TuskyError`]; [`TuskyError::SessionLost`] if the upload must be restarted.
     pub async fn resume(&self, id: RemoteId, length: u64) -> Result<Upload, TuskyError> {
         Upload::resume(self.api.clone(), id, length).await
     }
@@ -150,7 +150,7 @@ impl Tusky {
         }
     }
 
-    /// A page as large as pages are.
+    /// Fetches one page of the maximum size.
     async fn list<T: Told>(
         &self,
         path: &str,

@@ -1,4 +1,4 @@
-//! A file's bytes as they come from Tusky.
+//! File downloads from Tusky.
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, Response, header};
@@ -10,15 +10,15 @@ use crate::TuskyError;
 /// A response whose body is still to be read.
 #[derive(Debug)]
 pub struct Content {
-    /// Bytes that are to come, if that is said.
+    /// Content length in bytes, if the response states it.
     pub length: Option<u64>,
-    /// What it takes to decrypt them, as it came: `Encrypted-Aes-Key`, `Encrypted-Vault-Keys` and `Chunk-Size`. Empty if
-    /// they are not encrypted.
+    /// Headers needed for decryption, unchanged: `Encrypted-Aes-Key`, `Encrypted-Vault-Keys` and `Chunk-Size`. Empty if
+    /// the file is not encrypted.
     pub sealing: HeaderMap,
     body: Body,
 }
 
-/// What files have that Tusky's own programs encrypted.
+/// Response headers of files that Tusky's clients encrypted.
 const SEALING: [HeaderName; 3] = [
     HeaderName::from_static("encrypted-aes-key"),
     HeaderName::from_static("encrypted-vault-keys"),
@@ -37,13 +37,13 @@ impl Content {
         Self { length, sealing: sealing.collect(), body }
     }
 
-    /// The next piece; `None` once all of it has come.
+    /// Returns the next chunk, or `None` at the end of the body.
     ///
     /// # Errors
-    /// [`TuskyError::Connect`] when it breaks off.
+    /// [`TuskyError::Connect`] if the connection drops.
     ///
     /// # Cancel safety
-    /// Cancel safe: no byte is lost.
+    /// Cancel safe: no data is lost.
     pub async fn chunk(&mut self) -> Result<Option<Bytes>, TuskyError> {
         while let Some(frame) = self.body.frame().await {
             let broken = |cause| TuskyError::Connect { cause: Unanswered::Broken(cause) };

@@ -1,49 +1,49 @@
-//! Where Tusky answers, and what it lets in.
+//! Tusky endpoint URLs, API versions and credentials.
 
 use std::{fmt, str::FromStr};
 
 use http::{HeaderName, HeaderValue, header};
 use wcdn_walrus::BaseUrl;
 
-/// An account at a Tusky: whoever has its key is its owner.
+/// The URLs and credentials of a Tusky account. The key grants the owner's access.
 #[derive(Debug, Clone)]
 pub struct Endpoint {
-    /// The API, without a path in the first dialect, and with `/v2` in the second.
+    /// Base URL of the API: without a path for v1, and with `/v2` for v2.
     pub api: BaseUrl,
-    /// Where the first dialect has contents. The second has them at its API, and this is not asked.
+    /// Base URL for v1 downloads. Unused by v2, which serves downloads from its API.
     pub cdn: BaseUrl,
-    /// How it speaks.
+    /// API version.
     pub dialect: Dialect,
-    /// What the account is opened with.
+    /// Credential for the account.
     pub key: Key,
 }
 
-/// How a Tusky speaks. The two have paths, pages and errors of their own, and uploads in common.
+/// A Tusky API version. The versions differ in paths, pagination and errors, but share the upload protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Dialect {
-    /// Vaults, at `api.tusky.io` until March 2026.
+    /// The API based on vaults, served at `api.tusky.io` until March 2026.
     V1,
-    /// Volumes, as documented since then.
+    /// The API based on volumes, as documented since March 2026.
     V2,
 }
 
-/// A text that names no [`Dialect`].
+/// An error for a string that does not name a [`Dialect`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not a supported Tusky API version; use tusky-v1 or tusky-v2")]
 pub struct InvalidDialect {
     text: String,
 }
 
-/// A key of an account, or the token of a session.
+/// An API key or session token.
 ///
-/// `Debug` does not show it.
+/// `Debug` output omits the secret.
 #[derive(Clone)]
 pub struct Key {
     name: HeaderName,
     value: HeaderValue,
 }
 
-/// A text that is no [`Key`].
+/// An error for a string that is not a valid [`Key`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a Tusky API key must be one line of printable characters")]
 pub struct InvalidKey;
@@ -51,8 +51,8 @@ pub struct InvalidKey;
 const API_KEY: HeaderName = HeaderName::from_static("api-key");
 
 impl Key {
-    /// Reads a key as Tusky shows it. What begins with `Bearer ` is the token of a session, as wallets have one, and
-    /// goes where those go.
+    /// Parses an API key. A value that starts with `Bearer ` is a session token, as issued to wallets, and is sent in
+    /// the `Authorization` header.
     ///
     /// # Errors
     /// [`InvalidKey`].
@@ -67,7 +67,7 @@ impl Key {
         Ok(Self { name, value })
     }
 
-    /// What a request shows it by.
+    /// Returns the header that authenticates a request.
     pub fn header(&self) -> (HeaderName, HeaderValue) {
         (self.name.clone(), self.value.clone())
     }
@@ -80,7 +80,7 @@ impl fmt::Debug for Key {
 }
 
 impl Dialect {
-    /// Its name in configurations.
+    /// Returns the name used in configuration files.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::V1 => "tusky-v1",

@@ -1,4 +1,4 @@
-//! Every answer of Tusky that is no success.
+//! Errors from the Tusky API.
 
 use std::{
     borrow::Cow,
@@ -9,67 +9,67 @@ use http::{HeaderMap, StatusCode, header};
 use serde_json::Value;
 use wcdn_walrus::{Outage, Unanswered};
 
-/// Why Tusky did not do something.
+/// An error from a Tusky request.
 #[derive(Debug, thiserror::Error)]
 pub enum TuskyError {
-    /// No connection, or it broke before a head came.
+    /// The connection failed, or dropped before the response headers arrived.
     #[error("cannot connect to Tusky")]
     Connect {
-        /// What happened.
+        /// The underlying error.
         #[source]
         cause: Unanswered,
     },
-    /// 400, 405 or 422: it does not understand the request, or does not want it.
+    /// 400, 405 or 422: the request is malformed or not allowed.
     #[error("Tusky rejected the request: {message}")]
     BadRequest {
-        /// Its words.
+        /// Tusky's error message.
         message: String,
     },
     /// 401: the key is unknown, revoked, or has expired.
     #[error("Tusky rejected the API key: {message}")]
     Key {
-        /// Its words.
+        /// Tusky's error message.
         message: String,
     },
-    /// 402: the account has no room left, or no money.
+    /// 402: the account is out of storage or funds.
     #[error("the Tusky account has reached its quota: {message}")]
     Quota {
-        /// Its words.
+        /// Tusky's error message.
         message: String,
     },
     /// 403: the key does not permit this.
     #[error("the Tusky API key does not have permission for this request: {message}")]
     Forbidden {
-        /// Its words.
+        /// Tusky's error message.
         message: String,
     },
     /// 404 or 410.
     #[error("Tusky could not find the requested resource")]
     NotFound,
-    /// 409 or 423: it is as it should not be for this, or somebody else is at it.
+    /// 409 or 423: the resource is in a conflicting state, or locked by another request.
     #[error("Tusky reported a conflict: {message}")]
     Conflict {
-        /// Its words.
+        /// Tusky's error message.
         message: String,
     },
-    /// 413, or known beforehand: larger than Tusky takes.
+    /// 413, or detected before sending: the file exceeds Tusky's size limit.
     #[error("the file exceeds Tusky's size limit")]
     TooLarge,
-    /// Known beforehand: Tusky has no files of no bytes.
+    /// Detected before sending: Tusky does not accept empty files.
     #[error("Tusky does not accept empty files")]
     Empty,
-    /// 429: asked too often, or more than the plan of the account has.
+    /// 429: the rate limit or the plan's request quota was exceeded.
     #[error("Tusky's rate limit was exceeded")]
     TooManyRequests {
-        /// When to come back, if it says so.
+        /// Time to wait before retrying, if the response states it.
         retry_after: Option<Duration>,
     },
-    /// 500 to 599: it, or what stands before it, fails.
+    /// 500 to 599: Tusky, or a proxy in front of it, failed.
     #[error("Tusky failed with {status}: {message}")]
     Failing {
         /// The status.
         status: StatusCode,
-        /// Its words.
+        /// Tusky's error message.
         message: String,
     },
     /// Any other status.
@@ -78,28 +78,28 @@ pub enum TuskyError {
         /// The status.
         status: StatusCode,
     },
-    /// Whoever asked has waited for so long.
+    /// The request timed out.
     #[error("Tusky did not respond within {} s", waited.as_secs())]
     Silent {
-        /// How long.
+        /// The timeout that elapsed.
         waited: Duration,
     },
-    /// It has forgotten an upload, with all that came of it: a new one begins at the first byte.
+    /// Tusky lost the upload and its data. A new upload must start from the first byte.
     #[error("Tusky lost the upload session")]
     SessionLost,
-    /// It answers, and that cannot be understood.
+    /// The response is invalid.
     #[error("invalid response from Tusky: {why}")]
     Answer {
-        /// What is wrong with it.
+        /// Description of the problem.
         why: &'static str,
     },
 }
 
-/// Characters of a message that are kept.
+/// Maximum number of characters kept from an error message.
 const MAX_MESSAGE: usize = 200;
 
 impl TuskyError {
-    /// What an answer says that is no success.
+    /// Converts an unsuccessful response to an error.
     pub(crate) fn from_parts(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Self {
         let message = message(body);
         match status.as_u16() {
@@ -116,7 +116,7 @@ impl TuskyError {
         }
     }
 
-    /// Whether an upload that met this may still go on: where it is, Tusky tells.
+    /// Returns whether an upload can resume after this error, from the offset that Tusky reports.
     pub(crate) fn leaves_uploads(&self) -> bool {
         matches!(
             self,
@@ -128,7 +128,7 @@ impl TuskyError {
         )
     }
 
-    /// Whether the same request may succeed later, without anybody doing something about it.
+    /// Returns whether a retry may succeed without intervention.
     pub fn may_succeed_later(&self) -> bool {
         matches!(
             self,
@@ -141,7 +141,7 @@ impl TuskyError {
         )
     }
 
-    /// When it wishes to be asked again.
+    /// Returns the retry delay that Tusky requested.
     pub fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::TooManyRequests { retry_after } => *retry_after,
@@ -149,7 +149,7 @@ impl TuskyError {
         }
     }
 
-    /// Why it could not be asked at all, if that is what happened.
+    /// Returns the kind of connection failure, if this is one.
     pub fn outage(&self) -> Option<Outage> {
         match self {
             Self::Connect { cause } => Some(Outage::of(cause)),
@@ -158,8 +158,8 @@ impl TuskyError {
     }
 }
 
-/// The words of an error: `msg` in the first dialect, `message` at its CDN, `error.message` in the second one, or the
-/// text as it is. In one line, and without what databases do not take, such as NUL.
+/// Extracts the error message: `msg` in v1, `message` at the v1 CDN, `error.message` in v2, or else the raw body.
+/// Replaces control characters, including newlines and NUL, which databases reject.
 fn message(body: &[u8]) -> String {
     let json: Value = serde_json::from_slice(body).unwrap_or_default();
     let said = ["/msg", "/message", "/error/message"].into_iter().find_map(|at| json.pointer(at));
@@ -171,7 +171,7 @@ fn message(body: &[u8]) -> String {
     plain.take(MAX_MESSAGE).collect()
 }
 
-/// Seconds from now, or the Unix time at which the next window begins.
+/// Reads the retry delay from `Retry-After` in seconds, or else from the Unix time at which the rate limit resets.
 fn retry_after(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
     let number =
         |name: &str| -> Option<u64> { headers.get(name)?.to_str().ok()?.trim().parse().ok() };

@@ -1,12 +1,12 @@
-//! What Tusky is: a store of files before Walrus, spoken to in both of its dialects.
+//! A client for both API versions of Tusky, a file storage service built on Walrus.
 //!
-//! - [`Endpoint`]: where it answers, in which [`Dialect`], with which [`Key`]
-//! - [`Tusky`]: an account, read a [`Page`] at a time
-//! - [`Upload`]: bytes on their way in, which go on after a broken line
-//! - [`Content`]: bytes on their way out, as they lie there
-//! - [`TuskyError`]: all that is no success, by what the caller can do about it
+//! - [`Endpoint`]: the URLs, [`Dialect`] and [`Key`] of an account
+//! - [`Tusky`]: the client, which lists resources one [`Page`] at a time
+//! - [`Upload`]: an upload that resumes after a dropped connection
+//! - [`Content`]: a download of a file as stored
+//! - [`TuskyError`]: errors, grouped by how the caller can handle them
 //!
-//! Ids of Tusky are not those of Walrus: [`RemoteFile::content_id`] says what Walrus has a file under, once it has it.
+//! Tusky IDs are not Walrus IDs. [`RemoteFile::content_id`] returns a file's Walrus ID once it is stored.
 
 mod answer;
 mod api;

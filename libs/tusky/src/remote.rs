@@ -1,14 +1,14 @@
-//! What an account has: vaults, folders and files, as both dialects tell of them.
+//! Vaults, folders and files, in a form common to both API versions.
 
 use std::{fmt, str::FromStr};
 
 use wcdn_proto::{BlobId, ContentId, QuiltPatchId};
 
-/// An id of Tusky's, which says nothing about content. It fits into a path as it is.
+/// A Tusky resource ID, unrelated to content. Safe to use in a URL path without encoding.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RemoteId(String);
 
-/// A text that is no [`RemoteId`].
+/// An error for a string that is not a valid [`RemoteId`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{text:?} is not a valid Tusky ID; use up to 128 letters, digits, dashes, dots and underscores"
@@ -17,104 +17,104 @@ pub struct InvalidRemoteId {
     text: String,
 }
 
-/// Some of what there is.
+/// One page of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page<T> {
-    /// In the order in which Tusky tells it.
+    /// The items, in the order that Tusky returned them.
     pub items: Vec<T>,
-    /// Where the next page begins; none if this is the last one.
+    /// Cursor of the next page, or `None` on the last page.
     pub next: Option<String>,
 }
 
-/// A vault, or what the second dialect calls a volume.
+/// A vault, called a volume in API v2.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoteVault {
-    /// Its id.
+    /// Vault ID.
     pub id: RemoteId,
-    /// Its name; ciphertext if it is encrypted.
+    /// Vault name. Ciphertext if the vault is encrypted.
     pub name: String,
-    /// Whether its owner's programs encrypt names and contents.
+    /// Whether the owner's clients encrypt names and contents.
     pub is_encrypted: bool,
-    /// Its tags.
+    /// Vault tags.
     pub tags: Vec<String>,
 }
 
 /// A folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoteFolder {
-    /// Its id.
+    /// Folder ID.
     pub id: RemoteId,
-    /// Where it is.
+    /// ID of the containing vault.
     pub vault: RemoteId,
-    /// The folder around it; none at the root of the vault.
+    /// Parent folder, or `None` at the root of the vault.
     pub parent: Option<RemoteId>,
-    /// Its name; ciphertext in an encrypted vault.
+    /// Folder name. Ciphertext in an encrypted vault.
     pub name: String,
 }
 
 /// A file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoteFile {
-    /// Its id, which was that of its upload.
+    /// File ID, which equals the ID of its upload.
     pub id: RemoteId,
-    /// Where it is.
+    /// ID of the containing vault.
     pub vault: RemoteId,
-    /// The folder around it; none at the root of the vault.
+    /// Parent folder, or `None` at the root of the vault.
     pub folder: Option<RemoteId>,
-    /// Its name; ciphertext in an encrypted vault.
+    /// File name. Ciphertext in an encrypted vault.
     pub name: String,
-    /// What it is.
+    /// Media type.
     pub media_type: Option<String>,
-    /// Bytes, as they lie there.
+    /// Stored size in bytes.
     pub size: u64,
-    /// How far it is.
+    /// Storage status.
     pub status: Status,
-    /// Its id as a blob, which Walrus may not have by itself: see [`Self::content_id`].
+    /// Blob ID of the content, which may not exist on Walrus as a separate blob. See [`Self::content_id`].
     pub blob: Option<BlobId>,
-    /// Its id as one of many files in a blob.
+    /// Patch ID, if the file is in a quilt.
     pub patch: Option<QuiltPatchId>,
-    /// How its owner encrypted it, if so.
+    /// Encryption parameters, if the owner encrypted the file.
     pub sealing: Option<Sealing>,
-    /// When it came, in Unix milliseconds.
+    /// Creation time in Unix milliseconds.
     pub created_ms: Option<u64>,
-    /// When Walrus forgets it, in Unix milliseconds.
+    /// Expiry time on Walrus in Unix milliseconds.
     pub expires_ms: Option<u64>,
-    /// The epoch at whose beginning that is; the second dialect does not tell it.
+    /// The epoch at whose start the file expires. API v2 does not report it.
     pub end_epoch: Option<u32>,
 }
 
-/// How far a file is. Whether it has expired, [`RemoteFile::expires_ms`] tells.
+/// The storage status of a file. For expiry, see [`RemoteFile::expires_ms`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
-    /// Tusky has it, and serves it from a store of its own.
+    /// Tusky has the file and serves it from its own storage.
     Received,
-    /// Its blob id is known, and Walrus does not have it yet.
+    /// The blob ID is known, but the file is not on Walrus yet.
     Encoded,
-    /// Walrus has it.
+    /// The file is stored on Walrus.
     Stored,
-    /// Walrus has said so on the chain.
+    /// The file is certified on chain.
     Certified,
-    /// It is in the trash, and gone after 30 days.
+    /// The file is in the trash, and is deleted after 30 days.
     Trashed,
 }
 
-/// What Tusky's own encryption needs to be undone: it passes through here, and nobody here can undo it.
+/// Parameters of Tusky's client-side encryption. WCDN passes them through and cannot decrypt the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sealing {
-    /// The key of the file, sealed to that of its vault.
+    /// The file's key, encrypted with the vault's key.
     pub key: String,
-    /// Pieces that were encrypted each for itself.
+    /// Number of separately encrypted chunks.
     pub chunks: u64,
-    /// Bytes of each but the last, as they lie there.
+    /// Stored size in bytes of every chunk except the last.
     pub chunk_size: u64,
 }
 
-/// A UUID has 36; the second dialect does not say how long its ids are.
+/// Maximum ID length. A UUID has 36 characters; API v2 does not specify a length.
 const MAX_ID: usize = 128;
 
 impl RemoteFile {
-    /// What Walrus has it under, once it has it. A file that was batched has a blob id, too, under which there may be
-    /// nothing: so the patch counts first.
+    /// Returns the file's Walrus ID once it is stored. The patch ID takes precedence, because a batched file also has a
+    /// blob ID that may not exist on Walrus.
     pub fn content_id(&self) -> Option<ContentId> {
         let is_there = matches!(self.status, Status::Stored | Status::Certified);
         let blob = self.blob.filter(|_| is_there).map(ContentId::Blob);
@@ -123,7 +123,7 @@ impl RemoteFile {
 }
 
 impl RemoteId {
-    /// As Tusky writes it.
+    /// Returns the ID as a string.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -140,7 +140,7 @@ impl FromStr for RemoteId {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let is_usual = |it: u8| it.is_ascii_alphanumeric() || b"-_.".contains(&it);
-        // Dots alone lead to another place in a path.
+        // A segment of only dots would allow path traversal.
         let is_id = (1..=MAX_ID).contains(&text.len())
             && text.bytes().all(is_usual)
             && text.bytes().any(|it| it != b'.');

@@ -1,7 +1,7 @@
-//! A file on its way to Tusky, by [tus](https://tus.io/protocols/resumable-upload) 1.0.0.
+//! Resumable uploads to Tusky by [tus](https://tus.io/protocols/resumable-upload) 1.0.0.
 //!
-//! How much is there, only answers say: an upload that met a broken line, a conflict or a server that fails asks, and goes
-//! on behind that. Tusky's servers do not know of each other's uploads, so each request has the cookies of the session.
+//! Only the server's offset is trusted. After a dropped connection, conflict or server error, the upload queries the
+//! offset and resumes from it. Tusky's servers do not share upload state, so each request carries the session cookies.
 
 use std::{collections::BTreeMap, ops::Range, time::Duration};
 
@@ -15,31 +15,31 @@ use crate::{
     api::{Api, nothing},
 };
 
-/// Bytes of the largest file: 2,500 MiB.
+/// Maximum file size in bytes (2,500 MiB).
 pub const MAX_FILE: u64 = 2_621_440_000;
 
-/// Bytes that are sent at once, as Tusky's own programs do.
+/// Number of bytes per request, as in Tusky's own clients.
 const CHUNK: u64 = 5_000_000;
 
-/// How long an upload that got no further waits before it asks where it is; as Tusky's own programs do. After the last
-/// one it gives up.
+/// Delays before querying the offset after successive failures, as in Tusky's own clients. The upload fails after the
+/// last one.
 const PAUSES: [Duration; 4] =
     [Duration::ZERO, Duration::from_millis(500), Duration::from_secs(2), Duration::from_secs(5)];
 
-/// What a file is to be, at the root of a vault that is not encrypted.
+/// A file to create at the root of an unencrypted vault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewFile {
-    /// Where it goes.
+    /// Destination vault.
     pub vault: RemoteId,
-    /// Its name.
+    /// File name.
     pub name: String,
-    /// What it is.
+    /// Media type.
     pub media_type: Option<String>,
-    /// Bytes that are to come: 1 to [`MAX_FILE`].
+    /// Size in bytes, from 1 to [`MAX_FILE`].
     pub length: u64,
 }
 
-/// A file on its way.
+/// An upload in progress.
 #[derive(Debug)]
 pub struct Upload {
     api: Api,
@@ -47,7 +47,7 @@ pub struct Upload {
     length: u64,
     offset: u64,
     cookies: BTreeMap<String, String>,
-    /// Tries in a row that got no further.
+    /// Number of consecutive attempts without progress.
     setbacks: usize,
 }
 
@@ -56,7 +56,7 @@ const UPLOAD_LENGTH: HeaderName = HeaderName::from_static("upload-length");
 const UPLOAD_METADATA: HeaderName = HeaderName::from_static("upload-metadata");
 const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
 
-/// What leads a request to the server that has the upload.
+/// Name of the cookie that routes a request to the server that has the upload.
 const SESSION: &str = "tusky.upload.session.id";
 
 impl Upload {
@@ -90,26 +90,27 @@ impl Upload {
         Self { api, id, length, offset: 0, cookies, setbacks: 0 }
     }
 
-    /// Its id, and that of the file which it becomes.
+    /// Returns the upload's ID, which becomes the file's ID.
     pub fn id(&self) -> &RemoteId {
         &self.id
     }
 
-    /// The bytes to send next; none once all are there.
+    /// Returns the byte range to send next, or `None` once the upload is complete.
     pub fn next(&self) -> Option<Range<u64>> {
         let end = self.offset.saturating_add(CHUNK).min(self.length);
         (self.offset < end).then_some(self.offset..end)
     }
 
-    /// Sends the bytes of [`Self::next`], which may be others afterwards: whatever went wrong and may go right is a matter
-    /// of asking how much is there, and of sending the rest.
+    /// Sends the range returned by [`Self::next`]. After a recoverable failure, it queries the offset instead, so call
+    /// `next` again for the range that remains.
     ///
     /// # Errors
-    /// [`TuskyError`], once it got no further for some seconds; [`TuskyError::SessionLost`] if a new upload must begin. After
-    /// any other one this may go on later.
+    /// [`TuskyError`] after several seconds without progress. After [`TuskyError::SessionLost`] the upload must be
+    /// restarted; after any other error it can resume later.
     ///
     /// # Cancel safety
-    /// Cancelled, [`Self::next`] may name bytes that are there already. The next call finds out.
+    /// After cancellation, [`Self::next`] may return a range that the server already has. The next call corrects the
+    /// offset.
     pub async fn send(&mut self, pieces: Pieces) -> Result<(), TuskyError> {
         let before = self.offset;
         let mut problem = match self.patch(pieces).await {
@@ -151,12 +152,12 @@ impl Upload {
         self.believe(response.headers())
     }
 
-    /// Asks how much is there.
+    /// Queries the server for the current offset.
     async fn ask(&mut self) -> Result<(), TuskyError> {
         let asked = self.api.send(self.request(Method::HEAD, nothing())).await;
         match asked {
             Ok(response) => self.believe(response.headers()),
-            // An upload that has become a file may be gone, and whoever did not hear of it would send all of it again.
+            // A completed upload may no longer exist. Check for the file, to avoid sending everything again.
             Err(TuskyError::NotFound) => match self.api.file(&self.id).await {
                 Ok(_) => {
                     self.offset = self.length;
@@ -170,7 +171,7 @@ impl Upload {
     }
 
     fn request(&self, method: Method, body: Payload) -> Request<Payload> {
-        // Not where `Location` leads: the key is for this host alone.
+        // Do not follow `Location`: the key must be sent only to this host.
         let path = format!("/uploads/{}", self.id);
         let mut request = with_version(self.api.request(method, &path, body));
         let cookies: Vec<_> =
@@ -191,7 +192,7 @@ impl Upload {
         Ok(())
     }
 
-    /// A balancer may name another cookie each time, and wants the last one.
+    /// Saves response cookies. A load balancer may change its cookie on each response, and expects the latest one.
     fn keep_cookies(&mut self, headers: &HeaderMap) {
         let said = headers.get_all(header::SET_COOKIE).into_iter();
         let pairs = said.filter_map(|cookie| {
@@ -203,12 +204,12 @@ impl Upload {
                 self.cookies.insert(name, value);
             }
         }
-        // What it says of the session is what is known already.
+        // The session cookie is always the upload ID, whatever the server sets.
         self.cookies.insert(SESSION.to_owned(), self.id.to_string());
     }
 }
 
-/// Cookies that are kept.
+/// Maximum number of cookies to keep.
 const MAX_COOKIES: usize = 8;
 
 fn with_version(mut request: Request<Payload>) -> Request<Payload> {
@@ -216,13 +217,13 @@ fn with_version(mut request: Request<Payload>) -> Request<Payload> {
     request
 }
 
-/// The last part of where an upload is.
+/// Extracts the upload ID from the last segment of a `Location` header.
 fn id_of(location: &HeaderValue) -> Option<RemoteId> {
     let path = location.to_str().ok()?.split(['?', '#']).next()?;
     path.trim_end_matches('/').rsplit('/').next()?.parse().ok()
 }
 
-/// Keys, each with its value in base64.
+/// Builds the `Upload-Metadata` header: keys with base64 values.
 fn metadata(file: &NewFile) -> HeaderValue {
     let NewFile { vault, name, media_type, .. } = file;
     let pairs = [

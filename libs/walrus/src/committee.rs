@@ -1,4 +1,4 @@
-//! The storage nodes of a network, as the chain names them, or the `walrus` program (`walrus info committee --json`).
+//! The storage nodes of a network, read from the chain or from `walrus info committee --json`.
 //!
 //! ```text
 //! {…, "currentStorageNodes": [{"name": "…", "networkAddress": "storage.example.com:9185",
@@ -11,10 +11,10 @@ use serde::Deserialize;
 
 use crate::{BaseUrl, NetworkKey, is_public};
 
-/// Who keeps the blobs of a network now.
+/// The storage nodes that currently store a network's blobs.
 ///
-/// What it says is not proved: who makes it up can send questions astray, and so cost time. Hashes prove
-/// themselves against the id of their blob, whoever gives them.
+/// The list is not verified. A forged list can misdirect requests and cost time, but hashes from any node are still
+/// verified against the blob ID.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Committee {
     members: Vec<Member>,
@@ -24,29 +24,29 @@ pub struct Committee {
 /// A storage node of a network.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
-    /// What its operator calls it.
+    /// Name chosen by the node's operator.
     pub name: String,
-    /// Where it answers.
+    /// Base URL of the node.
     pub url: BaseUrl,
-    /// The key that it holds. Without one it is believed by the certificate of a public authority.
+    /// The node's network key. Without one, TLS is verified against public certificate authorities.
     pub key: Option<NetworkKey>,
-    /// Which parts of each blob it has. During an epoch change, two members can list the same shard.
+    /// The shards that the node stores. During an epoch change, two members can list the same shard.
     pub shards: Vec<u16>,
 }
 
-/// What is no committee.
+/// An error for an invalid committee.
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidCommittee {
-    /// It is no JSON of that form.
+    /// The input is not JSON in the expected format.
     #[error("the file is not valid output of `walrus info committee --json`")]
     Json(#[source] serde_json::Error),
-    /// It names no storage node that can be asked.
+    /// The list has no usable storage node.
     #[error(
         "the Walrus network lists no usable storage node ({left_out} nodes have an invalid public key or \
          address); a valid address looks like storage.example.com:9185"
     )]
     Empty {
-        /// Those that are not right.
+        /// Number of invalid entries.
         left_out: usize,
     },
 }
@@ -69,12 +69,12 @@ struct Node {
     shard_ids: Vec<u16>,
 }
 
-/// Characters of a name that are kept.
+/// Maximum number of characters kept from a node's name.
 const MAX_NAME: usize = 100;
 
 impl Committee {
-    /// Of those that are members, and `None` for each that is not right: operators write what stands of them, and any
-    /// other node will do. One that is named twice counts once.
+    /// Builds a committee, skipping duplicates and invalid entries, which are given as `None`. Operators write their
+    /// own entries, and any other node can serve instead.
     ///
     /// # Errors
     /// [`InvalidCommittee::Empty`].
@@ -96,7 +96,7 @@ impl Committee {
         }
     }
 
-    /// Reads what the program printed.
+    /// Parses the output of `walrus info committee --json`.
     ///
     /// # Errors
     /// [`InvalidCommittee`].
@@ -108,8 +108,7 @@ impl Committee {
         }))
     }
 
-    /// Leaves out whoever gives an address outside of the public internet. Where a name leads is seen only when
-    /// it is connected to.
+    /// Removes members with a non-public IP address. Host names are checked only when connecting.
     ///
     /// # Errors
     /// [`InvalidCommittee::Empty`].
@@ -119,19 +118,19 @@ impl Committee {
         Ok(Self { left_out: self.left_out + rest.left_out, ..rest })
     }
 
-    /// Who can be asked.
+    /// Returns the usable members.
     pub fn members(&self) -> &[Member] {
         &self.members
     }
 
-    /// How many have no address, or a key that is none.
+    /// Returns the number of entries skipped for an unusable address or key.
     pub fn left_out(&self) -> usize {
         self.left_out
     }
 }
 
 impl Member {
-    /// One that answers at `address`, which is a host and a port and nothing else; `None` if it is not.
+    /// Creates a member. Returns `None` unless `address` is exactly a host and a port.
     pub fn new(
         name: &str,
         address: &str,
@@ -148,7 +147,7 @@ impl Member {
     }
 }
 
-/// The URL of a host and a port, and of nothing else.
+/// Converts `host:port` to an HTTPS URL. Rejects any other form.
 fn place(address: &str) -> Option<BaseUrl> {
     let (host, port) = address.rsplit_once(':')?;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.' | '_');

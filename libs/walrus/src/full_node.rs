@@ -1,11 +1,11 @@
-//! A client of a full node of Sui, which tells who stores the blobs of a network.
+//! A Sui full node client that reads the Walrus storage committee.
 //!
-//! - `messages`: what is asked, and what is answered
-//! - `field`, `layout`: where it stands on the chain, and how
+//! - `messages`: gRPC requests and responses
+//! - `field`, `layout`: on-chain object IDs and formats
 //! - `channel`: the connection
-//! - [`Headers`]: what some full nodes want with each call
+//! - [`Headers`]: extra headers that some full nodes require
 //!
-//! One full node is believed: a wrong committee costs time, never a wrong byte.
+//! A single full node is trusted, because a wrong committee costs time but cannot corrupt content.
 
 mod channel;
 pub(crate) mod field;
@@ -32,7 +32,7 @@ use self::{
 };
 use crate::{BaseUrl, Committee, HttpClient, InvalidCommittee, Member};
 
-/// A full node.
+/// A client for a Sui full node.
 #[derive(Debug, Clone)]
 pub struct FullNode {
     http: HttpClient,
@@ -40,74 +40,73 @@ pub struct FullNode {
     headers: Headers,
 }
 
-/// A connection to it, for one reading: readings are an hour apart.
+/// A connection used for one committee read. Reads are an hour apart.
 #[derive(Debug)]
 struct Line<'a> {
     channel: Channel,
     headers: &'a Headers,
 }
 
-/// What the chain says of a committee.
+/// The committee and epoch state read from the chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OnChain {
     /// The current committee. During an epoch change it also contains the previous one, and a shard that moves is
     /// listed for both owners: the previous owner has the older blobs, and the new owner those of the new epoch.
     pub committee: Committee,
-    /// Its number.
+    /// The current epoch.
     pub epoch: u32,
-    /// When the next one begins, at the earliest: Unix time in milliseconds. `None` while the change to this one is
-    /// under way.
+    /// Earliest start of the next epoch, in Unix milliseconds. `None` during the change to the current epoch.
     pub ends_at_ms: Option<u64>,
-    /// Shards of the network.
+    /// Number of shards in the network.
     pub n_shards: u16,
-    /// Rises whenever a committee changes; what has a lower one is older.
+    /// Object version, which increases whenever the committee changes.
     pub version: u64,
 }
 
-/// Why a full node did not tell.
+/// An error from reading the committee from a full node.
 #[derive(Debug, thiserror::Error)]
 pub enum FullNodeError {
-    /// It does not answer, or refuses.
+    /// The full node is unreachable or rejected the call.
     #[error("the Sui full node returned {:?}: {}", .0.code(), .0.message())]
     Refused(Status),
-    /// An object is not there: of another network, or by its word.
+    /// The full node did not find an object, possibly because it belongs to another network.
     #[error("the Sui full node did not find object {id}")]
     Missing {
-        /// Which.
+        /// Object ID.
         id: ObjectId,
     },
-    /// An object is laid out otherwise: the contract has changed, or it is another object.
+    /// An object has an unexpected format: the contract has changed, or it is the wrong object.
     #[error(
         "cannot read the Walrus network's state from the Sui blockchain: object {id} has an unexpected format"
     )]
     Layout {
-        /// Which.
+        /// Object ID.
         id: ObjectId,
     },
-    /// There is nobody in it who can be asked.
+    /// The committee has no usable member.
     #[error("the on-chain committee is unusable")]
     Committee(#[from] InvalidCommittee),
 }
 
-/// How long one call may take.
+/// Timeout for one call.
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// Nodes that are asked for in one call; 1,000 are allowed.
+/// Number of nodes requested per call. The limit is 1,000.
 const BATCH: usize = 200;
 
-/// Bytes of an answer: a node's object has some 1,500.
+/// Maximum response size in bytes. One node's object is about 1,500 bytes.
 const MAX_ANSWER: usize = 16 << 20;
 
 const GET: &str = "/sui.rpc.v2.LedgerService/GetObject";
 const GET_BATCH: &str = "/sui.rpc.v2.LedgerService/BatchGetObjects";
 
 impl FullNode {
-    /// The one at this URL; it is connected to when it is asked.
+    /// Creates a client, which connects on first use.
     pub fn new(http: &HttpClient, url: &BaseUrl, headers: Headers) -> Self {
         Self { http: http.clone(), url: url.clone(), headers }
     }
 
-    /// Reads who stores blobs, by the staking object of a network: three calls.
+    /// Reads the committee from a network's staking object, in three calls.
     ///
     /// # Errors
     /// [`FullNodeError`].
@@ -130,7 +129,7 @@ impl FullNode {
 }
 
 impl Line<'_> {
-    /// What an object holds, and its version.
+    /// Fetches an object's contents and version.
     async fn object(&self, id: &ObjectId) -> Result<(Bytes, u64), FullNodeError> {
         let asked = GetObjectRequest { read_mask: Some(mask()), ..named(id) };
         let answer = self.call::<_, GetObjectResponse>(GET, asked).await;
@@ -141,7 +140,7 @@ impl Line<'_> {
         answer.object.and_then(|it| contents(it, id)).ok_or(FullNodeError::Missing { id: *id })
     }
 
-    /// Those who have these seats; `None` for each that is not right.
+    /// Fetches the member for each seat, or `None` for an invalid entry.
     async fn members(&self, seats: &[Seat]) -> Result<Vec<Option<Member>>, FullNodeError> {
         let requests = seats.iter().map(|seat| named(&seat.node)).collect();
         let asked = BatchGetObjectsRequest { requests, read_mask: Some(mask()) };
@@ -168,7 +167,7 @@ impl Line<'_> {
 }
 
 impl Staking {
-    /// Whom to ask, and who has which shards.
+    /// Returns the nodes to query and their shards, including the previous committee during an epoch change.
     fn seats(self) -> Vec<Seat> {
         if self.ends_at_ms.is_some() {
             return self.committee;
@@ -206,7 +205,7 @@ fn mask() -> FieldMask {
     FieldMask { paths: ["object_id", "version", "contents"].map(String::from).to_vec() }
 }
 
-/// What an object holds, and its version, if it is the one that was asked for.
+/// Returns an object's contents and version, if it has the requested ID.
 fn contents(object: Object, id: &ObjectId) -> Option<(Bytes, u64)> {
     let is_right = object.object_id.and_then(|it| it.parse().ok()) == Some(*id);
     object.contents?.value.zip(object.version).filter(|_| is_right)

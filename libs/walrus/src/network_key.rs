@@ -1,37 +1,37 @@
-//! The key by which a storage node is known: it stands on the chain, and in whatever certificate the node shows.
+//! The public key that identifies a storage node, both on chain and in its TLS certificate.
 
 use std::{fmt, str::FromStr};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A public key on the curve P-256, compressed: 2 or 3 for an even or odd Y, then X. As text it is base64.
+/// A compressed P-256 public key: 2 or 3 for an even or odd Y, then X. Its text form is base64.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct NetworkKey([u8; Self::LEN]);
 
-/// What is no [`NetworkKey`].
+/// An error for an invalid [`NetworkKey`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "a storage node's public key must be 33 bytes in base64, and the first byte must be 2 or 3"
 )]
 pub struct InvalidNetworkKey;
 
-/// The public key of a certificate (RFC 5480 §2) up to X and Y: on P-256, not compressed.
+/// DER prefix of an uncompressed P-256 `SubjectPublicKeyInfo` (RFC 5480 §2), up to X and Y.
 const INFO: [u8; 27] = [
     0x30, 0x59, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01, 0x06, 0x08, 0x2a,
     0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07, 0x03, 0x42, 0x00, 0x04,
 ];
 
 impl NetworkKey {
-    /// How many bytes it has.
+    /// Key length in bytes.
     pub const LEN: usize = 33;
 
-    /// The bytes.
+    /// Returns the compressed key.
     pub fn as_bytes(&self) -> &[u8; Self::LEN] {
         &self.0
     }
 
-    /// Whether this is the public key that a certificate has, given as that writes it.
+    /// Returns whether a certificate's DER-encoded `SubjectPublicKeyInfo` contains this key.
     pub(crate) fn is(&self, info: &[u8]) -> bool {
         let Some((x, y)) = info.strip_prefix(&INFO).and_then(|point| point.split_at_checked(32))
         else {

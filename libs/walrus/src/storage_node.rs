@@ -1,4 +1,4 @@
-//! A client of a storage node, which gives the hashes of any blob to anybody, and those parts that it keeps.
+//! A storage node client. A node serves the hashes of any blob, and the slivers that it stores, without authentication.
 
 use bytes::Bytes;
 use http::{Request, StatusCode};
@@ -17,9 +17,9 @@ mod symbols;
 
 pub use self::{row::shard_of, status::BlobStatus};
 
-/// One storage node. Cheap to clone.
+/// A client for one storage node. Cheap to clone.
 ///
-/// No deadline but that of connecting, as with an [`Aggregator`](crate::Aggregator).
+/// Only connecting has a timeout, as with an [`Aggregator`](crate::Aggregator).
 #[derive(Debug, Clone)]
 pub struct StorageNode {
     http: HttpClient,
@@ -27,81 +27,81 @@ pub struct StorageNode {
     key: Option<NetworkKey>,
 }
 
-/// Why a storage node did not give the hashes of a blob, or a column.
+/// An error from a storage node request.
 #[derive(Debug, thiserror::Error)]
 pub enum StorageNodeError {
-    /// No connection, or it broke.
+    /// The connection failed or dropped.
     #[error("the storage node cannot be reached")]
     Connect {
-        /// What happened.
+        /// The underlying error.
         #[source]
         cause: Unanswered,
     },
-    /// 404: it is not here. Others may have it, if the blob is fresh.
+    /// 404: this node does not have the blob. Other nodes may, if the blob is new.
     #[error("the storage node did not find the blob")]
     NotHere,
-    /// 451: its operator withholds the blob. Others may not.
+    /// 451: this node's operator blocks the blob. Other nodes may serve it.
     #[error("the storage node blocks the blob")]
     Withheld,
-    /// It answers something else.
+    /// Any other status.
     #[error("the storage node returned {status}")]
     Refused {
         /// The status.
         status: StatusCode,
     },
-    /// The body broke off, or is not as long as the hashes of a blob, or its columns, are.
+    /// The body was truncated, or has the wrong length for the requested hashes or sliver.
     #[error("the storage node sent a response of the wrong size; expected {expected} bytes")]
     Length {
-        /// How long it should be.
+        /// Expected length in bytes.
         expected: usize,
     },
-    /// They are not those of the blob.
+    /// The hashes do not match the blob ID.
     #[error(transparent)]
     Invalid(#[from] InvalidMetadata),
-    /// A row is not the blob's.
+    /// A row failed verification.
     #[error("the storage node sent invalid data for part of the blob (row {row})")]
     OtherRow {
-        /// The row.
+        /// Row index.
         row: u16,
     },
-    /// It sends no symbols that are the blob's.
+    /// The node sent no valid symbols.
     #[error("the storage node sent no valid recovery data for the blob")]
     NoSymbols,
-    /// 400: the shard of the row or column is another node's.
+    /// 400: another node owns the shard of the row or column.
     #[error("the storage node does not store this part of the blob")]
     Elsewhere,
 }
 
 impl StorageNodeError {
-    /// Whether it says something about the blob, not about the node.
+    /// Returns whether the error concerns the blob rather than the node's health.
     pub fn is_about_blob(&self) -> bool {
         matches!(self, Self::NotHere | Self::Withheld)
     }
 }
 
 impl StorageNode {
-    /// The storage node at this URL.
+    /// Creates a client for the node at `base`.
     pub fn new(http: HttpClient, base: BaseUrl) -> Self {
         Self { http, base, key: None }
     }
 
-    /// A member of a committee, which is believed by its key, if that is known.
+    /// Creates a client for a committee member, pinned to its network key if that is known.
     pub fn of(http: &HttpClient, member: &Member) -> Self {
         let http = member.key.map_or_else(|| http.clone(), |key| http.pinned(key));
         Self { http, base: member.url.clone(), key: member.key }
     }
 
-    /// Where it answers.
+    /// Returns the node's base URL.
     pub fn url(&self) -> &BaseUrl {
         &self.base
     }
 
-    /// Whether both are the same node.
+    /// Returns whether both clients refer to the same node.
     pub fn is_same(&self, other: &Self) -> bool {
         (&self.base, self.key) == (&other.base, other.key)
     }
 
-    /// Asks for the hashes of a blob, and proves that they are.
+    /// Fetches a blob's sliver hashes and verifies them against its ID.
     ///
     /// # Errors
     /// [`StorageNodeError`].
@@ -131,8 +131,8 @@ impl StorageNode {
         }
     }
 
-    /// Asks for a column of the source of a blob. Only the node keeps it that has the shard of the row of its number
-    /// from the end: [`shard_of`]. That it is the column, [`SliverHashes::check_columns`] proves, which takes a core some milliseconds.
+    /// Fetches a source column without verifying it. Only one node has it: the owner of the shard ([`shard_of`]) of row
+    /// `n_shards - 1 - column`. Verify it with [`SliverHashes::check_columns`], which takes a few milliseconds of CPU.
     ///
     /// # Errors
     /// [`StorageNodeError`].
@@ -144,7 +144,7 @@ impl StorageNode {
     ) -> Result<Bytes, StorageNodeError> {
         let pair = hashes.encoding().n_shards() - 1 - column;
         let body = self.open(&format!("/v1/blobs/{id}/slivers/{pair}/secondary")).await?;
-        // The count of its bytes in front, seven bits a byte; the size of a symbol and the number behind.
+        // The data follows a ULEB128 length, and is followed by the symbol size and the sliver index.
         let length = hashes.column_len();
         let front = length.max(1).ilog2() as usize / 7 + 1;
         let expected = front + length + 4;
@@ -153,12 +153,12 @@ impl StorageNode {
     }
 }
 
-/// A body of just so many bytes.
+/// Reads a body of exactly `length` bytes.
 async fn read(body: Body, length: usize) -> Option<Vec<u8>> {
     read_most(body, length).await.filter(|bytes| bytes.len() == length)
 }
 
-/// A body of no more bytes than that.
+/// Reads a body of at most `most` bytes.
 async fn read_most(mut body: Body, most: usize) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(most);
     while let Some(frame) = body.frame().await {

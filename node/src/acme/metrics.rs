@@ -1,4 +1,4 @@
-//! What becomes of orders for a certificate.
+//! Metrics for ACME certificate orders.
 
 use prometheus_client::{
     encoding::EncodeLabelSet,
@@ -6,23 +6,23 @@ use prometheus_client::{
     registry::Registry,
 };
 
-/// Orders for certificates.
+/// Counters of certificate orders, by result.
 #[derive(Debug, Clone)]
 pub struct Orders {
-    /// Those that brought one.
+    /// Orders that produced a certificate.
     pub issued: Counter,
-    /// Those that did not.
+    /// Orders that failed.
     pub failed: Counter,
 }
 
-/// How an order ended.
+/// Metric label for the result of an order.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Ended {
     result: &'static str,
 }
 
 impl Orders {
-    /// None yet.
+    /// Creates the counters and registers them.
     pub fn register(to: &mut Registry) -> Self {
         let orders = Family::<Ended, Counter>::default();
         let of = |result| orders.get_or_create_owned(&Ended { result });

@@ -1,4 +1,5 @@
-//! When the authority would have a certificate renewed (RFC 9773): sooner than usual before it revokes many.
+//! ACME Renewal Information (RFC 9773). A certificate authority (CA) uses it to request early renewal before a mass
+//! revocation.
 
 use std::time::{Duration, SystemTime};
 
@@ -7,42 +8,42 @@ use rustls::pki_types::CertificateDer;
 
 use super::{error::AcmeError, schedule};
 
-/// What was said of one certificate.
+/// The CA's renewal advice for one certificate.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct RenewalInfo {
-    /// When to renew it; `None` where the authority does not say.
+    /// Time to renew the certificate; `None` if the CA gives no advice.
     pub(super) renewal: Option<SystemTime>,
-    /// When to ask again.
+    /// Time of the next poll.
     pub(super) again: SystemTime,
 }
 
-/// When to ask again where nothing was said.
+/// Poll interval when the CA gave no advice.
 const PAUSE: Duration = Duration::from_secs(6 * 60 * 60);
 
-/// The bounds of what an authority may ask for instead.
+/// Limits on the poll interval that the CA may request.
 const SHORTEST: Duration = Duration::from_secs(60);
 const LONGEST: Duration = Duration::from_secs(24 * 60 * 60);
 
 impl Default for RenewalInfo {
-    /// Of a certificate that nobody was asked about yet.
+    /// Returns the state before the first poll, which is due immediately.
     fn default() -> Self {
         Self { renewal: None, again: SystemTime::UNIX_EPOCH }
     }
 }
 
 impl RenewalInfo {
-    /// The same, since nothing new was heard.
+    /// Keeps the current advice and schedules the next poll.
     pub(super) fn later(self, now: SystemTime) -> Self {
         Self { again: now + PAUSE, ..self }
     }
 }
 
-/// What the authority tells certificates apart by; `None` where this one does not say who issued it.
+/// Returns the ID by which the CA identifies a certificate; `None` if the certificate does not identify its issuer.
 pub(super) fn name(certificate: &CertificateDer<'_>) -> Option<CertificateIdentifier<'static>> {
     CertificateIdentifier::try_from(certificate).ok().map(CertificateIdentifier::into_owned)
 }
 
-/// Asks when to renew a certificate. Of the time that it gives for that, `spread` picks a moment.
+/// Fetches the renewal window of a certificate. `spread` selects a time within the window.
 pub(super) async fn ask(
     account: &Account,
     name: &CertificateIdentifier<'_>,

@@ -1,4 +1,4 @@
-//! How long a blob is, where that decides how it is fetched.
+//! Lookup and caching of a blob's length, which determines how the blob is fetched.
 
 use std::{sync::Arc, time::Duration, time::SystemTime};
 
@@ -14,7 +14,7 @@ use crate::{
     entry::{Entry, Key, Level, Part, Record, cost},
 };
 
-/// The length of a blob, if somebody said it a moment ago or it was proved, and which of these.
+/// Returns the cached length of a blob, either recently reported or verified, with its verification level.
 pub fn known(cache: &Cache, id: BlobId) -> Option<(u64, Level)> {
     match cache.lookup(&key(id)) {
         Lookup::Hit(entry) => Some((entry.record().total, entry.record().level)),
@@ -22,10 +22,10 @@ pub fn known(cache: &Cache, id: BlobId) -> Option<(u64, Level)> {
     }
 }
 
-/// The length that origins say, by the first byte, and whether it was proved.
+/// Fetches the length of a blob by requesting its first byte, and returns it with its verification level.
 ///
 /// # Errors
-/// As of [`Fills::obtain`].
+/// The same as [`Fills::obtain`].
 pub async fn ask(
     fills: &Fills,
     cache: &Cache,
@@ -46,7 +46,7 @@ pub async fn ask(
     }
 }
 
-/// Notes for a moment how long a blob is.
+/// Caches the unverified length of a blob for a short time.
 pub fn note(cache: &Cache, id: BlobId, total: u64, token: Position) {
     let Some(held) = cache.reserve(cost(0)) else { return };
     let record = Record {

@@ -1,4 +1,4 @@
-//! What memory holds, and whether it still holds it right.
+//! Metrics for the size and integrity of the memory cache.
 
 use std::sync::Arc;
 
@@ -12,15 +12,15 @@ use prometheus_client::{
 use super::Cache;
 use crate::verify::metrics::Checked;
 
-/// The numbers of what lies in memory for long.
+/// Metrics for long-lived cache entries.
 #[derive(Debug, Default)]
 pub struct CacheMetrics {
-    /// Entries held for long whose bytes were looked at again.
+    /// Long-lived entries rechecked for memory corruption, by result.
     pub scrubbed: Family<Checked, Counter>,
 }
 
 impl CacheMetrics {
-    /// Registers all of them.
+    /// Registers the metrics.
     pub fn register(&self, to: &mut Registry) {
         to.register(
             "scrubbed",

@@ -1,4 +1,4 @@
-//! The bytes of a response, wherever they are: in memory, in a file, or on their way.
+//! Response payloads, backed by memory, a file or a stream.
 
 use std::{
     any::Any,
@@ -16,43 +16,43 @@ use futures_util::{Stream, TryStreamExt as _};
 use super::{Cache, fill::error::FillError};
 use crate::entry::Entry;
 
-/// Bytes of the least piece that is sent from a file: fewer cost less to copy.
+/// Minimum size in bytes of a chunk sent with `sendfile`. Smaller chunks are cheaper to copy.
 const FILED: usize = 32 << 10;
 
-/// Where the bytes come from. An entry's are sent as they lie in memory, without a copy.
+/// Source of a response's bytes. Cache entries are sent without copying.
 pub(crate) enum Content {
-    /// These.
+    /// A plain buffer.
     Bytes(Bytes),
-    /// These, charged to something.
+    /// A buffer and the guard of its memory reservation.
     Held(Bytes, Arc<dyn Any + Send + Sync>),
-    /// A part of an entry.
+    /// A byte range of an entry.
     Entry(Arc<Entry>, Range<u64>),
-    /// Several parts of an entry, with what stands between them.
+    /// Several ranges of an entry, with multipart framing between them.
     Parts(Arc<Entry>, VecDeque<Part>),
-    /// One after the other as they arrive, and the one whose turn it is.
+    /// A stream of payloads, and the one currently being sent.
     Stream(Contents, Box<Self>),
-    /// Nothing, of a length that a HEAD asked for.
+    /// No bytes, as in a response to HEAD.
     Nothing,
 }
 
-/// Contents that follow each other.
+/// A stream of consecutive payloads.
 pub(crate) type Contents =
     Pin<Box<dyn Stream<Item = Result<Content, Arc<FillError>>> + Send + 'static>>;
 
-/// Bytes on their way, with what their memory is charged to: they lie in the connection's queue
-/// after the body that gave them is gone.
+/// A chunk of a response and its memory reservation. The chunk can stay in the connection's write queue after the body
+/// is dropped.
 #[derive(Debug)]
 pub(crate) struct Piece {
     bytes: Bytes,
     held: Held,
 }
 
-/// What keeps the memory of bytes charged.
+/// Owner of a chunk's memory reservation.
 #[derive(Debug)]
 enum Held {
-    /// Nothing, or the bytes themselves.
+    /// No owner, or the buffer itself.
     Nothing,
-    /// An entry, in which they begin at this byte.
+    /// A cache entry, and the chunk's offset in it.
     Entry(Arc<Entry>, u64),
     Other {
         _held: Arc<dyn Any + Send + Sync>,
@@ -69,7 +69,7 @@ pub(crate) enum Part {
 }
 
 impl Piece {
-    /// A file with the same bytes, and where they begin there, if they are many and sent often.
+    /// Returns a file with the same bytes and their offset in it, if the chunk is large and frequently sent.
     pub(crate) fn file(&self, cache: &Cache) -> Option<(&File, u64)> {
         match &self.held {
             Held::Entry(entry, offset) if self.bytes.len() >= FILED => {
@@ -98,21 +98,21 @@ impl Buf for Piece {
 }
 
 impl Content {
-    /// Bytes as they arrive.
+    /// Creates a payload from a stream of bytes.
     pub(crate) fn arriving(
         bytes: impl Stream<Item = Result<Bytes, Arc<FillError>>> + Send + 'static,
     ) -> Self {
         Self::stream(bytes.map_ok(Self::Bytes))
     }
 
-    /// Contents that follow each other, as they arrive.
+    /// Creates a payload from a stream of payloads.
     pub(crate) fn stream(
         contents: impl Stream<Item = Result<Self, Arc<FillError>>> + Send + 'static,
     ) -> Self {
         Self::Stream(Box::pin(contents), Box::new(Self::Nothing))
     }
 
-    /// The next piece, of `most` bytes at most.
+    /// Polls for the next chunk, of at most `most` bytes.
     pub(crate) fn poll(
         &mut self,
         most: usize,
@@ -133,7 +133,7 @@ impl Content {
                 if let Some(piece) = ready!(content.poll(most, cx)) {
                     return Poll::Ready(Some(piece));
                 }
-                // It keeps no memory while the next one is waited for.
+                // Release the finished payload's memory while waiting for the next.
                 **content = Self::Nothing;
                 match ready!(contents.as_mut().poll_next(cx)) {
                     Some(next) => **content = next?,

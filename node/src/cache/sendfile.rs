@@ -1,4 +1,4 @@
-//! Room for bodies that lie in files as well, since they are sent often.
+//! Memory accounting for frequently sent bodies that are also kept in files for `sendfile`.
 
 use std::fs::File;
 
@@ -9,15 +9,15 @@ use crate::entry::{
 };
 
 impl Entry {
-    /// A file with the byte at `offset`, and what follows it in its slice, at the same place. There is one if
-    /// they are sent often; this is a wish to send them.
+    /// Returns a file that holds the bytes from `offset` to the end of their slice, at the same offset. Only frequently
+    /// sent slices have a file; each call counts as one send.
     pub fn file(&self, cache: &Cache, offset: u64) -> Option<&File> {
         self.file_charged(offset, |length| cache.charge_file(length))
     }
 }
 
 impl Cache {
-    /// Takes room for a slice of `length` bytes.
+    /// Reserves file and cache capacity for a slice of `length` bytes.
     fn charge_file(&self, length: u64) -> Option<Charges> {
         let of_share = self.file_budget.reserve(length.max(LEAST_CHARGED))?;
         Some([of_share, self.reserve(length)?])

@@ -1,4 +1,4 @@
-//! How content of IPFS is had.
+//! The `[ipfs]` configuration section.
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
@@ -7,22 +7,22 @@ use wcdn_walrus::BaseUrl;
 
 use super::{Config, Fetch, OriginSpec, at_least, not_zero, takes_time};
 
-/// How content of IPFS is had.
+/// Settings for fetching IPFS content.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Ipfs {
-    /// The gateways that are asked for blocks; without any, there is no content of IPFS. Not given, they are public ones,
-    /// unless aggregators are given: whoever names those is not sent to other people's machines.
+    /// Gateways to fetch blocks from. An empty list disables IPFS. The default is public gateways, unless aggregators
+    /// are configured: an operator who lists those should not send traffic to third parties unexpectedly.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gateways: Option<Vec<BaseUrl>>,
-    /// From request to response head: gateways look for what they do not have.
+    /// Timeout for response headers. A gateway may need time to find blocks that it does not hold.
     pub head_timeout: Span,
-    /// Requests to one gateway at once.
+    /// Maximum concurrent requests per gateway.
     pub max_per_gateway: usize,
     /// Requests per second to one gateway; four seconds' worth may come at once. While this has its default value, the
     /// built-in public gateways get a lower rate.
     pub gateway_rate: u32,
-    /// Bytes, beside those of the cache, for blocks on their way and for what is known of folders.
+    /// Memory for blocks in transit and cached directory nodes, in addition to the content cache.
     pub memory: ByteSize,
 }
 
@@ -36,10 +36,10 @@ const DEFAULT_RATE: u32 = 200;
 /// Default requests per second to a built-in gateway. These are free services that every edge shares.
 const PUBLIC_RATE: u32 = 20;
 
-/// The most: each of them may be asked for one block.
+/// Maximum number of gateways. A single block may be requested from all of them.
 const MAX_GATEWAYS: usize = 16;
 
-/// Room for some blocks, of 2 MiB at most.
+/// Minimum memory: enough for several blocks of up to 2 MiB.
 const LEAST_MEMORY: ByteSize = ByteSize::mib(16);
 
 impl Default for Ipfs {
@@ -82,7 +82,7 @@ impl Ipfs {
         at_least(problems, "ipfs.memory", self.memory, LEAST_MEMORY);
     }
 
-    /// How gateways are asked, where that differs from how aggregators are.
+    /// Returns `fetch` with the gateway-specific overrides applied.
     pub(crate) fn fetch(&self, fetch: &Fetch) -> Fetch {
         let uses_defaults = self.gateways.is_none() && self.gateway_rate == DEFAULT_RATE;
         Fetch {
@@ -95,10 +95,10 @@ impl Ipfs {
 }
 
 impl Config {
-    /// The IPFS gateways to use: those given, or, where the aggregators are the network's, public ones.
+    /// Returns the configured IPFS gateways, or public ones if neither gateways nor aggregators are configured.
     ///
     /// # Panics
-    /// Never: those that are built in are URLs.
+    /// Never: the built-in URLs are valid.
     pub fn gateways(&self) -> Vec<OriginSpec> {
         let urls = match &self.ipfs.gateways {
             Some(given) => given.clone(),

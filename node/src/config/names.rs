@@ -1,4 +1,4 @@
-//! How much is known of names in vaults.
+//! The `[names]` configuration section.
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
@@ -6,16 +6,16 @@ use wcdn_proto::ByteSize;
 
 use super::at_least;
 
-/// How much is known of names in vaults.
+/// Settings for the cache of file names in vaults.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Names {
-    /// Bytes, beside those of the cache, for what names lead to, and for the rules of websites; what finds no room is asked for
+    /// Memory for resolved names and website rules, in addition to the content cache. Evicted entries are fetched
     /// again.
     pub memory: ByteSize,
 }
 
-/// Room for some thousand names.
+/// Minimum memory: enough for a few thousand names.
 const LEAST_MEMORY: ByteSize = ByteSize::mib(4);
 
 impl Default for Names {
@@ -25,7 +25,7 @@ impl Default for Names {
 }
 
 impl Names {
-    /// The bytes of it that are for the rules of websites.
+    /// Returns the bytes of `memory` reserved for website rules.
     pub(crate) fn for_rules(&self) -> u64 {
         self.memory.bytes() / 8
     }

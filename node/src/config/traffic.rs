@@ -1,21 +1,21 @@
-//! What control planes are told of viewers beyond sums.
+//! The `[traffic]` configuration section.
 
 use http::HeaderName;
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::{config::Problems, proxy::Proxy};
 
-/// What control planes are told of viewers beyond sums.
+/// Settings for the viewer details that are reported to control planes in addition to totals.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Traffic {
-    /// The header in which a balancer names the country of a viewer, in two letters, such as `cf-ipcountry`. It is believed from
-    /// `proxy.trusted` alone. None means that no country is told.
+    /// Header in which a load balancer sends the viewer's two-letter country code, such as `cf-ipcountry`. Trusted only
+    /// from `proxy.trusted`. If unset, no country is reported.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub country_header: Option<String>,
 }
 
 impl Traffic {
-    /// The header, if one is given.
+    /// Returns the country header, if it is configured and valid.
     pub(crate) fn country_header(&self) -> Option<HeaderName> {
         self.country_header.as_ref()?.parse().ok()
     }

@@ -1,32 +1,30 @@
-//! What tells versions of bytes apart: strong validators (RFC 9110 §8.8.3).
+//! Strong `ETag` validators (RFC 9110 §8.8.3).
 
 use std::fmt::{Display, Write as _};
 
 use bytes::BytesMut;
 use http::HeaderValue;
 
-/// The strong validator of what an id names: the id in quotes. Content under an id never changes,
-/// so nothing else is needed.
+/// Returns the strong `ETag` for a content ID: the ID in quotes. This is sufficient because the content of an ID never
+/// changes.
 pub fn etag(id: &impl Display) -> HeaderValue {
     let mut text = BytesMut::with_capacity(64);
     write!(text, "\"{id}\"").expect("the buffer grows");
     HeaderValue::from_maybe_shared(text.freeze()).expect("ids are visible ASCII")
 }
 
-/// In the place of a validator where there is none: for bytes that nobody checked, and that are others once
-/// somebody has.
+/// Placeholder for a missing `ETag`, used for unverified bytes that verification may replace.
 pub const NONE: HeaderValue = HeaderValue::from_static("");
 
-/// The strong validator of bytes that claim to be what an id names, and that nobody checked.
+/// Returns the strong `ETag` for unverified bytes of a content ID.
 ///
-/// It must differ from that of checked ones: a viewer whose download of a lie was cut would else
-/// resume it with the truth, and one that holds a lie would be told that it is current.
+/// It must differ from the verified `ETag`. Otherwise a viewer could resume a corrupt download with correct bytes, or
+/// revalidate a corrupt copy as current.
 pub fn unchecked_etag(id: &impl Display) -> HeaderValue {
     etag(&format_args!("{id}.unchecked"))
 }
 
-/// The validator of the same bytes where something else is said of them that may change: a viewer who has them
-/// under what was said before is to hear of it.
+/// Appends `mark` to an `ETag`, so that viewers revalidate when mutable metadata of the same bytes changes.
 pub fn marked(etag: &HeaderValue, mark: u32) -> HeaderValue {
     if etag.is_empty() {
         return NONE;

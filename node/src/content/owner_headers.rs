@@ -1,7 +1,7 @@
-//! What whoever stored content says of it beyond its type, as far as viewers hear it.
+//! Response headers, other than the media type, that the content's owner can set.
 //!
-//! Tags of a quilt's file and attributes of a Sui object become headers. They are others' text: only what
-//! is known to do no harm passes, once each, and written anew where it can be.
+//! Quilt file tags and Sui object attributes become headers. They are untrusted input: only allowlisted headers pass,
+//! once each, and values are normalized where possible.
 
 use http::{
     HeaderName, HeaderValue,
@@ -10,12 +10,12 @@ use http::{
 
 use super::media_type::content_coding;
 
-/// Headers that go with content.
+/// Headers that are stored with content.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OwnerHeaders {
     /// The name of a file within its quilt.
     identifier: Option<HeaderValue>,
-    /// How the bytes are packed. They are never unpacked here.
+    /// The content encoding. The edge never decompresses the bytes.
     encoding: Option<HeaderValue>,
     disposition: Option<HeaderValue>,
     language: Option<HeaderValue>,
@@ -25,15 +25,16 @@ pub struct OwnerHeaders {
 pub(crate) const X_QUILT_PATCH_IDENTIFIER: HeaderName =
     HeaderName::from_static("x-quilt-patch-identifier");
 
-/// Bytes of the longest disposition: a file name of 80 letters, each percent-encoded as three bytes.
+/// Maximum length of `Content-Disposition` in bytes: enough for a file name of 80 three-byte characters,
+/// percent-encoded.
 const MAX_DISPOSITION: usize = 800;
 
-/// Bytes of the longest list of languages.
+/// Maximum length of `Content-Language` in bytes.
 const MAX_LANGUAGE: usize = 100;
 
 impl OwnerHeaders {
-    /// What tags or attributes say. Of several with one name, in whatever letter case, the first counts that
-    /// makes sense.
+    /// Builds the headers from tags or attributes. Names are case-insensitive, and the first valid value of each name
+    /// is used.
     pub fn by<'a>(said: impl Iterator<Item = (&'a str, &'a str)>) -> Self {
         let mut owner_headers = Self::default();
         for (name, value) in said {
@@ -54,17 +55,17 @@ impl OwnerHeaders {
         owner_headers
     }
 
-    /// The same of a file of this name within its quilt.
+    /// Sets the file's name within its quilt.
     pub fn named(self, identifier: Option<HeaderValue>) -> Self {
         Self { identifier, ..self }
     }
 
-    /// Whether the bytes are packed.
+    /// Returns whether the bytes are compressed.
     pub fn is_packed(&self) -> bool {
         self.encoding.is_some()
     }
 
-    /// The headers.
+    /// Iterates over the headers that are set.
     pub fn fields(&self) -> impl Iterator<Item = (HeaderName, &HeaderValue)> {
         let fields = [
             (X_QUILT_PATCH_IDENTIFIER, &self.identifier),
@@ -76,11 +77,11 @@ impl OwnerHeaders {
     }
 }
 
-/// The headers that say how a body is to be read, which a 304 does not repeat.
+/// Representation headers, which a 304 response omits.
 pub(crate) const OF_BODY: [HeaderName; 3] =
     [CONTENT_ENCODING, CONTENT_DISPOSITION, CONTENT_LANGUAGE];
 
-/// `inline` or `attachment`, with whatever parameters (RFC 6266).
+/// Validates a disposition: `inline` or `attachment`, with any parameters (RFC 6266).
 fn disposition(text: &str) -> Option<HeaderValue> {
     let kind = text.split(';').next()?.trim();
     let is_known = ["inline", "attachment"].iter().any(|known| kind.eq_ignore_ascii_case(known));
@@ -92,7 +93,7 @@ fn languages(text: &str) -> Option<HeaderValue> {
     visible(text, MAX_LANGUAGE).filter(|_| text.chars().all(is_one))
 }
 
-/// A value of so many visible characters at most.
+/// Converts `text` to a header value if it has 1 to `most` printable ASCII characters.
 fn visible(text: &str, most: usize) -> Option<HeaderValue> {
     let text = text.trim();
     let fits = !text.is_empty() && text.len() <= most;

@@ -1,7 +1,8 @@
-//! Which storage nodes are asked, of those that control planes name.
+//! Tracks the storage node committee that control planes report.
 //!
-//! The committee that was read last is in force, whoever gives it. A wrong one costs time: nodes that do not answer,
-//! or not with the hashes of the blob, are left alone, and ids are computed. No wrong byte comes of it.
+//! The most recently read committee applies, whichever control plane sent it. A wrong committee only costs time: nodes
+//! that do not return the blob's hashes are skipped, and the edge computes blob IDs itself. It cannot cause wrong bytes
+//! to be served.
 
 use std::{
     sync::Arc,
@@ -15,17 +16,17 @@ use wcdn_walrus::Member;
 
 use crate::{event_log::disk::Disk, storage_nodes::Membership};
 
-/// Takes the committees that control planes give.
+/// Receiver of committee updates from control planes.
 #[derive(Debug)]
 pub struct Committees {
     members: Arc<Membership>,
-    /// Where the one in force is kept.
+    /// Storage for the current committee.
     disk: Option<Arc<Disk>>,
     present: Mutex<Committee>,
 }
 
 impl Committees {
-    /// Begins with the one that was kept.
+    /// Starts from the committee saved on disk, if any.
     pub fn new(members: Arc<Membership>, disk: Option<Arc<Disk>>) -> Self {
         let kept = disk.as_ref().and_then(|disk| Committee::decode(&disk.committee()?[..]).ok());
         let this = Self { members, disk, present: Mutex::default() };
@@ -36,9 +37,9 @@ impl Committees {
         this
     }
 
-    /// A control plane gives this one.
+    /// Applies a committee from a control plane, unless the current one is newer.
     pub(super) fn take(&self, mut given: Committee) {
-        // One whose clock is wrong is not in force for ever.
+        // Clamp the timestamp, so that a control plane with a fast clock cannot block later updates.
         given.read_at_ms = given.read_at_ms.min(now_ms());
         let mut present = self.present.lock();
         if given.read_at_ms < present.read_at_ms {
@@ -78,13 +79,13 @@ impl Committees {
     }
 }
 
-/// Unix time in milliseconds.
+/// Returns the Unix time in milliseconds.
 fn now_ms() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// One that can be asked: the control plane has looked at it, but may be of another version.
+/// Validates a storage node. The control plane has already done so, but may run another version.
 fn member(node: &StorageNode) -> Option<Member> {
     let key = match &node.network_key[..] {
         [] => None,

@@ -1,8 +1,8 @@
-//! What viewers asked for, told to control planes: a record for each ten seconds, until one of them has it in its store.
+//! Reports traffic to control planes as one record per ten seconds, retrying until a control plane has stored it.
 //!
-//! Three things go on beside each other, so that none waits for a disk or a network that it does not need: each second it is counted
-//! what is new, then that is written to the folder of the node, and closed records are told. A node that is killed loses what was sent
-//! in its last second, and of each response under way less than a megabyte; one that stops in order loses nothing.
+//! Three loops run concurrently, so that none waits for another's disk or network I/O: one aggregates counters every
+//! second, one saves them to the node's data directory, and one sends closed records. A killed node loses its last
+//! second of traffic and under a megabyte per response in progress. A graceful shutdown loses nothing.
 
 use std::{
     error::Error,
@@ -32,7 +32,7 @@ use crate::{
     traffic::{Report, Spool, Totals},
 };
 
-/// Where it is counted what this node sends and fetches.
+/// Metrics that count this node's egress and upstream traffic.
 #[derive(Debug, Clone)]
 pub(crate) struct Meters {
     pub(crate) edge: Arc<EdgeMetrics>,
@@ -40,38 +40,38 @@ pub(crate) struct Meters {
     pub(crate) ipfs: Arc<IpfsMetrics>,
 }
 
-/// What records are made of, and where they go.
+/// Inputs and destinations of the traffic recorder.
 #[derive(Debug)]
 pub(crate) struct Context {
     pub(crate) node: String,
     pub(crate) region: String,
     pub(crate) meters: Meters,
-    /// They know what time it is for control planes.
+    /// Provides the control planes' clock.
     pub(crate) names: Arc<Names>,
     pub(crate) open_sessions: OpenSessions,
     pub(crate) spool: Arc<Spool>,
-    /// It is looked at each second, for whoever tells of it.
+    /// Host metrics, sampled every second for status reports.
     pub(crate) machine: Arc<Machine>,
 }
 
-/// Counts, keeps and tells.
+/// Task that aggregates, saves and reports traffic records.
 #[derive(Debug)]
 pub(crate) struct Recorder {
     context: Context,
     counted: Mutex<Counted>,
-    /// Those that there were sessions with when there were any, for the end: sessions end before.
+    /// Clients of the last open sessions, kept for the final report because sessions close earlier in shutdown.
     clients: Mutex<Vec<(u64, Client)>>,
     cannot_save: AtomicBool,
 }
 
-/// How far it was counted.
+/// Time and totals of the last aggregation.
 #[derive(Debug)]
 struct Counted {
     until_ms: u64,
     totals: Totals,
 }
 
-/// Why records were not told.
+/// Error from sending traffic records.
 #[derive(Debug, thiserror::Error)]
 enum Untold {
     #[error("timed out sending traffic records to a control plane")]
@@ -84,22 +84,23 @@ enum Untold {
 
 const SECOND_MS: u64 = 1_000;
 
-/// How long a record is. Each minute begins with one.
+/// Duration of a record. Divides a minute evenly.
 const RECORD_MS: u64 = 10_000;
 
-/// How long one control plane is waited for, whose store may be busy; and at the end, when there is a second for everything.
+/// Timeouts for one report: normally, when the control plane's database may be busy, and at shutdown, which has one
+/// second in total.
 const PATIENCE: Duration = Duration::from_secs(10);
 const LAST_PATIENCE: Duration = Duration::from_millis(500);
 
-/// All nodes close their records at the same moment, and tell them some time within this.
+/// Maximum jitter before reporting, since all nodes close their records at the same time.
 const SPREAD: Duration = Duration::from_secs(2);
 
-/// After a failure: twice as long after each.
+/// Backoff after a failed report, which doubles up to the maximum.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
 impl Meters {
-    /// All of it since the node started.
+    /// Returns the totals since the node started.
     pub(super) fn read(&self) -> Totals {
         let origin_bytes = self.origin.bytes.get().saturating_add(self.ipfs.bytes.get());
         Totals { origin_bytes, ..self.edge.totals() }
@@ -107,7 +108,7 @@ impl Meters {
 }
 
 impl Recorder {
-    /// Begins now, with all that was counted since the node started.
+    /// Creates a recorder whose first record includes all traffic since the node started.
     pub(crate) fn new(context: Context) -> Self {
         let until_ms = context.names.clock().now_ms();
         Self {
@@ -118,7 +119,7 @@ impl Recorder {
         }
     }
 
-    /// Goes on until `shutdown`, when all viewers have left; then it tells the rest.
+    /// Runs until `shutdown`, which fires after all viewers have disconnected, then reports the remaining records.
     pub(crate) async fn run(self: Arc<Self>, shutdown: CancellationToken) {
         tokio::join!(
             shutdown.run_until_cancelled(self.count_each_second()),
@@ -129,7 +130,7 @@ impl Recorder {
         self.save().await;
         self.context.spool.leave();
         let clients = std::mem::take(&mut *self.clients.lock());
-        // What is not told by then waits for the next start.
+        // Records not sent by the timeout are sent after the next start.
         let telling =
             async { while let Ok(true) = self.tell_next(clients.clone(), LAST_PATIENCE).await {} };
         drop(timeout(LAST_PATIENCE, telling).await);
@@ -144,7 +145,8 @@ impl Recorder {
         }
     }
 
-    /// Counts what is new. Many contents take some milliseconds, for which viewers would wait.
+    /// Aggregates new traffic on a blocking thread. With many contents this takes milliseconds, which would delay
+    /// viewers.
     async fn count(self: &Arc<Self>, is_last: bool) {
         let recorder = Arc::clone(self);
         if let Err(error) = spawn_blocking(move || recorder.count_now(is_last)).await {
@@ -162,7 +164,7 @@ impl Recorder {
         }
         let (until_ms, next_ms) = end(counted.until_ms, now_ms);
         let closes = is_last || next_ms.is_some();
-        // A record tells all of its time, whether anybody asked or not; there is nothing to keep of a second without requests.
+        // A record covers its whole interval even if idle, but an idle second need not be saved.
         if closes || part != Traffic::default() {
             (part.from_ms, part.until_ms) = (counted.until_ms, until_ms);
             spool.add(&part, closes);
@@ -172,7 +174,7 @@ impl Recorder {
 
     async fn keep(&self) {
         loop {
-            // Whichever is first: the machine is looked at even if nobody asks for anything.
+            // Wake at least every second, so that an idle host is sampled too.
             drop(timeout(Duration::from_secs(1), self.context.spool.changed()).await);
             self.save().await;
             let machine = Arc::clone(&self.context.machine);
@@ -219,7 +221,7 @@ impl Recorder {
         }
     }
 
-    /// Tells the next records to one of these; `false` if none wait.
+    /// Sends the next records to one of `clients`. Returns `false` if none are pending.
     async fn tell_next(
         &self,
         clients: Vec<(u64, Client)>,
@@ -227,7 +229,7 @@ impl Recorder {
     ) -> Result<bool, Untold> {
         let Context { node, region, open_sessions, spool, .. } = &self.context;
         let Some(Report { series, records }) = spool.tell() else { return Ok(false) };
-        // From now on they may be in a store, and have these numbers even after a crash.
+        // Save first: a control plane may store the records, so their sequence numbers must survive a crash.
         self.save().await;
         let (node, region) = (node.clone(), region.clone());
         let request = ReportTrafficRequest { node, region, series, records };
@@ -236,7 +238,7 @@ impl Recorder {
             untold = match timeout(patience, client.report_traffic(request.clone())).await {
                 Ok(Ok(answer)) => {
                     if !spool.answered(series, answer.into_inner().number) {
-                        // Others have the same store.
+                        // The other control planes share the same database.
                         return Err(Untold::NotStored);
                     }
                     open_sessions.prefer(number);
@@ -250,8 +252,8 @@ impl Recorder {
     }
 }
 
-/// Until when a part lasts that began at `from_ms`, and, if its record ends with it, when the next one begins. Clocks are put right: a
-/// record ends wherever time leaves it.
+/// Returns the end of the interval that began at `from_ms` and, if this closes the record, the start of the next. The
+/// clock may be adjusted, so a record closes when time leaves it in either direction.
 fn end(from_ms: u64, now_ms: u64) -> (u64, Option<u64>) {
     let [from, now] = [from_ms, now_ms].map(|ms| ms - ms % RECORD_MS);
     match from == now {

@@ -1,4 +1,4 @@
-//! Whether a node takes no further viewers, since a control plane says so.
+//! Cordoning: a control plane's instruction that this node should receive no new traffic.
 
 use std::{
     sync::{
@@ -12,8 +12,9 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use wcdn_proto::pb::edge::v1 as wire;
 
-/// A node that is cordoned answers whom it has, tells them to come to another one the next time, and is not ready for others. It lasts
-/// until a control plane says otherwise, with or without sessions, or for as long as that one said, and ends with the process. Clones share it.
+/// Cordon state, shared between clones. A cordoned node serves its connected viewers, asks them to reconnect elsewhere,
+/// and reports not ready. The cordon outlasts sessions. It ends when a control plane lifts it, when it expires, or when
+/// the process exits.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Cordon {
     state: Arc<State>,
@@ -23,12 +24,12 @@ pub(crate) struct Cordon {
 struct State {
     is_set: AtomicBool,
     reason: Mutex<String>,
-    /// When it ends without another word.
+    /// Expiry time, if any.
     ends: Mutex<Option<Instant>>,
 }
 
 impl Cordon {
-    /// Takes the word of a control plane.
+    /// Applies a cordon update from a control plane.
     pub(crate) fn hear(&self, wire::Cordon { cordoned, reason, for_ms }: wire::Cordon) {
         let reason = reason.lines().next().unwrap_or_default().to_owned();
         self.state.reason.lock().clone_from(&reason);
@@ -39,13 +40,13 @@ impl Cordon {
         }
     }
 
-    /// Whether it is.
+    /// Returns whether the node is cordoned.
     pub(crate) fn is_set(&self) -> bool {
         self.state.is_set.load(Relaxed)
             && self.state.ends.lock().is_none_or(|ends| Instant::now() < ends)
     }
 
-    /// Why, if it is.
+    /// Returns the reason if the node is cordoned.
     pub(crate) fn reason(&self) -> Option<String> {
         self.is_set().then(|| self.state.reason.lock().clone())
     }

@@ -43,7 +43,7 @@ impl Download {
     }
 }
 
-/// `Content-Disposition` with a name for all browsers, and one for those that read all letters.
+/// Formats `Content-Disposition` with an ASCII `filename` and, if needed, a UTF-8 `filename*`.
 pub(super) fn disposition(kind: &str, name: &str) -> String {
     if name.is_empty() || name.len() > MAX_FILENAME {
         return kind.to_owned();

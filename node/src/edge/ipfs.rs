@@ -1,8 +1,8 @@
-//! Content of IPFS, by paths as its gateways have them: `/ipfs/{cid}/…`, and `/cdn/{cid}/…`.
+//! Serves IPFS content at gateway-style paths: `/ipfs/{cid}/…` and `/cdn/{cid}/…`.
 //!
-//! A path leads from folder to folder to one CID (`walk`). If that is a file, it is a body like any other from there on: kept
-//! under an id that follows from its CID, brought by a fill, and sent in ranges. A folder has a page of its own, or a list
-//! (`listing`).
+//! A path resolves through folders to one CID (`walk`). A file is then handled like any other body: it is cached under
+//! an ID derived from its CID, fetched by a fill, and served in ranges. A folder is served as its index page or as a
+//! listing (`listing`).
 
 pub(super) mod copies;
 mod listing;
@@ -46,7 +46,7 @@ use crate::{
     ipfs,
 };
 
-/// A request that is being answered.
+/// State for handling one IPFS request.
 struct Answering<'a> {
     edge: &'a Edge,
     asked: &'a Asked,
@@ -54,26 +54,26 @@ struct Answering<'a> {
     walk: Walk<'a>,
 }
 
-/// What a CID names, and can be answered with.
+/// The file or folder that a CID resolves to.
 enum Had {
     File(Box<Found>),
     Folder(Arc<Node>),
 }
 
-/// How long gateways are waited for before Walrus is asked as well.
+/// Time to wait for gateways before also trying Walrus.
 const HEAD_START: Duration = Duration::from_millis(500);
 
-/// What a folder shows in its place.
+/// Name of a folder's index page.
 const INDEX: &str = "index.html";
 
-/// The path that was asked for, and the CID of each part of it.
+/// Headers with the requested path and the CID of each of its segments.
 const X_IPFS_PATH: HeaderName = HeaderName::from_static("x-ipfs-path");
 const X_IPFS_ROOTS: HeaderName = HeaderName::from_static("x-ipfs-roots");
 
-/// The answer to a request.
+/// Handles an IPFS request.
 ///
 /// # Errors
-/// Those of a fill, with [`Code::IpfsNotFound`] in the place of [`Code::BlobNotFound`], and what makes no sense.
+/// Invalid requests, and fill errors with [`Code::IpfsNotFound`] in place of [`Code::BlobNotFound`].
 pub(super) async fn answer(edge: &Edge, asked: &Asked) -> Result<Reply, ServeError> {
     let sent = asked.path.as_ref().expect("whoever asks for it has a path");
     let wanted = &IpfsRequest::read(sent)?.negotiate(&asked.headers);
@@ -125,12 +125,12 @@ impl Answering<'_> {
         }
     }
 
-    /// Whether the block of a CID is wanted, and not the file that it stands for.
+    /// Returns whether the request is for the CID's raw block rather than its file.
     fn is_block(&self) -> bool {
         self.wanted.format == Format::Block
     }
 
-    /// A folder: its own page, or a list of what is in it.
+    /// Serves a folder's index page, or else a listing.
     async fn folder(&self, cid: &Cid, folder: Arc<Node>) -> Result<Reply, ServeError> {
         if !self.wanted.path.ends_with('/') {
             return moved(self.wanted);
@@ -149,17 +149,18 @@ impl Answering<'_> {
         Ok(Reply { guard: Some(guard), ..page.into() })
     }
 
-    /// What a CID names, from gateways; or from Walrus, where they do not have it, or look for it for long.
+    /// Fetches a CID from gateways, or from Walrus if the gateways fail or are slow.
     ///
-    /// `target` is the CID that the URL resolves to, and the `ETag`: `cid` itself, or the folder whose index page it is.
+    /// `target` is the CID that the URL resolves to, and the `ETag`: `cid` itself, or the folder whose index page it
+    /// is.
     async fn find(&self, cid: &Cid, target: &Cid) -> Result<Had, ServeError> {
         verifiable(cid)?;
-        // What is withheld is so as a file and as a block, and from wherever it would come.
+        // Blocking applies to both the file and the raw block, from any source.
         may_ask(&self.edge.log, cid)?;
         if self.is_block() || self.walk.is_only_if_cached {
             return self.had_by_gateways(cid, target).await;
         }
-        // Nobody looks for what is known to be on Walrus.
+        // Skip the gateways for content known to be on Walrus.
         if self.edge.ipfs.copies().is_on_walrus(cid)
             && !self.walk.is_known_file(cid)
             && let Some(found) = self.had_on_walrus(cid).await
@@ -204,7 +205,7 @@ impl Answering<'_> {
         }
     }
 
-    /// A file, or a block, as any other body.
+    /// Fetches a file or raw block through the cache.
     async fn fetch(&self, cid: &Cid, target: &Cid) -> Result<Found, ServeError> {
         let Self { edge, asked, .. } = self;
         let body = match self.is_block() {
@@ -229,18 +230,18 @@ impl Answering<'_> {
         Ok(Found { content, ..found })
     }
 
-    /// The response with a file of this name.
+    /// Builds the response for a file called `name`.
     fn send(&self, cid: &Cid, target: &Cid, name: &str, found: Found) -> Result<Reply, ServeError> {
         let described = self.describe(target, name, &found.facts);
         let facts = Facts { about: About::Described(Box::new(described)), ..found.facts };
         let mut reply = respond(self.edge, self.asked, Found { facts, ..found })?;
-        // A copy on Walrus is kept under another id, and is cut by this one all the same.
+        // A Walrus copy is cached under another ID, but blocking the CID must still abort the response.
         let guard = reply.guard.map(|guard| guard.by(&self.edge.log, ipfs::id(cid)));
         reply.guard = guard.transpose()?;
         Ok(reply)
     }
 
-    /// What is said of a body under the name by which it is asked for.
+    /// Returns the metadata of a body requested as `name`.
     fn describe(&self, cid: &Cid, name: &str, facts: &Facts) -> Described {
         let (media, disposition) = if self.is_block() {
             let name = download::disposition("attachment", &format!("{cid}.bin"));
@@ -260,7 +261,7 @@ impl Answering<'_> {
         }
     }
 
-    /// The validator: the CID, which names these bytes and no others.
+    /// Returns the `ETag`, which is the CID because it identifies the bytes exactly.
     fn etag(&self, cid: &Cid) -> HeaderValue {
         if self.is_block() { etag::etag(&format_args!("{cid}.raw")) } else { etag::etag(cid) }
     }
@@ -275,12 +276,12 @@ fn file_type(name: &str, about: &About) -> Option<MediaType> {
     Some(if entry.contradicts(&media) { media.without_charset() } else { media })
 }
 
-/// What a response of a CID is of, and cut by.
+/// Returns the content ID under which a CID's responses are tracked and aborted.
 fn content_of(cid: &Cid) -> ContentId {
     ContentId::Blob(ipfs::id(cid))
 }
 
-/// Whether a CID may be asked for.
+/// Checks that a CID is not blocked.
 ///
 /// # Errors
 /// [`Code::Blocked`].
@@ -289,7 +290,7 @@ fn may_ask(log: &Log, cid: &Cid) -> Result<(), ServeError> {
     ids.into_iter().try_for_each(|id| blocked::may_ask(log, &ContentId::Blob(id)))
 }
 
-/// Sends a browser to the same path with a slash behind it: what a page of the folder links to would else lie beside it.
+/// Redirects to the same path with a trailing slash, so that relative links resolve inside the folder.
 fn moved(wanted: &IpfsRequest<'_>) -> Result<Reply, ServeError> {
     let query = wanted.query.iter().map(|query| format!("?{query}")).collect::<String>();
     let to = HeaderValue::try_from(format!("{}/{query}", wanted.path));

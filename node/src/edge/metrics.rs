@@ -1,4 +1,4 @@
-//! What viewers are answered, and how fast.
+//! Metrics for responses to viewers.
 
 use std::{sync::OnceLock, time::Duration};
 
@@ -17,43 +17,43 @@ use crate::{
     traffic::{Asker, Count, Counted, Counters, Named, STATUS_CLASSES, Totals},
 };
 
-/// The numbers of viewers and responses. Cheap to count on: no lock on the path of a hit.
+/// Metrics for viewers and responses. Recording a cache hit takes no lock.
 #[derive(Debug)]
 pub struct EdgeMetrics {
-    /// Responses begun, by source and class of status; the registry holds the same counters.
+    /// Responses started, by source and status class. Shared with the registry.
     requests: [[Counter; STATUS_CLASSES.len()]; Source::ALL.len()],
-    /// From request head to response head, by source; likewise.
+    /// Time from request headers to response headers, by source. Shared with the registry.
     head_seconds: [Latencies; Source::ALL.len()],
-    /// Lines of the access log that were dropped.
+    /// Dropped access log lines.
     pub log_dropped: Counter,
     /// Bytes of response bodies handed to viewers' connections.
     pub response_bytes: Counter,
     /// Responses that ended before their last byte.
     pub responses_cut: Counter,
-    /// Viewers' connections open.
+    /// Open viewer connections.
     pub connections: Gauge,
-    /// Records of traffic that no control plane has yet.
+    /// Traffic records not yet stored by a control plane.
     pub(crate) records_waiting: Gauge,
     overload: Overload,
-    /// What control planes are told beyond all that, if there are any.
+    /// Detailed traffic counters, set only if control planes are configured.
     counters: OnceLock<Counters>,
 }
 
-/// Responses are told apart by where the bytes came from and the class of the status.
+/// Labels of the response counter: content source and status class.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Responded {
     source: &'static str,
     status: &'static str,
 }
 
-/// Times are told apart by where the bytes came from.
+/// Label of the latency histogram: content source.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct From {
     source: &'static str,
 }
 
 impl EdgeMetrics {
-    /// None yet, registered.
+    /// Creates the metrics and registers them.
     pub fn new(overload: &Overload, to: &mut Registry) -> Self {
         let (requests, seconds) =
             (Family::<Responded, Counter>::default(), Family::<From, Latencies>::default());
@@ -103,22 +103,22 @@ impl EdgeMetrics {
         );
     }
 
-    /// From now on it is counted what control planes are told.
+    /// Enables the detailed traffic counters that are reported to control planes.
     pub(crate) fn begin_to_tell(&self, counters: Counters) {
         let _is_first = self.counters.set(counters).is_ok();
     }
 
-    /// What is counted for control planes, if there are any.
+    /// Returns the detailed traffic counters, if enabled.
     pub(crate) fn counters(&self) -> Option<&Counters> {
         self.counters.get()
     }
 
-    /// Counts a response whose head is ready, `seconds` after its request.
+    /// Records a response whose headers were ready `seconds` after the request.
     pub fn responded(&self, source: Source, status: StatusCode, seconds: f64) {
         self.begun(source, status, Duration::try_from_secs_f64(seconds).unwrap_or_default());
     }
 
-    /// Counts a response whose head is ready, so long after its request, and notes who asked.
+    /// Records a response whose headers were ready after `elapsed`, and the viewer who requested it.
     pub(crate) fn answered(
         &self,
         source: Source,
@@ -132,15 +132,15 @@ impl EdgeMetrics {
         }
     }
 
-    /// Counts a response; how many there were before of its kind.
+    /// Records a response, and returns the previous count for its source and status class.
     fn begun(&self, source: Source, status: StatusCode, elapsed: Duration) -> u64 {
         let class = usize::from(status.as_u16() / 100).saturating_sub(2);
         self.head_seconds[source as usize].observe(elapsed);
         self.requests[source as usize][class.min(STATUS_CLASSES.len() - 1)].inc()
     }
 
-    /// Counts bytes that were handed to a viewer's connection, and the request with the first of them: for what they are of, for the
-    /// file whose name led there, if one did, and for the API key that was shown.
+    /// Records bytes sent to a viewer, and counts the request with its first bytes. They are attributed to the content,
+    /// the named file and the API key, where present.
     pub(crate) fn sent(
         &self,
         content: Option<Counted<'_, ContentId>>,
@@ -154,7 +154,7 @@ impl EdgeMetrics {
         }
     }
 
-    /// All responses since the node started; of origins nothing is known here.
+    /// Returns response totals since the node started. Origin traffic is not included.
     pub(crate) fn totals(&self) -> Totals {
         let mut heads = vec![0; latency::CLASSES];
         for latencies in &self.head_seconds {
@@ -170,7 +170,7 @@ impl EdgeMetrics {
         }
     }
 
-    /// Counts work refused.
+    /// Counts work rejected by load shedding.
     pub fn shed(&self, reason: ShedReason) {
         self.overload.shed(reason);
     }

@@ -1,14 +1,14 @@
-//! Files by their names in vaults: `/cdn/n/{vault}/{name}`, and by a link `/cdn/l/{link}/{vault}/{name}`.
+//! Serves files by named URL, `/cdn/n/{vault}/{name}`, and by signed URL, `/cdn/l/{link}/{vault}/{name}`.
 //!
-//! - `path`: what such a path names
-//! - `access`: who is shown what it leads to
+//! - `path`: URL parsing
+//! - `access`: authorization
 //! - `site`: vaults that are websites
 //! - `overrides`: headers that depend on the stored bytes or on the query
-//! - `terms`: what a response by a name says that one by an id does not
+//! - `terms`: headers that a named response adds to the content's own
 //!
-//! What a request gets is decided in one step, by what is known at that moment ([`Visit::decide`]). Where something is missing,
-//! that is fetched, and all is decided anew: so a response follows names as they are when it begins, and is for whom they are by
-//! then, however long its bytes took to come.
+//! [`Visit::decide`] routes a request in one step from cached state. If something is missing, it is fetched and the
+//! decision is made again. A response therefore reflects the names and permissions at the time it starts, however long
+//! its bytes took to fetch.
 
 mod access;
 mod overrides;
@@ -47,40 +47,39 @@ use crate::{
     site::Rules,
 };
 
-/// What is to be done for a request, by what is known.
+/// The next step for a request, given the cached state.
 enum Decision {
-    /// This has to be asked first.
+    /// Query a control plane first.
     Ask(FindNamesRequest),
-    /// The rules of the website have to be read first.
+    /// Load the website's rules first.
     Read(RuleFiles),
-    /// It is answered with a file.
+    /// Serve a file.
     Serve(Lead),
-    /// It is to ask elsewhere.
+    /// Redirect the client.
     Redirect { to: HeaderValue, status: StatusCode, cache_control: HeaderValue },
 }
 
-/// A request by a name, and what it goes by.
+/// A request for a named URL, and the state gathered for it.
 struct Visit<'a> {
     edge: &'a Edge,
     asked: &'a Asked,
     path: NamedPath<'a>,
     view: View<'a>,
-    /// The rules of a website that it read itself, for there may be no room to keep them.
+    /// Website rules that this request loaded, kept here in case the cache evicts them.
     rules: Option<(RuleFiles, Arc<Rules>)>,
 }
 
-/// A vault whose files whoever asks may have.
+/// A request that is authorized to read a vault.
 struct Open<'a> {
     visit: &'a Visit<'a>,
     vault: Arc<Vault>,
     admitted: Admitted,
 }
 
-/// Things that one request asks for, reads or fetches, one after the other. None needs half as many, unless what it leads to
-/// changes again and again.
+/// Maximum lookups and fetches per request. A request needs fewer than half, unless its name keeps changing.
 const MOST_STEPS: usize = 16;
 
-/// What can be answered without waiting.
+/// Responds from cached state, or returns `None` if the request needs I/O.
 pub(super) fn quickly(edge: &Edge, asked: &Asked) -> Option<Result<Reply, ServeError>> {
     match Visit::new(edge, asked).and_then(|visit| visit.decide()) {
         Ok(Decision::Serve(lead)) => {
@@ -95,7 +94,7 @@ pub(super) fn quickly(edge: &Edge, asked: &Asked) -> Option<Result<Reply, ServeE
     }
 }
 
-/// What must be asked or fetched first.
+/// Responds after performing any lookups and fetches that the request needs.
 pub(super) async fn fetched(edge: &Edge, asked: &Asked) -> Result<Reply, ServeError> {
     let (mut visit, mut failure, mut had) = (Visit::new(edge, asked)?, None, None::<Found>);
     for _ in 0..MOST_STEPS {
@@ -108,7 +107,7 @@ pub(super) async fn fetched(edge: &Edge, asked: &Asked) -> Result<Reply, ServeEr
                     || edge.fills.charge(asked.account()).map_err(|error| ServeError::from(&error));
                 match edge.names.ask(question, pay).await {
                     Ok(answer) => visit.view.hear(answer),
-                    // As long as nobody answers, what is unproven may do.
+                    // While no control plane responds, stale entries may be used.
                     Err(error) if edge.names.is_silent() => failure = Some(error),
                     Err(error) => return Err(error),
                 }
@@ -140,7 +139,7 @@ pub(super) async fn fetched(edge: &Edge, asked: &Asked) -> Result<Reply, ServeEr
 }
 
 impl<'a> Visit<'a> {
-    /// One that has asked nobody yet.
+    /// Parses the request's path, without any lookups.
     fn new(edge: &'a Edge, asked: &'a Asked) -> Result<Self, ServeError> {
         let path = NamedPath::parse(sent(asked).path())?;
         Ok(Self { edge, asked, path, view: View::new(&edge.names), rules: None })
@@ -175,7 +174,8 @@ impl<'a> Visit<'a> {
         FindNamesRequest { vault, ..FindNamesRequest::default() }
     }
 
-    /// All at once that most requests need to know of a vault: it may be a website, or one for keys.
+    /// Builds a query for everything that most requests need from an unknown vault, which may be a website or require
+    /// an API key.
     fn first_question(&self) -> FindNamesRequest {
         let mut paths = site::RULES.map(str::to_owned).to_vec();
         if is_of_file(self.path.name()) {
@@ -186,7 +186,7 @@ impl<'a> Visit<'a> {
         FindNamesRequest { paths, key_id, ..self.question() }
     }
 
-    /// The rules that these files have, if they were read.
+    /// Returns the rules parsed from these files, if they are loaded.
     fn rules(&self, files: &RuleFiles) -> Option<Arc<Rules>> {
         match &self.rules {
             Some((of, rules)) if of == files => Some(Arc::clone(rules)),
@@ -195,18 +195,18 @@ impl<'a> Visit<'a> {
     }
 }
 
-/// The path and the query as they were sent.
+/// Returns the request's raw path and query.
 fn sent(asked: &Asked) -> &PathAndQuery {
     asked.path.as_ref().expect("whoever asks for a name has a path")
 }
 
-/// Whether a file can have this name, and not only a folder.
+/// Returns whether `name` can name a file rather than a folder.
 fn is_of_file(name: &str) -> bool {
     !name.is_empty() && !name.ends_with('/') && !path::has_empty_part(name)
 }
 
 impl Open<'_> {
-    /// What a vault answers that is no website.
+    /// Routes a request to a vault that is not a website.
     fn decide(self) -> Result<Decision, ServeError> {
         let name = self.visit.path.name();
         if path::has_empty_part(name) {
@@ -232,7 +232,7 @@ impl Open<'_> {
         Decision::Ask(FindNamesRequest { paths, ..self.visit.question() })
     }
 
-    /// The file, or the version of it that the query names, unless it is withheld or not served here.
+    /// Serves the file, or the version that the query selects, unless it is blocked or not served by this edge.
     fn serve(
         self,
         file: Arc<File>,
@@ -240,7 +240,7 @@ impl Open<'_> {
         said: Option<Box<Said>>,
     ) -> Result<Decision, ServeError> {
         let Self { visit, vault, admitted } = self;
-        // A link is for what its name leads to now: what was replaced may have been so for a reason.
+        // A signed URL serves only the current version: older ones may have been replaced for a reason.
         let version = path::version(visit.query()).filter(|_| visit.path.link.is_none());
         let file = match version.filter(|number| *number != file.version) {
             None => file,
@@ -262,7 +262,8 @@ impl Open<'_> {
         Ok(Decision::Serve(Lead { vault, file, status, admitted, is_by_link, said }))
     }
 
-    /// Leads to another path of the vault, or to another site. A path of the vault keeps what stood before it, a link as well.
+    /// Redirects to another path in the vault, or to another site. A path in the vault keeps the URL prefix, including
+    /// a signature.
     fn redirect(&self, to: &str, status: StatusCode) -> Result<Decision, ServeError> {
         let edge = self.visit.edge;
         let base = match to.starts_with('/') {
@@ -276,7 +277,7 @@ impl Open<'_> {
     }
 }
 
-/// A file that is in memory, or that its viewer has.
+/// Responds if the file is in memory or the viewer's copy is current.
 fn at_hand(edge: &Edge, asked: &Asked, lead: Lead) -> Option<Result<Reply, ServeError>> {
     let content = lead.file.content;
     let found = edge.cache.lookup(&lookup::key(&content));

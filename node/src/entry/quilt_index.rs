@@ -1,4 +1,4 @@
-//! The index of a quilt, parsed and as it is listed.
+//! Cached quilt indexes, both parsed and as a JSON listing.
 
 use std::sync::Arc;
 
@@ -12,50 +12,50 @@ use wcdn_walrus::{
 
 use crate::entry::budget::Reservation;
 
-/// The index of a quilt, parsed and as it is listed, with the memory it takes.
+/// A cached quilt index, with its JSON listing and memory reservation.
 #[derive(Debug)]
 pub struct Indexed {
     pub(crate) index: QuiltIndex,
     listing: Bytes,
-    /// Of what it was read from.
+    /// Event log position at which the index was fetched.
     token: Position,
-    /// How to get files of it, where the quilt is not to be had as a whole.
+    /// Layout for fetching single files, if the quilt is not fetched whole.
     pub(crate) matrix: Option<Matrix>,
-    /// Until when an origin is believed, where nothing proves it.
+    /// Expiry time of an unverified index.
     until: Option<Instant>,
     held: Reservation,
 }
 
-/// A quilt that is not here, and of which columns are fetched.
+/// Layout of a quilt that is fetched by column rather than whole.
 #[derive(Debug, Clone)]
 pub(crate) struct Matrix {
     pub(crate) id: BlobId,
-    /// Bytes of the quilt.
+    /// Length of the quilt in bytes.
     pub(crate) length: u64,
     pub(crate) shape: Shape,
-    /// What its columns are proved by, if anybody gives that.
+    /// Hashes that verify the columns, if available.
     pub(crate) hashes: Option<Arc<SliverHashes>>,
 }
 
-/// An index before it has room.
+/// A quilt index for which no memory is reserved yet.
 pub(crate) struct Unplaced {
     pub(crate) index: QuiltIndex,
     listing: Bytes,
 }
 
 impl Unplaced {
-    /// The index of `quilt`; written as its list, which takes a while where it is long.
+    /// Renders the JSON listing for the index of `quilt`, which is slow for a large index.
     pub(crate) fn new(index: QuiltIndex, quilt: BlobId) -> Self {
         let listing = listing(&index, quilt).to_string().into();
         Self { index, listing }
     }
 
-    /// Bytes of memory that it takes, roughly.
+    /// Returns the approximate memory use in bytes.
     pub(crate) fn weight(&self) -> u64 {
         weight(&self.index) + self.listing.len() as u64
     }
 
-    /// The same in its place.
+    /// Attaches a memory reservation, producing a cacheable index.
     pub(crate) fn held(
         self,
         token: Position,
@@ -69,27 +69,27 @@ impl Unplaced {
 }
 
 impl Indexed {
-    /// The list of files as JSON.
+    /// Returns the list of files as JSON.
     pub fn listing(&self) -> Bytes {
         self.listing.clone()
     }
 
-    /// The token of what it was read from.
+    /// Returns the event log position at which the index was fetched.
     pub(crate) fn token(&self) -> Position {
         self.token
     }
 
-    /// Whether it is still believed.
+    /// Returns whether the index has not expired.
     pub(crate) fn is_fresh(&self) -> bool {
         self.until.is_none_or(|until| Instant::now() < until)
     }
 
-    /// Bytes of memory that it takes.
+    /// Returns the reserved memory in bytes.
     pub(crate) fn weight(&self) -> u64 {
         self.held.bytes()
     }
 
-    /// The file of this name.
+    /// Returns the patch ID of the file with this name.
     pub(crate) fn find(&self, quilt: BlobId, identifier: &str) -> Option<QuiltPatchId> {
         self.index.find(identifier).map(|patch| patch.id(quilt))
     }
@@ -106,7 +106,7 @@ fn listing(index: &QuiltIndex, quilt: BlobId) -> serde_json::Value {
     files.collect()
 }
 
-/// Bytes a parsed index takes, roughly.
+/// Estimates the memory use of a parsed index in bytes.
 fn weight(index: &QuiltIndex) -> u64 {
     let text = |text: &String| text.len() as u64 + 64;
     let patches = index.patches().iter().map(|patch| {

@@ -1,62 +1,61 @@
-//! What keeps withheld bytes in: asked before a response begins, and again before each of its pieces.
+//! Enforces blocks before a response starts, and again before each chunk.
 //!
-//! A response notes how often anything was blocked when it began; before a piece it compares, which
-//! is one load of a number that hardly ever changes. Only where it did, it looks whether its own id is
-//! the one. What a connection was given before is cut with the connection, which waits for the same
-//! number : over HTTP/2, too, where others share it, if it owes any of that to its
-//! viewer. One that gives no window would have it whenever it wants, and the library takes nothing
-//! back.
+//! A response records the block generation when it starts. Before each chunk it compares the generation, which is one
+//! atomic load, and checks its own ID only if that changed. Bytes already handed to the connection are discarded by
+//! closing the connection, which watches the same generation. This includes a shared HTTP/2 connection that still has
+//! blocked bytes queued: a viewer could otherwise withhold flow-control credit and read them later, and the HTTP/2
+//! library cannot retract queued data.
 
 use wcdn_proto::{BlobId, ContentId};
 
 use super::Log;
 
-/// The control plane withholds it.
+/// Error for content that the control plane has blocked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Withheld;
 
-/// What a response is of, by each name under which it may come to be withheld.
+/// All IDs under which a response's content can be blocked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Subject {
-    /// What it is kept under here.
+    /// The ID under which the content is cached.
     pub(crate) content: ContentId,
-    /// What else it was asked for by: a copy on Walrus by its CID.
+    /// Another ID that it was requested by: the CID of a Walrus copy.
     pub(crate) alias: Option<BlobId>,
 }
 
-/// What a response is of, and when that was looked up.
+/// Block check for one response, valid until the block generation changes.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Guard {
     subject: Subject,
-    /// How often anything had been blocked.
+    /// Block generation at the last check.
     blocks: u64,
 }
 
 impl Guard {
-    /// Looks whether `content` may be served.
+    /// Checks that `content` is not blocked.
     ///
     /// # Errors
-    /// [`Withheld`], which is counted.
+    /// [`Withheld`], which is counted in metrics.
     pub(crate) fn new(log: &Log, content: ContentId) -> Result<Self, Withheld> {
-        // Before the look: what is blocked in between is found before the first piece.
+        // Read the generation first, so that a concurrent block is detected before the first chunk.
         let blocks = log.blocks();
         may_ask(log, &content).map(|()| Self { subject: content.into(), blocks })
     }
 
-    /// The same for a response that was asked for by another name.
+    /// Adds another ID that the content was requested by, and checks it too.
     ///
     /// # Errors
-    /// [`Withheld`], which is counted.
+    /// [`Withheld`], which is counted in metrics.
     pub(crate) fn by(self, log: &Log, name: BlobId) -> Result<Self, Withheld> {
         if self.subject.content == ContentId::Blob(name) {
             return Ok(self);
         }
-        // The number that is noted is older than this look, too.
+        // The recorded generation predates this check as well.
         may_ask(log, &ContentId::Blob(name))?;
         Ok(Self { subject: Subject { alias: Some(name), ..self.subject }, ..self })
     }
 
-    /// Looks again, where anything was blocked since; whether it still may be served.
+    /// Returns whether the response may continue, rechecking only if the block generation changed.
     pub(crate) fn holds(&mut self, log: &Log) -> bool {
         let blocks = log.blocks();
         if blocks == self.blocks {
@@ -66,19 +65,19 @@ impl Guard {
         !self.subject.is_withheld(log)
     }
 
-    /// What it is of.
+    /// Returns the ID of the response's content.
     pub(crate) fn content(&self) -> &ContentId {
         &self.subject.content
     }
 
-    /// The same, by all of its names.
+    /// Returns all IDs of the response's content.
     pub(crate) fn subject(&self) -> Subject {
         self.subject
     }
 }
 
 impl Subject {
-    /// Whether it is withheld by one of its names.
+    /// Returns whether any of the IDs is blocked.
     pub(crate) fn is_withheld(&self, log: &Log) -> bool {
         let Self { content, alias } = self;
         log.withholds(content) || alias.is_some_and(|alias| log.withholds(&ContentId::Blob(alias)))
@@ -91,10 +90,10 @@ impl From<ContentId> for Subject {
     }
 }
 
-/// Whether `content` may be asked for.
+/// Checks that `content` is not blocked.
 ///
 /// # Errors
-/// [`Withheld`], which is counted.
+/// [`Withheld`], which is counted in metrics.
 pub(crate) fn may_ask(log: &Log, content: &ContentId) -> Result<(), Withheld> {
     if log.withholds(content) {
         log.metrics.blocked.inc();

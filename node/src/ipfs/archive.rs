@@ -1,4 +1,4 @@
-//! Many blocks in one answer: an archive (CAR) of a part of a file, read as it comes.
+//! Streaming of part of a file as a CAR archive, which carries many blocks in one response.
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
@@ -18,24 +18,24 @@ use super::{
 };
 use crate::origin::{Need, attempt::AttemptError};
 
-/// An archive that is being read.
+/// A CAR stream being read.
 pub(super) struct Archive {
-    /// What the file is kept under.
+    /// Cache ID of the file.
     id: BlobId,
     answer: Answer,
     reader: Reader,
     _place: OwnedSemaphorePermit,
 }
 
-/// How long the head of one is waited for, and each piece: blocks can be had one by one all the same.
+/// Timeout for the headers and for each chunk. It is short because single blocks are available as a fallback.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Blocks that may come before the one that is wanted. Those from the root to the first one wanted do, and are known already.
+/// Maximum blocks to skip before the wanted one. A stream starts with the path from the root, which is already known.
 const MOST_PASSED: usize = 8;
 
 impl Ipfs {
-    /// Opens an archive of `range` of a file, at the best gateway that knows such and is not among those that were `asked`, to
-    /// which it is added.
+    /// Opens a CAR stream for `range` of a file, from the best gateway that supports CAR and is not in `asked`. Adds
+    /// that gateway to `asked`.
     pub(super) async fn archive(
         &self,
         file: &Cid,
@@ -49,7 +49,7 @@ impl Ipfs {
         ranked.retain(|origin| {
             !asked.contains(origin.name()) && !without_archives.contains_key(origin.name())
         });
-        // Not one that failed a moment ago: single blocks are better then.
+        // Skip gateways that failed recently; single blocks are the better choice then.
         let permit = ranked.iter().find_map(|origin| origin.acquire(Need::Hedge).ok())?;
         let origin = Arc::clone(permit.origin());
         asked.push(origin.name().clone());
@@ -78,7 +78,7 @@ impl Ipfs {
     }
 }
 
-/// Whether a gateway does not understand what it was asked for.
+/// Returns whether the error shows that the gateway does not support CAR.
 fn knows_none(error: &AttemptError) -> bool {
     let AttemptError::Refused(refusal) = error else { return false };
     matches!(
@@ -90,13 +90,13 @@ fn knows_none(error: &AttemptError) -> bool {
 }
 
 impl Archive {
-    /// The block, if it is among the next ones; `None` where the archive is of no more use.
+    /// Returns the block if it is among the next few. `None` means that the stream is no longer usable.
     pub(super) async fn take(&mut self, cid: &Cid) -> Option<Bytes> {
         for _ in 0..=MOST_PASSED {
             match self.next().await {
                 Ok(Some((next, block))) if next == *cid => return Some(block),
                 Ok(Some(_)) => {}
-                // A gateway that lacks a block ends there.
+                // A gateway ends the stream at the first block that it lacks.
                 Ok(None) => return None,
                 Err(error) => {
                     note(self.answer.origin(), &self.id, &error);
@@ -122,7 +122,7 @@ impl Archive {
         }
     }
 
-    /// All that was wanted came.
+    /// Records that the gateway delivered every wanted block.
     pub(super) fn served(self) {
         self.answer.origin().served();
     }

@@ -1,4 +1,4 @@
-//! What a fill gets from IPFS: a file, or a single block.
+//! The body that a cache fill reads from IPFS: a file or a single block.
 
 use std::{ops::Range, sync::Arc};
 
@@ -8,16 +8,16 @@ use wcdn_proto::BlobId;
 
 use super::{Ipfs, block_id, error::IpfsError, id, reading::Reading};
 
-/// Something that can be had from IPFS as a body.
+/// A handle to an IPFS file or raw block.
 #[derive(Debug, Clone)]
 pub(crate) struct Body {
     ipfs: Ipfs,
     cid: Cid,
-    /// Whether it is the block itself, and not the file that it stands for.
+    /// Whether the body is the raw block rather than the assembled file.
     is_block: bool,
 }
 
-/// One whose length is known.
+/// A body whose first block, and thus its length, is known.
 pub(crate) struct Opened {
     ipfs: Ipfs,
     cid: Cid,
@@ -26,9 +26,9 @@ pub(crate) struct Opened {
 
 /// The first block of a body.
 enum First {
-    /// It is all of it.
+    /// The block is the whole body.
     Whole(Bytes),
-    /// It tells what follows.
+    /// The block is a file node that links to further blocks.
     File(Arc<Node>),
 }
 
@@ -39,7 +39,7 @@ impl Body {
         Self { ipfs, cid, is_block }
     }
 
-    /// What it is kept under.
+    /// Returns the ID under which the body is cached.
     pub(crate) fn id(&self) -> BlobId {
         match self.is_block {
             true => block_id(&self.cid),
@@ -47,15 +47,15 @@ impl Body {
         }
     }
 
-    /// Whether it may have more than one block.
+    /// Returns whether the body can span several blocks.
     pub(crate) fn may_be_long(&self) -> bool {
         !self.is_block && self.cid.codec() == Codec::DagPb
     }
 
-    /// Learns how long it is.
+    /// Fetches the first block, which gives the length.
     ///
     /// # Errors
-    /// [`IpfsError`], `Unreadable` for a folder.
+    /// [`IpfsError`]; `Unreadable` for a folder.
     pub(crate) async fn open(&self) -> Result<Opened, IpfsError> {
         let Self { ipfs, cid, .. } = self;
         let first = match self.may_be_long() {
@@ -72,7 +72,7 @@ impl Body {
 }
 
 impl Opened {
-    /// Bytes of all of it.
+    /// Returns the total length in bytes.
     pub(crate) fn size(&self) -> u64 {
         match &self.first {
             First::Whole(block) => block.len() as u64,
@@ -83,7 +83,7 @@ impl Opened {
         }
     }
 
-    /// Reads a part of it.
+    /// Starts reading a byte range.
     ///
     /// # Errors
     /// [`IpfsError::Scattered`].

@@ -1,7 +1,6 @@
-//! What IPFS and Walrus call the same bytes, as control planes tell: they know it of what was uploaded through them.
+//! Mapping between CIDs and Walrus blob IDs, which control planes know for content uploaded through them.
 //!
-//! It is asked for at the end of requests that fail otherwise, so nobody waits long for it, and an answer counts for others who
-//! want the same.
+//! Lookups are a last resort for failing requests, so the timeout is short and results are shared between requests.
 
 use std::time::Duration;
 
@@ -21,25 +20,25 @@ use wcdn_proto::{
 use super::id;
 use crate::single_flight::SingleFlight;
 
-/// What is known of copies, and the questions that nobody has answered yet.
+/// Cache of copy lookups, and the queue of pending ones.
 #[derive(Debug)]
 pub(crate) struct Copies {
-    /// Whether there is a control plane at all.
+    /// Whether a control plane is configured.
     are_told: bool,
-    /// By what is looked for; `None` where nobody knew of a copy, or nobody answered.
+    /// Results by requested ID. `None` if there is no copy or no control plane responded.
     known: Cache<BlobId, Option<Copied>>,
     single_flight: SingleFlight<BlobId>,
     to_ask: mpsc::Sender<Question>,
-    /// Where they come out, until somebody begins to ask.
+    /// Receiving end of the queue, until the lookup task takes it.
     to_answer: Mutex<Option<mpsc::Receiver<Question>>>,
 }
 
-/// Both names of some bytes.
+/// The blob ID and CID of the same content.
 #[derive(Debug, Clone)]
 pub(crate) struct Copied {
     pub(crate) blob: BlobId,
     pub(crate) cid: Cid,
-    /// How many there are.
+    /// Length in bytes.
     pub(crate) length: u64,
 }
 
@@ -49,14 +48,14 @@ struct Question {
     answer: oneshot::Sender<Option<Copied>>,
 }
 
-/// How long whoever asks is kept waiting.
+/// Timeout for a lookup.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Questions under way, and things that are wanted to be known at once.
+/// Maximum lookups in flight, and maximum distinct IDs awaited at once.
 const MOST: usize = 64;
 const MAX_WANTED: usize = 1_024;
 
-/// How long an answer counts, and how many are remembered: an upload gets its second name within seconds.
+/// TTL and capacity of the cache. The TTL is short because an upload gets its second ID within seconds.
 const TTL: Duration = Duration::from_secs(30);
 const MAX_KNOWN: u64 = 16_384;
 
@@ -68,18 +67,18 @@ impl Copies {
         Self { are_told, known, single_flight, to_ask, to_answer: Mutex::new(Some(to_answer)) }
     }
 
-    /// Whether a control plane said a moment ago that Walrus has a file of IPFS.
+    /// Returns whether a cached lookup shows that Walrus has a copy of this file.
     pub(crate) fn is_on_walrus(&self, cid: &Cid) -> bool {
         self.known.get(&id(cid)).flatten().is_some()
     }
 
-    /// What a blob is called in IPFS.
+    /// Looks up the IPFS copy of a blob.
     pub(crate) async fn of_blob(&self, blob: &BlobId) -> Option<Copied> {
         let found = self.find(*blob, Content::Blob(blob.as_bytes().to_vec().into())).await?;
         (found.blob == *blob).then_some(found)
     }
 
-    /// What a file of IPFS is called on Walrus.
+    /// Looks up the Walrus copy of an IPFS file.
     pub(crate) async fn of_cid(&self, cid: &Cid) -> Option<Copied> {
         let found = self.find(id(cid), Content::Cid(cid.to_bytes().into())).await?;
         (found.cid == *cid).then_some(found)
@@ -99,14 +98,14 @@ impl Copies {
         let (answer, answered) = oneshot::channel();
         let asked = FindCopyRequest { content: Some(content) };
         self.to_ask.try_send(Question { asked, answer }).ok()?;
-        // Where nobody answers, others are not to wait for that, too.
+        // Cache timeouts too, so that other requests do not wait again.
         let found = timeout(PATIENCE, answered).await.ok().and_then(Result::ok).flatten();
         self.known.insert(key, found.clone());
         found
     }
 
-    /// Has questions answered by `find`, which gives what a control plane says, or nothing if none knows. It ends only if
-    /// somebody does so already.
+    /// Serves queued lookups with `find`, which queries a control plane. Returns only if another task is already
+    /// serving them.
     pub(crate) async fn answer<F>(&self, find: impl Fn(FindCopyRequest) -> F)
     where
         F: Future<Output = Option<FindCopyResponse>>,
@@ -119,7 +118,7 @@ impl Copies {
                     let finding = timeout(PATIENCE, find(asked));
                     under_way.push(async move {
                         let found = finding.await.ok().flatten().and_then(Copied::read);
-                        // Whoever asked may have left.
+                        // The requester may be gone.
                         drop(answer.send(found));
                     });
                 }

@@ -1,4 +1,4 @@
-//! Whom to ask next for a block, and what all the answers together mean.
+//! Failover between gateways for one block, and the combined result of their responses.
 
 use std::sync::Arc;
 
@@ -16,25 +16,26 @@ use crate::origin::{
     quorum::{self, Quorum},
 };
 
-/// The gateways that are asked for one block, from best to worst, and what they said.
+/// Failover state for one block: the gateways from best to worst, and their responses.
 ///
-/// That there is none, or that it is withheld, two must say where there are two: one of them may only not have found it.
+/// "Not found" and "blocked" need two gateways to agree, if there are two, because one may simply have failed to find
+/// the block.
 pub(super) struct Course {
     id: BlobId,
     waiting: Vec<Arc<Origin>>,
-    /// Those asked of whom nothing was heard yet, and since when.
+    /// Gateways with a request in flight, and its start time.
     asked: Vec<(Arc<Origin>, Instant)>,
     witnesses: usize,
     absent: Quorum,
     blocked: Quorum,
     is_not_found: bool,
-    /// Those who failed with it, which may be the fault of nobody.
+    /// Failures that count against a gateway only if another one serves the block.
     unsettled: Vec<(Arc<Origin>, Verdict)>,
     refusals: Refusals,
 }
 
 impl Course {
-    /// For what is kept under this id.
+    /// Starts failover for the block with cache ID `id`.
     pub(super) fn new(id: BlobId, ranked: Vec<Arc<Origin>>) -> Self {
         Self {
             id,
@@ -49,8 +50,8 @@ impl Course {
         }
     }
 
-    /// The right to ask the next gateway that has room, if there is one: those that failed a moment ago after all others, since
-    /// there may be no more than two or three.
+    /// Returns a permit for the next gateway with spare capacity. Gateways that failed recently are still tried last,
+    /// because there may be only two or three.
     pub(super) fn next(&mut self) -> Option<Permit> {
         let mut well = self.waiting.iter().enumerate();
         let next = well.find_map(|(n, origin)| Some((n, origin.acquire(Need::Hedge).ok()?)));
@@ -71,8 +72,8 @@ impl Course {
         None
     }
 
-    /// Notes who gave the block: others who had been asked kept us waiting, and those who failed with it did so by their own
-    /// fault.
+    /// Records the gateway that served the block. Gateways still in flight count as slow, and earlier failures now
+    /// count as faults.
     pub(super) fn served(&mut self, by: &Arc<Origin>) {
         by.served();
         for (other, since) in self.asked.drain(..).filter(|(other, _)| !Arc::ptr_eq(other, by)) {
@@ -81,10 +82,10 @@ impl Course {
         self.unsettled.drain(..).for_each(|(origin, verdict)| origin.was_at_fault(verdict));
     }
 
-    /// Notes that a gateway gave something else, or nothing.
+    /// Records a failed or invalid response.
     ///
     /// # Errors
-    /// [`IpfsError::NotFound`] or [`IpfsError::Blocked`], once enough of them say so.
+    /// [`IpfsError::NotFound`] or [`IpfsError::Blocked`], once enough gateways agree.
     pub(super) fn failed(
         &mut self,
         origin: &Arc<Origin>,
@@ -113,7 +114,7 @@ impl Course {
         }
     }
 
-    /// What it means that nobody is left.
+    /// Returns the error for when no gateway is left to try.
     pub(super) fn exhausted(&mut self) -> IpfsError {
         IpfsError::Exhausted(std::mem::take(&mut self.refusals))
     }

@@ -1,4 +1,4 @@
-//! Why content of IPFS is not to be had.
+//! Errors from fetching IPFS content.
 
 use std::time::Duration;
 
@@ -7,43 +7,43 @@ use wcdn_proto::OriginName;
 
 use crate::origin::{Origin, Unready, attempt::AttemptError};
 
-/// Why content of IPFS is not to be had.
+/// Error from fetching IPFS content.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum IpfsError {
-    /// Gateways agree that nobody has it.
+    /// The gateways agree that the content does not exist.
     #[error("the content was not found on any IPFS gateway")]
     NotFound,
-    /// Gateways agree that it is withheld.
+    /// The gateways agree that the content is blocked.
     #[error("the IPFS gateways block this content")]
     Blocked,
-    /// Every gateway that might have given it failed.
+    /// Every usable gateway failed.
     #[error("all IPFS gateways failed")]
     Exhausted(Refusals),
-    /// Too much is looked for already.
+    /// Too many lookups are in progress.
     #[error("too many IPFS block requests are in progress")]
     Full,
-    /// A block is what its CID says, and not what a file or a folder is made of.
+    /// A block matches its CID, but is not a valid file or folder node.
     #[error("cannot read {cid}: {why}")]
     Unreadable {
-        /// The block.
+        /// The block's CID.
         cid: Cid,
-        /// What is wrong with it.
+        /// The cause.
         why: String,
     },
-    /// It takes far more blocks than its bytes are worth.
+    /// The file has far more blocks than its size justifies.
     #[error("the IPFS file is split into too many small blocks")]
     Scattered,
 }
 
-/// Who was asked, and what came of it.
+/// The gateways that were tried, and how each failed.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Refusals {
     pub(crate) tried: Vec<(OriginName, String)>,
-    /// Whether one of them had no room.
+    /// Whether any gateway was at capacity.
     pub(crate) is_busy: bool,
-    /// The longest time after which one wishes to be asked again.
+    /// The longest `Retry-After` among the gateways.
     pub(crate) retry_after: Option<Duration>,
-    /// Whether one of them was waited for in vain.
+    /// Whether any gateway timed out.
     pub(crate) is_late: bool,
 }
 
@@ -54,7 +54,7 @@ impl IpfsError {
 }
 
 impl Refusals {
-    /// Adds a gateway that gave something else, or nothing.
+    /// Records a failed or invalid response.
     pub(super) fn add(&mut self, origin: &Origin, error: &AttemptError) {
         self.tried.push((origin.name().clone(), error.to_string()));
         self.is_busy |= error.is_busy();
@@ -62,7 +62,7 @@ impl Refusals {
         self.retry_after = self.retry_after.max(error.retry_after());
     }
 
-    /// Adds one that is not to be asked at this moment.
+    /// Records a gateway that was skipped because it is currently unavailable.
     pub(super) fn pass_over(&mut self, origin: &Origin, unready: Unready) {
         origin.passed_over();
         self.tried.push((origin.name().clone(), unready.to_string()));

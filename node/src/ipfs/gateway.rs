@@ -1,4 +1,4 @@
-//! One answer of a gateway, read under the deadlines of the configuration.
+//! Requests to one IPFS gateway, with the configured timeouts.
 
 use std::{
     sync::{
@@ -24,30 +24,30 @@ use crate::{
     },
 };
 
-/// An answer whose head has come. Its permit is held until its end.
+/// A gateway response whose headers have arrived. Holds its permit until dropped.
 #[derive(Debug)]
 pub(super) struct Answer {
     permit: Permit,
     body: Body,
-    /// Bytes that were announced, if it was said how many.
+    /// The `Content-Length`, if present.
     length: Option<u64>,
     received: u64,
     idle: Duration,
     meter: MinRate,
 }
 
-/// A single block.
+/// Media type of a single block.
 pub(super) const RAW: &str = "application/vnd.ipld.raw";
 
-/// Many blocks in the order in which whoever reads a file needs them, each as often as it is needed.
+/// Media type of a CAR stream with blocks in read order, including duplicates.
 pub(super) const ARCHIVE: &str = "application/vnd.ipld.car; version=1; order=dfs; dups=y";
 
 impl Answer {
-    /// Asks a gateway for a path in one of these forms. The query has to name it, too: older gateways look there, and caches
-    /// on the way tell answers apart by it.
+    /// Requests `path` with `form` as the accepted media type. The query must name the format too: older gateways read
+    /// it there, and intermediate caches key on it.
     ///
     /// # Errors
-    /// What the gateway answered instead, [`InvalidAnswer::Page`] for another form; or that it did not answer in time.
+    /// The gateway's error, [`InvalidAnswer::Page`] for the wrong media type, or a timeout.
     pub(super) async fn open(
         http: &HttpClient,
         permit: Permit,
@@ -67,30 +67,30 @@ impl Answer {
         Ok(Self { permit, body: response.into_body(), length, received: 0, idle, meter })
     }
 
-    /// Who answers.
+    /// Returns the responding gateway.
     pub(super) fn origin(&self) -> &Arc<Origin> {
         self.permit.origin()
     }
 
-    /// Waits no longer than this for the next piece, if that is less than `fetch.idle_timeout`.
+    /// Lowers the idle timeout to `idle`, if that is less than `fetch.idle_timeout`.
     pub(super) fn hurry(&mut self, idle: Duration) {
         self.idle = self.idle.min(idle);
     }
 
-    /// Bytes that it may have, if there may be `most`.
+    /// Returns the announced length, or `most` if none was announced.
     ///
     /// # Errors
-    /// When it has announced more.
+    /// If the announced length exceeds `most`.
     pub(super) fn most(&self, most: usize) -> Result<usize, AttemptError> {
         let Some(length) = self.length else { return Ok(most) };
         let length = usize::try_from(length).ok().filter(|length| *length <= most);
         length.ok_or_else(|| BodyError::Long { length: most as u64 }.into())
     }
 
-    /// The next piece; `None` at the end.
+    /// Returns the next chunk, or `None` at the end.
     ///
     /// # Errors
-    /// When the body stalls, trickles or breaks off.
+    /// If the body stalls, falls below the minimum rate, or is cut off.
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, AttemptError> {
         loop {
             let frame = timeout(self.idle, self.body.frame()).await;
@@ -108,10 +108,10 @@ impl Answer {
         }
     }
 
-    /// All of it. What comes is counted as it does.
+    /// Reads the whole body, adding each chunk's length to `came`.
     ///
     /// # Errors
-    /// As of [`Self::next`], and when it has more than `most` bytes.
+    /// The same as [`Self::next`], or if the body exceeds `most` bytes.
     pub(super) async fn whole(
         mut self,
         most: usize,
@@ -143,8 +143,8 @@ async fn ask(
     }
 }
 
-/// Whether an answer has the form that was asked for. A block proves itself whatever it is called, unless it is a page for
-/// people; what is no archive is not to be read as one.
+/// Returns whether a response has the requested media type. A raw block is verified by its hash, so any type except
+/// HTML is accepted. A CAR stream must be labelled as one.
 fn is_in(form: &str, headers: &HeaderMap) -> bool {
     let media = headers.get(header::CONTENT_TYPE).map_or(&b""[..], HeaderValue::as_bytes);
     match form {
@@ -153,18 +153,18 @@ fn is_in(form: &str, headers: &HeaderMap) -> bool {
     }
 }
 
-/// What an answer says that is no success.
+/// Converts an unsuccessful status into an error.
 fn refusal(status: StatusCode, headers: &HeaderMap) -> AggregatorError {
     match status.as_u16() {
         404 => AggregatorError::BlobNotFound,
-        // By a list of what gateways do not serve, or for legal reasons.
+        // The gateway's denylist, or a legal block.
         410 | 451 => AggregatorError::Blocked,
         _ => AggregatorError::from_parts(status, headers, ""),
     }
 }
 
-/// Notes what a gateway did wrong with content that is kept under this id; `true` where that may be the fault of nobody, and
-/// does not count unless another gateway has it.
+/// Records a gateway's failure for content `id`. Returns `true` if the content may be the cause, in which case the
+/// failure counts only if another gateway serves it.
 pub(super) fn note(origin: &Origin, id: &BlobId, error: &AttemptError) -> bool {
     match error {
         AttemptError::Lied => origin.lied(id),
@@ -177,8 +177,8 @@ pub(super) fn note(origin: &Origin, id: &BlobId, error: &AttemptError) -> bool {
     false
 }
 
-/// Whether a failure may be about what was asked for, and not about the gateway: one that looks for what nobody has gives
-/// up late, or lets us wait.
+/// Returns whether the content, rather than the gateway, may have caused the failure. A gateway that searches for
+/// missing content fails late or times out.
 fn may_be_about_content(error: &AttemptError) -> bool {
     let gave_up = |error: &AggregatorError| match error {
         AggregatorError::Gateway { status } => matches!(status.as_u16(), 502 | 504),
@@ -186,7 +186,7 @@ fn may_be_about_content(error: &AttemptError) -> bool {
     };
     match error {
         AttemptError::Silent(_) => true,
-        // It may be what its CID says, and be larger than blocks may be.
+        // The block may match its CID and still exceed the block size limit.
         AttemptError::Broken(BodyError::Long { .. }) => true,
         AttemptError::Refused(refused) if gave_up(refused) => true,
         error => error.may_be_about_blob(),

@@ -1,4 +1,4 @@
-//! What is asked of IPFS gateways, and what each network gives where the other does not.
+//! Metrics for IPFS gateway requests, and for fallback between IPFS and Walrus.
 
 use std::sync::Arc;
 
@@ -10,30 +10,30 @@ use prometheus_client::{
 
 use crate::origin::metrics::OriginMetrics;
 
-/// The numbers of content of IPFS.
+/// Metrics for IPFS content.
 #[derive(Debug, Default)]
 pub struct IpfsMetrics {
-    /// Requests to gateways, lies among them.
+    /// Gateway requests, including those that returned corrupt data.
     pub gateways: Arc<OriginMetrics>,
-    /// Blocks that were what their CIDs say.
+    /// Blocks that matched their CIDs.
     pub blocks: Counter,
-    /// Their bytes.
+    /// Bytes of verified blocks.
     pub bytes: Counter,
-    /// What was looked for in the other network.
+    /// Fallback fetches from the other network.
     pub copies: Family<Copied, Counter>,
 }
 
-/// One look for a copy.
+/// Metric labels for a fallback fetch.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct Copied {
-    /// The network that it was looked for in: `ipfs` or `walrus`.
+    /// The fallback network: `ipfs` or `walrus`.
     pub network: &'static str,
     /// `served` or `failed`.
     pub result: &'static str,
 }
 
 impl IpfsMetrics {
-    /// Registers all of them.
+    /// Registers the metrics.
     pub fn register(&self, to: &mut Registry) {
         let requests = self.gateways.requests.clone();
         to.register("ipfs_requests", "Requests to IPFS gateways, by outcome", requests);
@@ -60,7 +60,7 @@ impl IpfsMetrics {
         self.bytes.inc_by(bytes as u64);
     }
 
-    /// Counts a look for a copy.
+    /// Counts a fallback fetch.
     pub(crate) fn copied(&self, network: &'static str, result: &'static str) {
         self.copies.get_or_create(&Copied { network, result }).inc();
     }

@@ -1,7 +1,7 @@
-//! A file from any byte on: its blocks in their order, each proved before a byte of it is used.
+//! Reads an IPFS file from any offset, in order, verifying each block before use.
 //!
-//! Where much is wanted, a gateway sends the blocks in one answer, in the order in which they are needed. Where none does, or
-//! it breaks off, they are asked for one by one, a few at a time, so that another gateway goes on at the block reached.
+//! A large range is requested as one CAR stream. If no gateway provides one, or it breaks off, blocks are requested
+//! individually, a few at a time, so that another gateway can resume at the current block.
 
 use std::{
     collections::VecDeque,
@@ -20,36 +20,36 @@ use wcdn_proto::OriginName;
 
 use super::{Ipfs, archive::Archive, error::IpfsError, kib};
 
-/// A part of a file that is being read.
+/// A reader for a byte range of a file.
 pub(crate) struct Reading {
     ipfs: Ipfs,
     file: Cid,
-    /// What of the file is still to come.
+    /// Remaining byte range.
     left: Range<u64>,
-    /// The next bytes, if they are here.
+    /// The next bytes, if already available.
     ready: Option<Bytes>,
-    /// What follows them, in order.
+    /// The parts that follow, in order.
     parts: VecDeque<Part>,
     archive: Option<Archive>,
-    /// Gateways that were asked for one.
+    /// Gateways already tried for a CAR stream.
     archives: Vec<OriginName>,
-    /// Blocks that may still be read.
+    /// Remaining budget of blocks.
     allowance: usize,
 }
 
-/// Bytes of the file that lie in a block, or below it.
+/// A range of the file that is stored in one block or its descendants.
 struct Part {
     cid: Cid,
     size: u64,
     range: Range<u64>,
-    /// Blocks above it.
+    /// Number of ancestor blocks.
     depth: usize,
     block: Coming,
-    /// What the block takes until it is its turn.
+    /// Memory reserved for the block while it is prefetched.
     room: Option<OwnedSemaphorePermit>,
 }
 
-/// How far a block is.
+/// Fetch state of a block.
 #[derive(Default)]
 enum Coming {
     #[default]
@@ -58,17 +58,18 @@ enum Coming {
     Here(Result<Bytes, IpfsError>),
 }
 
-/// Blocks that are asked for at once.
+/// Number of blocks requested concurrently.
 const AHEAD: usize = 4;
 
-/// From so many bytes on, one request for all of them is worth a try; at so many gateways.
+/// Minimum range in bytes for which a CAR stream is tried, and the maximum number of gateways to try.
 const LARGE: u64 = 2 << 20;
 const MAX_ARCHIVES: usize = 2;
 
-/// Blocks from a file's first one to its bytes.
+/// Maximum depth of a file's block tree.
 const MAX_DEPTH: usize = 64;
 
-/// A file of fewer bytes a block than this, but for its first blocks, is made to be expensive: programs put 256 KiB there.
+/// Minimum average bytes per block, after an initial allowance of blocks. Smaller blocks indicate abuse: IPFS tools use
+/// 256 KiB.
 const LEAST_BYTES: u64 = 4 << 10;
 const FREE_BLOCKS: usize = 512;
 
@@ -94,10 +95,10 @@ impl Reading {
         Ok(reading)
     }
 
-    /// The next bytes; `None` at the end.
+    /// Returns the next bytes, or `None` at the end.
     ///
     /// # Errors
-    /// [`IpfsError`], once no gateway gives the next block.
+    /// [`IpfsError`] if no gateway serves the next block.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, IpfsError> {
         loop {
             if let Some(bytes) = self.ready.take() {
@@ -116,17 +117,17 @@ impl Reading {
         }
     }
 
-    /// The first part's block, out of an archive that is open, or worth opening.
+    /// Takes the first part's block from a CAR stream, opening one if the remaining range is large.
     async fn out_of_archive(&mut self, cid: &Cid) -> Option<Bytes> {
         let is_asked = !matches!(self.parts.front()?.block, Coming::NotAsked);
         let is_large = self.left.end - self.left.start >= LARGE;
-        // Archives have no blocks that stand in their CIDs.
+        // CAR streams omit blocks that are inlined in their CIDs.
         if is_asked || cid.inline().is_some() {
             return None;
         }
         while self.archive.is_some() || is_large && self.archives.len() < MAX_ARCHIVES {
             if self.archive.is_none() {
-                // What was asked for by itself comes with it.
+                // The stream will include the blocks that were being prefetched.
                 self.parts.iter_mut().for_each(Part::forget);
                 let opening = self.ipfs.archive(&self.file, &self.left, &mut self.archives);
                 self.archive = Some(opening.await?);
@@ -140,7 +141,7 @@ impl Reading {
         None
     }
 
-    /// The first part's block by itself, while those behind it are on their way.
+    /// Fetches the first part's block individually, while prefetching the following ones.
     async fn alone(&mut self) -> Result<Bytes, IpfsError> {
         let Self { ipfs, parts, .. } = self;
         poll_fn(|cx| {
@@ -159,7 +160,7 @@ impl Reading {
         }
     }
 
-    /// Puts what the first part is made of in its place.
+    /// Replaces the first part with the contents of its block.
     fn open(&mut self, block: Bytes) -> Result<(), IpfsError> {
         let Some(Part { cid, size, range, depth, .. }) = self.parts.pop_front() else {
             return Ok(());
@@ -175,7 +176,7 @@ impl Reading {
         }
     }
 
-    /// Puts pieces before all others. There are never more of them than may be read.
+    /// Prepends `pieces` to the queue, enforcing the depth limit and the block budget.
     fn put(&mut self, pieces: Vec<Piece>, depth: usize) -> Result<(), IpfsError> {
         let parts = pieces.iter().filter(|piece| matches!(piece, Piece::Part { .. })).count();
         if depth > MAX_DEPTH || self.parts.len() + parts > self.allowance {
@@ -183,7 +184,7 @@ impl Reading {
         }
         for piece in pieces.into_iter().rev() {
             match piece {
-                // They come before the parts that the same block has.
+                // A block's own bytes precede its child parts.
                 Piece::Bytes(bytes) => self.ready = Some(bytes).filter(|bytes| !bytes.is_empty()),
                 Piece::Part { cid, size, range } => {
                     let (block, room) = (Coming::NotAsked, None);
@@ -196,8 +197,8 @@ impl Reading {
 }
 
 impl Part {
-    /// Asks for the block, if nobody has, and reads what has come of it. Before its turn it is asked for only where there is
-    /// room to keep it. Nobody waits for that room, since those who have it may wait for others.
+    /// Starts or polls the block's request. A prefetch starts only if memory is available. It never waits for memory,
+    /// because the holders may be waiting too.
     fn get_on(&mut self, ipfs: &Ipfs, is_first: bool, cx: &mut Context<'_>) {
         if let Coming::NotAsked = self.block {
             let most = self.most();
@@ -216,12 +217,12 @@ impl Part {
         }
     }
 
-    /// As if nobody had asked for the block.
+    /// Cancels the block's request and releases its memory.
     fn forget(&mut self) {
         (self.block, self.room) = (Coming::NotAsked, None);
     }
 
-    /// Bytes that its block may have.
+    /// Returns the maximum size of the block in bytes.
     fn most(&self) -> usize {
         match self.cid.codec() {
             Codec::Raw => usize::try_from(self.size).unwrap_or(MAX_BLOCK).min(MAX_BLOCK),

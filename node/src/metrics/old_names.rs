@@ -1,4 +1,4 @@
-//! Modules under the names that they had in 0.1: whoever uses them finds them there.
+//! Aliases that keep the module paths of version 0.1 working.
 #![allow(missing_docs, reason = "they are documented under their present names")]
 
 pub mod events {

@@ -1,4 +1,4 @@
-//! What a control plane answers.
+//! Results of name lookups at a control plane.
 
 use std::sync::Arc;
 
@@ -9,21 +9,21 @@ use wcdn_proto::{
 
 use super::{File, Reader, Vault, Word};
 
-/// What it says of names, true at least up to some place in the log.
+/// A lookup result, valid at least up to its log position.
 #[derive(Debug)]
 pub(crate) struct Answer {
-    /// The question.
+    /// The request.
     pub(super) asked: FindNamesRequest,
     pub(super) at: Position,
     pub(super) vault: Option<Arc<Vault>>,
-    /// Where each name leads that was asked for; if there is no such vault, that what it was called leads nowhere.
+    /// The target of each requested name. If the vault does not exist, one negative entry for the vault.
     names: Vec<(NameKey, Option<Arc<File>>)>,
-    /// Of the key that was asked for.
+    /// Read permission of the requested API key.
     reads: Option<KeyReads>,
 }
 
 impl Answer {
-    /// The answer to a question; `None` if it makes no sense.
+    /// Parses a response. Returns `None` if it is malformed.
     pub(super) fn new(asked: FindNamesRequest, response: FindNamesResponse) -> Option<Self> {
         let at = Position::from(response.position);
         let Some(vault) = response.vault else {
@@ -43,17 +43,17 @@ impl Answer {
         Some(Self { asked, at, vault, names, reads: response.reads })
     }
 
-    /// What it says of each name.
+    /// Iterates over the entry for each name.
     pub(super) fn words(&self) -> impl Iterator<Item = (NameKey, Word)> {
         self.names.iter().map(|(key, file)| (*key, Word { at: self.at, leads_to: file.clone() }))
     }
 
-    /// What it says of this name, if anything.
+    /// Returns the entry for one name, if included.
     pub(super) fn word(&self, key: &NameKey) -> Option<Word> {
         self.words().find(|(known, _)| known == key).map(|(_, word)| word)
     }
 
-    /// Whether the key that was asked for may read the vault.
+    /// Returns the requested API key's read permission, if included.
     pub(super) fn reader(&self) -> Option<Reader> {
         let told = self.reads.as_ref()?;
         let end = if told.until_ms == 0 { u64::MAX } else { told.until_ms };

@@ -1,7 +1,7 @@
-//! What time it is for the control plane, by whose clock links end.
+//! The control plane's time, by which signed URLs expire.
 //!
-//! Once it has told, no clock is read that anybody sets: one of this machine that is wrong, or put right, changes nothing. After
-//! a start without a control plane, this machine's own counts, as far from the other one as it was before.
+//! After the first sync, only the monotonic clock is read, so a wrong or adjusted system clock has no effect. After a
+//! start without a control plane, the system clock is used with the last saved offset.
 
 use std::{
     sync::atomic::{
@@ -13,17 +13,17 @@ use std::{
 
 use crate::event_log::positions::since_boot;
 
-/// The time as a control plane told it last.
+/// A clock synchronized to the control plane.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
-    /// When this machine was started, by that clock, in Unix milliseconds; 0 before it told.
+    /// Boot time of this host by the control plane's clock, in Unix milliseconds; 0 before the first sync.
     boot_ms: AtomicU64,
-    /// How far that clock was ahead of this machine's, as it was kept.
+    /// Saved offset of the control plane's clock from the system clock.
     ahead_ms: AtomicI64,
 }
 
 impl Clock {
-    /// A control plane says that it is so late, in Unix milliseconds; 0 from one that does not say.
+    /// Synchronizes to a control plane's Unix time in milliseconds. Ignores 0, which means that none was sent.
     pub(crate) fn hear(&self, now_ms: u64) {
         if now_ms > 0 {
             let boot_ms = now_ms.saturating_sub(millis(since_boot()));
@@ -31,7 +31,7 @@ impl Clock {
         }
     }
 
-    /// Unix time in milliseconds.
+    /// Returns the Unix time in milliseconds.
     pub(crate) fn now_ms(&self) -> u64 {
         match self.boot_ms.load(Acquire) {
             0 => own_ms().saturating_add_signed(self.ahead_ms.load(Acquire)),
@@ -39,12 +39,12 @@ impl Clock {
         }
     }
 
-    /// How far that clock is ahead of this machine's.
+    /// Returns how far the control plane's clock is ahead of the system clock.
     pub(super) fn ahead_ms(&self) -> i64 {
         self.now_ms().wrapping_sub(own_ms()).cast_signed()
     }
 
-    /// Begins with what was kept.
+    /// Restores the saved offset.
     pub(super) fn restore(&self, ahead_ms: i64) {
         self.ahead_ms.store(ahead_ms, Release);
     }

@@ -1,32 +1,32 @@
-//! Whether there is a control plane that answers: as long as none does, what is unproven goes on.
+//! Reachability of control planes. While none responds, stale names are served.
 
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// When control planes were heard, and when they were silent.
+/// Tracker of the latest control plane response and lookup failure.
 #[derive(Debug, Default)]
 pub(super) struct Contact(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// When one was heard last.
+    /// Time of the last response.
     heard: Option<Instant>,
-    /// When a question was given up that had been asked after that.
+    /// Time at which a lookup that started after the last response failed.
     gave_up: Option<Instant>,
 }
 
-/// How long nobody is kept waiting for them again where something is known.
+/// Time after a failed lookup during which cached entries are served without waiting for a control plane.
 pub(super) const SILENCE: Duration = Duration::from_secs(5);
 
 impl Contact {
-    /// One is there.
+    /// Records that a control plane responded.
     pub(super) fn hear(&self) {
         *self.0.lock() = State { heard: Some(Instant::now()), gave_up: None };
     }
 
-    /// None has answered what was asked at `asked`. That says nothing of one that was heard since.
+    /// Records that a lookup started at `asked` got no response. Ignored if a control plane has responded since then.
     pub(super) fn give_up(&self, asked: Instant) {
         let mut state = self.0.lock();
         if state.heard.is_none_or(|heard| heard <= asked) {
@@ -34,7 +34,7 @@ impl Contact {
         }
     }
 
-    /// Whether none answered a moment ago.
+    /// Returns whether a recent lookup got no response.
     pub(super) fn is_silent(&self) -> bool {
         self.0.lock().gave_up.is_some_and(|at| at.elapsed() < SILENCE)
     }

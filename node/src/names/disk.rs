@@ -1,22 +1,23 @@
-//! What is known of names, kept for the next start: `names`, in the folder of the node, for nobody else to read.
+//! Saves the name cache for the next start, in the owner-only file `names` in the node's data directory.
 //!
 //! ```text
-//! names  = "wcdn names 1\n" | how far the control plane's clock is ahead, in milliseconds | what links are checked with (32)
-//!        | a record each | BLAKE3 of all (32)
-//! record = epoch | seq | length u16, what a vault is called | length u32, the message wcdn.edge.v1.NamedVault
-//!        | epoch | seq | 0 u16                              | length u32, the message wcdn.event.v1.Name
+//! names  = "wcdn names 1\n" | control plane's clock offset in milliseconds | signed URL secret (32)
+//!        | records | BLAKE3 of all preceding bytes (32)
+//! record = epoch | seq | length u16, vault name or ID | length u32, message wcdn.edge.v1.NamedVault
+//!        | epoch | seq | 0 u16                        | length u32, message wcdn.event.v1.Name
 //! ```
 //!
-//! Numbers are little-endian, of 64 bits where nothing is said. Of a damaged file nothing counts.
+//! Numbers are little-endian, and 64 bits unless stated. A corrupt file is ignored entirely.
 //!
-//! **What of it is proven.** A node goes on in the log where `events.state` ends (`event_log/disk.rs`), and hears of every
-//! event behind that place once more. So what is true up to that place or a later one is proven, and what is true only up to
-//! an earlier one is not: an event in between may have moved it. Whatever was believed when this file was written is noted as
-//! true up to the place that was applied by then, however long nobody had spoken of it. Both files are written in their own
-//! time. At an orderly end this one is the last, and all of it is proven at the next start; after a crash it is behind, and what
-//! is in it is asked for again before it is believed, but serves if no control plane answers. The same is so where `events.state`
-//! is lost: then the node begins with a snapshot. And what is proven counts only once the node has caught up with the log, for it
-//! may have confirmed more before it ended than either file has.
+//! **Freshness after a restart.** A node resumes the log where `events.state` ends (`event_log/disk.rs`), and receives
+//! every later event again. An entry that is valid up to that position or later is current. An entry with an earlier
+//! position is stale, because an event in between may have changed it. Every entry that is current when this file is
+//! written is saved with at least the applied position, however old its last update.
+//!
+//! The two files are written independently. A graceful shutdown writes this one last, so its entries stay current.
+//! After a crash it lags, so its entries are looked up again before use, and served only if no control plane responds.
+//! The same applies if `events.state` is lost and the node starts from a snapshot. Even current entries are trusted
+//! only once the node has caught up with the log, because it may have confirmed more events than either file records.
 
 use std::{
     fs::{self, File},
@@ -42,12 +43,11 @@ const FILE: &str = "names";
 const MAGIC: &[u8] = b"wcdn names 1\n";
 const DIGEST: usize = 32;
 
-/// How often it is written at most: a small file each ten seconds, and a large one so that it costs no more than
-/// [`BYTES_A_SECOND`].
+/// Minimum interval between saves. A large file is saved less often, to stay within [`BYTES_A_SECOND`].
 const PACE: Duration = Duration::from_secs(10);
 const BYTES_A_SECOND: u64 = 512 << 10;
 
-/// A file that is summed up as it is written.
+/// A file writer that computes a checksum.
 struct Summed {
     file: BufWriter<File>,
     sum: blake3::Hasher,
@@ -62,7 +62,7 @@ impl Summed {
     }
 
     fn record(&mut self, at: Position, called: &str, message: &[u8]) -> io::Result<()> {
-        // Both are from messages, which have a limit far below that.
+        // Both come from protobuf messages, whose size limit is far lower.
         let (Ok(text), Ok(length)) = (u16::try_from(called.len()), u32::try_from(message.len()))
         else {
             return Ok(());
@@ -77,7 +77,7 @@ impl Summed {
 }
 
 impl Names {
-    /// Takes what the last run kept in this folder. It blocks on the disk.
+    /// Loads the cache that the previous run saved in `dir`. Blocks on disk I/O.
     pub(crate) fn restore(&self, dir: &Path) {
         let bytes = match fs::read(dir.join(FILE)) {
             Ok(bytes) => bytes,
@@ -92,12 +92,12 @@ impl Names {
         }
     }
 
-    /// Writes what is known from time to time, until `shutdown`.
+    /// Saves the cache periodically until `shutdown`.
     pub(crate) async fn keep(self: &Arc<Self>, dir: &Path, shutdown: &CancellationToken) {
         let (mut pause, mut kept) = (PACE, Position::ORIGIN);
         while shutdown.run_until_cancelled(sleep(pause)).await.is_some() {
             let applied = self.log.positions.applied();
-            // Where nothing has happened since, the file is as good as a new one.
+            // Skip the save if nothing changed.
             if self.has_learned.swap(false, Relaxed) || applied != kept {
                 kept = applied;
                 pause = PACE.max(Duration::from_secs(self.save(dir).await / BYTES_A_SECOND));
@@ -105,7 +105,7 @@ impl Names {
         }
     }
 
-    /// Writes what is known; how many bytes that are.
+    /// Saves the cache, and returns the number of bytes written.
     pub(crate) async fn save(self: &Arc<Self>, dir: &Path) -> u64 {
         let (names, to) = (Arc::clone(self), dir.to_owned());
         let saving = tokio::task::spawn_blocking(move || names.write(&to));
@@ -117,11 +117,11 @@ impl Names {
     }
 
     fn write(&self, dir: &Path) -> io::Result<u64> {
-        // First of all: what is read after may be true of more than up to here, never of less.
+        // Read the position first: entries read afterwards are valid at least up to it.
         let applied = self.log.positions.applied();
         let Some(pepper) = self.log.keys.pepper() else { return Ok(0) };
         let beside: PathBuf = dir.join(format!("{FILE}.{}.new", process::id()));
-        // One that was left may be open to others, and a mode is set for new files only.
+        // A leftover file may have wider permissions, and the mode applies only to new files.
         match fs::remove_file(&beside) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
@@ -169,7 +169,7 @@ impl Names {
     }
 
     fn restore_record(&self, at: Position, called: &str, message: &[u8]) -> Option<()> {
-        // Without a place in the log to go on from, nothing is proven, whatever it was true up to.
+        // Without a log position to resume from, every entry is stale.
         let at =
             if self.log.positions.applied() == Position::ORIGIN { Position::ORIGIN } else { at };
         if called.is_empty() {
@@ -188,7 +188,7 @@ impl Names {
     }
 }
 
-/// The next bytes, as many as a number has.
+/// Consumes the next `N` bytes.
 fn taken<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
     rest.split_off(..N)?.try_into().ok()
 }

@@ -1,9 +1,9 @@
-//! Which files names lead to: the latest word on each, as long as there is room.
+//! Bounded cache of the latest known target of each file name.
 //!
-//! Words come from events, in any order, and from answers, which may be overtaken by an event on their way. Beside them
-//! stand marks, which are never forgotten: for each of some thousand groups of names, the latest event that moved one of them.
-//! A word older than the mark of its group is not taken, so that it does not matter what the cache has let go. Names that
-//! share a group with one that moves are asked for once more at worst.
+//! Entries come from events, in any order, and from lookups, which an event may supersede in flight. Names hash into a
+//! few thousand groups, each with a watermark that is never evicted: the position of the latest event that changed a
+//! name in the group. An entry older than its watermark is rejected, so eviction cannot let an outdated entry back in.
+//! At worst, other names in the group are looked up once more.
 
 use std::sync::Arc;
 
@@ -16,57 +16,57 @@ use crate::{
     traffic::{NamedKey, Tally},
 };
 
-/// A file behind a name.
+/// The file version that a name resolves to.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct File {
-    /// What it is on Walrus.
+    /// The content's ID on Walrus.
     pub(crate) content: ContentId,
-    /// Its id, under which versions are found.
+    /// The file's ID, used to look up its versions.
     pub(crate) id: Box<str>,
-    /// The number of the version.
+    /// The version number.
     pub(crate) version: u32,
-    /// What is said that it is; `None` where its bytes tell.
+    /// The declared media type; `None` if it is detected from the bytes.
     pub(crate) media: Option<MediaType>,
-    /// Where it is counted how often it is sent by its name.
+    /// Traffic counters for requests by this name.
     pub(crate) tally: Tally<NamedKey>,
 }
 
-/// What is known of a name.
+/// The target of a name at a log position.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Word {
-    /// It is true at least up to here.
+    /// Log position up to which the entry is known to be valid.
     pub(crate) at: Position,
-    /// Nothing, if the name leads nowhere.
+    /// The target file; `None` if the name does not exist.
     pub(crate) leads_to: Option<Arc<File>>,
 }
 
-/// The latest words.
+/// Cache of the latest entry for each name.
 #[derive(Debug)]
 pub(super) struct Files {
     somewhere: Cache<NameKey, (Position, Arc<File>), foldhash::fast::RandomState>,
-    /// Apart, since anybody can ask for names that nobody gave.
+    /// Negative entries, cached separately because any client can request names that do not exist.
     nowhere: Cache<NameKey, Position, foldhash::fast::RandomState>,
-    /// Whoever changes what is known of a name holds the mark of its group.
+    /// Watermark of each group. Its lock is held while an entry in the group changes.
     marks: Box<[Mutex<Position>]>,
 }
 
-/// Groups of names, of 24 bytes each.
+/// Number of watermark groups, of 24 bytes each.
 const MARKS: usize = 1 << 14;
 
-/// The share of the memory that names take which lead nowhere.
+/// Negative entries get one part in this many of the memory.
 const NOWHERE: u64 = 16;
 
-/// Bytes that the cache needs for an entry beside what is in it, by the sizes of its own records.
+/// The cache's own overhead per entry in bytes, estimated from its record sizes.
 const OVERHEAD: usize = 300;
 
-/// Bytes of an allocation that is shared, beside what is in it.
+/// Overhead of a reference-counted allocation in bytes.
 const SHARED: usize = 32;
 
-/// Bytes that it takes to count how often a file is sent, its IDs included.
+/// Bytes of a file's traffic counters, including its IDs.
 const COUNTED: usize = 176;
 
 impl File {
-    /// As it travels.
+    /// Converts the file to its protobuf form.
     pub(super) fn to_wire(&self, key: NameKey) -> wcdn_proto::pb::event::v1::Name {
         let file = NamedFile {
             content: self.content,
@@ -97,7 +97,7 @@ impl From<&NamedFile> for File {
 }
 
 impl Files {
-    /// None yet, and no more than fit into so many bytes.
+    /// Creates an empty cache limited to `memory` bytes.
     pub(super) fn new(memory: u64) -> Self {
         let weight = |_: &NameKey, (_, file): &(Position, Arc<File>)| file.weight();
         let nothing = u32::try_from(OVERHEAD).unwrap_or(u32::MAX);
@@ -114,7 +114,7 @@ impl Files {
         }
     }
 
-    /// The latest word on a name, if it is here.
+    /// Returns the cached entry for a name.
     pub(super) fn find(&self, key: &NameKey) -> Option<Word> {
         if let Some((at, file)) = self.somewhere.get(key) {
             return Some(Word { at, leads_to: Some(file) });
@@ -122,8 +122,8 @@ impl Files {
         self.nowhere.get(key).map(|at| Word { at, leads_to: None })
     }
 
-    /// Takes the word of an event. One that came after a later one changes nothing, or takes away what is older still. Nor does
-    /// it where an answer told what was true at the same place: that was read after the event was made.
+    /// Applies an event. An out-of-order event changes nothing, except to evict an even older entry. A lookup result at
+    /// the same position wins, because it was read after the event was created.
     pub(super) fn hear(&self, key: NameKey, word: Word) {
         let mut mark = self.mark(&key).lock();
         let known = self.find(&key).map(|known| known.at);
@@ -133,12 +133,12 @@ impl Files {
             *mark = word.at;
             self.put(key, word);
         } else if known.is_some() {
-            // A later event moved this name, or another one of its group: nobody remembers which.
+            // A later event changed some name in this group, possibly this one.
             self.forget(&key);
         }
     }
 
-    /// An event says that something else is true of the name, and not what.
+    /// Invalidates a name after an event that announces a change without the new value.
     pub(super) fn change(&self, key: &NameKey, at: Position) {
         let mut mark = self.mark(key).lock();
         *mark = at.max(*mark);
@@ -147,7 +147,7 @@ impl Files {
         }
     }
 
-    /// Takes what an answer says, unless an event has overtaken it.
+    /// Caches a lookup result, unless an event supersedes it.
     pub(super) fn take(&self, key: NameKey, word: Word) {
         let mark = self.mark(&key).lock();
         if word.at >= *mark && self.find(&key).is_none_or(|known| known.at <= word.at) {
@@ -155,22 +155,22 @@ impl Files {
         }
     }
 
-    /// Whether what was true of a name up to `at` still is, as far as events tell.
+    /// Returns whether no event after `at` has changed a name in this key's group.
     pub(super) fn holds(&self, key: &NameKey, at: Position) -> bool {
         *self.mark(key).lock() <= at
     }
 
-    /// Names that lead somewhere.
+    /// Returns the number of cached names that resolve to a file.
     pub(super) fn count(&self) -> u64 {
         self.somewhere.entry_count()
     }
 
-    /// Each of them, in no order; those that are put in meanwhile may be among them or not.
+    /// Iterates over the names that resolve to a file, in no order. Concurrent inserts may be missed.
     pub(super) fn all(&self) -> impl Iterator<Item = (NameKey, Position, Arc<File>)> {
         self.somewhere.iter().map(|(key, (at, file))| (*key, at, file))
     }
 
-    /// The new word stands before the old one goes: a reader who finds neither would ask in vain.
+    /// Inserts the new entry before removing the old one, so that readers never see a miss in between.
     fn put(&self, key: NameKey, word: Word) {
         match word.leads_to {
             Some(file) => {

@@ -1,4 +1,4 @@
-//! What a node counts about names.
+//! Metrics for name resolution.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use prometheus_client::{
 
 use super::Names;
 
-/// The numbers of names.
+/// Counters of name lookups and denied requests.
 #[derive(Debug, Default)]
 pub struct NameMetrics {
     asked: Family<Labels, Counter>,
@@ -28,19 +28,19 @@ struct ByReason {
     reason: &'static str,
 }
 
-/// What came of a question.
+/// Outcome of a name lookup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Asked {
-    /// A file that was not known.
+    /// The lookup found a file that was not cached.
     Found,
-    /// Nothing, or what was known.
+    /// The lookup found nothing new.
     Nothing,
-    /// No control plane answered in time.
+    /// No control plane responded in time.
     Unanswered,
 }
 
 impl NameMetrics {
-    /// Counts a question.
+    /// Counts a lookup.
     pub(super) fn asked(&self, result: Asked) {
         let result = match result {
             Asked::Found => "found",
@@ -50,12 +50,12 @@ impl NameMetrics {
         self.asked.get_or_create(&Labels { result }).inc();
     }
 
-    /// Counts a request for what is not for everybody: it showed `nothing`, or a `key` or `link` that does not admit it.
+    /// Counts a denied request, by the credential presented: `nothing`, `key` or `link`.
     pub(crate) fn refused(&self, reason: &'static str) {
         self.refused.get_or_create(&ByReason { reason }).inc();
     }
 
-    /// Registers all of them.
+    /// Registers the metrics.
     pub fn register(&self, to: &mut Registry) {
         to.register(
             "names_asked",
@@ -70,7 +70,7 @@ impl NameMetrics {
     }
 }
 
-/// Gauges read from what is known of names at each scrape.
+/// Registers gauges that read the name cache at each scrape.
 pub fn register_names(registry: &mut Registry, names: &Arc<Names>) {
     registry.register_collector(Box::new(NameGauges(Arc::clone(names))));
 }

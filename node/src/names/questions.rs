@@ -1,4 +1,4 @@
-//! Questions on their way to a control plane: each is asked once, for all who want to know.
+//! Name lookups at a control plane. Identical concurrent lookups are coalesced.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -13,17 +13,17 @@ use wcdn_proto::pb::edge::v1::{FindNamesRequest, FindNamesResponse};
 use super::{Names, answer::Answer, metrics::Asked};
 use crate::clients::Charge;
 
-/// Nobody says where a name leads.
+/// Error for a name lookup that got no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("no control plane responded to the file name lookup")]
 pub(crate) struct Unanswered;
 
-/// The questions that nobody has answered yet.
+/// Pending lookups.
 #[derive(Debug)]
 pub(super) struct Questions {
     under_way: Mutex<HashMap<FindNamesRequest, Receiver>>,
     to_ask: mpsc::Sender<Question>,
-    /// Where they come out, until somebody begins to ask.
+    /// Receiving end of the queue, until the lookup task takes it.
     to_answer: Mutex<Option<mpsc::Receiver<Question>>>,
 }
 
@@ -33,29 +33,28 @@ type Receiver = watch::Receiver<Option<Arc<Answer>>>;
 struct Question {
     asked: FindNamesRequest,
     answer: watch::Sender<Option<Arc<Answer>>>,
-    /// What whoever asked first pays.
+    /// Rate limit charge of the first requester.
     charge: Charge,
 }
 
-/// How long control planes have to answer.
+/// Timeout for a lookup.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Before a control plane is asked again that has not heard of an event which this node has: they hear of each other's
-/// within some milliseconds.
+/// Retry delay when a control plane has not yet seen an event that this node has. Control planes sync within
+/// milliseconds.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Questions under way. Beyond, who asks is refused at once.
+/// Maximum pending lookups. Further ones fail immediately.
 const MOST: usize = 256;
 
 impl Questions {
-    /// None yet.
     pub(super) fn new() -> Self {
         let (to_ask, to_answer) = mpsc::channel(MOST);
         let under_way = Mutex::default();
         Self { under_way, to_ask, to_answer: Mutex::new(Some(to_answer)) }
     }
 
-    /// Joins whoever asks the same, or has it asked, and pays for that.
+    /// Joins an identical pending lookup, or calls `pay` and queues a new one.
     fn join<E: From<Unanswered>>(
         &self,
         asked: FindNamesRequest,
@@ -78,24 +77,24 @@ impl Questions {
 }
 
 impl Names {
-    /// Asks a control plane, at the cost of whoever is the first to want to know.
+    /// Queries a control plane. Only the first of several identical requests is charged.
     ///
     /// # Errors
-    /// What `pay` refuses, or [`Unanswered`].
+    /// The error from `pay`, or [`Unanswered`].
     pub(crate) async fn ask<E: From<Unanswered>>(
         &self,
         question: FindNamesRequest,
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Arc<Answer>, E> {
         let mut answer = self.questions.join(question, pay)?;
-        // A little longer than control planes have: whoever is told nothing is to find it noted that they are silent.
+        // Wait slightly longer than the lookup, so that a timeout is recorded before the caller sees it.
         let answered = timeout(PATIENCE + PAUSE, answer.wait_for(Option::is_some)).await;
         let answer = answered.ok().and_then(Result::ok).and_then(|answer| answer.clone());
         answer.ok_or_else(|| Unanswered.into())
     }
 
-    /// Has questions answered by `find`, which gives what a control plane says, or nothing if none does. It ends only if
-    /// somebody does so already.
+    /// Serves queued lookups with `find`, which queries a control plane. Returns only if another task is already
+    /// serving them.
     pub(crate) async fn answer<F>(&self, find: impl Fn(FindNamesRequest) -> F)
     where
         F: Future<Output = Option<FindNamesResponse>>,
@@ -119,7 +118,7 @@ impl Names {
         let began = Instant::now();
         let found = timeout(PATIENCE, self.find(&asked, find)).await.ok().flatten().map(Arc::new);
         let result = match &found {
-            // Whoever fetches the file pays for it. There are only so many files; of names there is no end.
+            // No charge: fetching the file is charged instead. Existing files are finite, but missing names are not.
             Some(answer) if self.is_news(answer) => Asked::Found,
             Some(_) => {
                 charge.spend();
@@ -135,12 +134,12 @@ impl Names {
             self.contact.hear();
             self.take(answer);
         }
-        // Whoever comes from now on finds it, or asks anew.
+        // Later requests hit the cache or start a new lookup.
         self.questions.under_way.lock().remove(&asked);
         told.send_replace(found);
     }
 
-    /// An answer that no event has overtaken which is known here; `None` if there is none at all.
+    /// Repeats a lookup until no known event supersedes its result. Returns `None` if there is no valid response.
     async fn find<F>(
         &self,
         question: &FindNamesRequest,

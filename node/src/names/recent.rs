@@ -1,7 +1,7 @@
-//! A table of what was asked for lately.
+//! A small cache of recently used entries.
 //!
-//! A hit looks into it by a read lock, and finds a vault in a third of the time that the cache of files takes; there are few
-//! vaults, and a missing one costs a question.
+//! A hit needs only a read lock, and takes a third of the time of a hit in the file cache. This suits vaults, which are
+//! few, and where a miss costs only one lookup.
 
 use std::{
     borrow::Borrow,
@@ -12,7 +12,7 @@ use std::{
 
 use parking_lot::RwLock;
 
-/// Where it is full, whatever nobody has asked for since it was full last goes.
+/// A bounded map that, when full, evicts the entries unused since the last eviction.
 #[derive(Debug)]
 pub(super) struct Recent<K, V> {
     kept: RwLock<HashMap<K, Kept<V>, foldhash::fast::RandomState>>,
@@ -26,7 +26,7 @@ struct Kept<V> {
 }
 
 impl<K: Clone + Eq + Hash, V: Clone> Recent<K, V> {
-    /// Nothing yet, and never more than `most`.
+    /// Creates an empty cache for at most `most` entries.
     pub(super) fn new(most: usize) -> Self {
         Self { kept: RwLock::default(), most }
     }
@@ -37,14 +37,14 @@ impl<K: Clone + Eq + Hash, V: Clone> Recent<K, V> {
     {
         let kept = self.kept.read();
         let found = kept.get(key)?;
-        // Cores that find the same share what they read, as long as none of them writes.
+        // Avoid needless writes, so that CPUs can share the cache line.
         if !found.is_used.load(Relaxed) {
             found.is_used.store(true, Relaxed);
         }
         Some(found.value.clone())
     }
 
-    /// Puts a value in the place of the one that is there, if `may` says so, which nothing comes between.
+    /// Inserts or replaces a value if `may` approves, atomically with that check.
     pub(super) fn put(&self, key: K, value: V, may: impl FnOnce(Option<&V>) -> bool) {
         let mut kept = self.kept.write();
         if !may(kept.get(&key).map(|there| &there.value)) {
@@ -53,7 +53,7 @@ impl<K: Clone + Eq + Hash, V: Clone> Recent<K, V> {
         if kept.len() >= self.most && !kept.contains_key(&key) {
             kept.retain(|_, there| there.is_used.swap(false, Relaxed));
             if kept.len() >= self.most {
-                // All are asked for: half of them go, or all would have to be asked for again at once.
+                // Every entry is in use. Evict only half, so that they are not all looked up again at once.
                 let mut stays = true;
                 kept.retain(|_, _| {
                     stays = !stays;

@@ -1,4 +1,4 @@
-//! What is true of all names in a vault: who is shown what they lead to, and for how long that may be kept.
+//! Settings shared by all names in a vault: access mode and cache lifetime.
 
 use http::HeaderValue;
 use wcdn_proto::{
@@ -6,19 +6,19 @@ use wcdn_proto::{
     pb::edge::v1::{Access, NamedVault},
 };
 
-/// A vault, as a control plane tells of it.
+/// A vault's settings, as received from a control plane.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Vault {
     told: NamedVault,
-    /// `Cache-Control` of what everybody may have: of bytes that were checked, and of others.
+    /// `Cache-Control` for public responses: verified, then unverified.
     for_everybody: [HeaderValue; 2],
 }
 
-/// Seconds for which bytes are kept that nobody checked; [`UNCHECKED_TTL`](crate::entry::UNCHECKED_TTL).
+/// Maximum cache lifetime of unverified bytes in seconds; see [`UNCHECKED_TTL`](crate::entry::UNCHECKED_TTL).
 const UNCHECKED_S: u64 = 60;
 
 impl Vault {
-    /// What is told of one; `None` if it has no id.
+    /// Creates a vault from its protobuf form. Returns `None` if the ID is empty.
     pub(crate) fn new(told: NamedVault) -> Option<Self> {
         if told.id.is_empty() {
             return None;
@@ -29,28 +29,27 @@ impl Vault {
         Some(Self { told, for_everybody })
     }
 
-    /// What is told of it.
+    /// Returns the protobuf form.
     pub(super) fn told(&self) -> &NamedVault {
         &self.told
     }
 
-    /// Its id, by which its files are known.
+    /// Returns the vault's ID, under which its files are keyed.
     pub(crate) fn id(&self) -> &str {
         &self.told.id
     }
 
-    /// Who is shown its files. What this program does not know is nobody.
+    /// Returns the access mode. An unknown mode denies everyone.
     pub(crate) fn access(&self) -> Access {
         self.told.access()
     }
 
-    /// Whether its folders have pages, and its rules are heeded.
+    /// Returns whether the vault is a website, with index pages and rules.
     pub(crate) fn is_site(&self) -> bool {
         self.told.site
     }
 
-    /// By which links are checked that are signed under this key, as long as the key is good; the time is Unix time in
-    /// milliseconds.
+    /// Returns the secret for URLs signed with key `number`, if that key is valid at `now_ms` (Unix milliseconds).
     pub(crate) fn link_secret(
         &self,
         number: u32,
@@ -62,24 +61,24 @@ impl Vault {
         is_good.then(|| LinkSecret::new(pepper, self.id(), number))
     }
 
-    /// For how many seconds what a name leads to may be kept.
+    /// Returns the cache lifetime of named responses in seconds.
     pub(crate) fn max_age_s(&self) -> u64 {
         self.told.max_age_s.into()
     }
 
-    /// How long everybody may keep what a name leads to.
+    /// Returns the `Cache-Control` for a public response.
     pub(crate) fn for_everybody(&self, is_checked: bool) -> &HeaderValue {
         &self.for_everybody[usize::from(!is_checked)]
     }
 
-    /// The same for somebody who may have it for `left_s` seconds more.
+    /// Returns the `Cache-Control` for a client whose access expires in `left_s` seconds.
     pub(crate) fn for_somebody(&self, is_checked: bool, left_s: u64) -> HeaderValue {
         let most = if is_checked { u64::MAX } else { UNCHECKED_S };
         cache_control("private", u64::from(self.told.max_age_s).min(left_s).min(most))
     }
 }
 
-/// A name may lead elsewhere any moment, so whoever keeps a response past its time asks again.
+/// Formats `Cache-Control` with `must-revalidate`, because a name's target can change at any time.
 fn cache_control(whose: &str, max_age_s: u64) -> HeaderValue {
     let text = format!("{whose}, max-age={max_age_s}, must-revalidate");
     HeaderValue::try_from(text).expect("words and digits are visible ASCII")

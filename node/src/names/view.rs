@@ -1,4 +1,4 @@
-//! What one request goes by: what is known here, and what it was told itself.
+//! One request's view of names: the shared cache plus its own lookup results.
 
 use std::sync::Arc;
 
@@ -6,37 +6,37 @@ use wcdn_proto::{KeyId, NameKey, Position};
 
 use super::{Answer, File, Names, Vault, Word, reader_key};
 
-/// What is known of a thing now.
+/// Result of a name cache lookup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Known<T> {
-    /// This is true.
+    /// The item exists.
     Something(T),
-    /// There is none.
+    /// The item is known not to exist.
     Nothing,
-    /// It must be asked for.
+    /// A control plane must be queried.
     Unknown,
 }
 
-/// What is known, as one request sees it. Nothing of it is kept: each look finds what is true by then.
+/// One request's view of the name cache. Every read returns the current state.
 #[derive(Debug)]
 pub(crate) struct View<'n> {
     names: &'n Names,
-    /// What it was told, for there may be no room to keep that.
+    /// This request's lookup results, kept here in case the cache evicts them.
     told: Vec<Arc<Answer>>,
 }
 
 impl<'n> View<'n> {
-    /// What a request goes by that has asked nobody.
+    /// Creates a view with no lookup results.
     pub(crate) fn new(names: &'n Names) -> Self {
         Self { names, told: Vec::new() }
     }
 
-    /// It was told this.
+    /// Adds a lookup result.
     pub(crate) fn hear(&mut self, answer: Arc<Answer>) {
         self.told.push(answer);
     }
 
-    /// A vault, by its id or its name.
+    /// Looks up a vault by ID or name.
     pub(crate) fn vault(&self, called: &str) -> Known<Arc<Vault>> {
         let kept = self.names.vaults.find(called).filter(|known| self.believes(known.at));
         let vault = kept.map(|known| known.vault).or_else(|| {
@@ -52,17 +52,17 @@ impl<'n> View<'n> {
         }
     }
 
-    /// What a composed path in a vault leads to.
+    /// Resolves an NFC-normalized path in a vault.
     pub(crate) fn file(&self, vault: &Vault, path: &str) -> Known<Arc<File>> {
         self.lead(&NameKey::of_file(vault.id(), path))
     }
 
-    /// A version of a file.
+    /// Looks up a version of a file.
     pub(crate) fn version(&self, file: &File, number: u32) -> Known<Arc<File>> {
         self.lead(&NameKey::of_version(&file.id, number))
     }
 
-    /// Until when an API key may read a vault, in Unix milliseconds.
+    /// Returns when an API key's read access to a vault expires, in Unix milliseconds.
     pub(crate) fn reads(&self, vault: &Vault, key: &KeyId) -> Known<u64> {
         let is_true = |at| {
             self.believes(at)
@@ -91,12 +91,12 @@ impl<'n> View<'n> {
         }
     }
 
-    /// What it was told and no event has overtaken since, the latest first.
+    /// Iterates over this request's lookup results that no event supersedes, newest first.
     fn heard(&self) -> impl Iterator<Item = &Answer> {
         self.told.iter().rev().map(|answer| &**answer).filter(|answer| self.names.stands(answer))
     }
 
-    /// Whether what is kept counts that was true up to `at`.
+    /// Returns whether a cached entry that was valid up to `at` may be used.
     fn believes(&self, at: Position) -> bool {
         self.names.is_proven(at) || self.names.is_silent()
     }

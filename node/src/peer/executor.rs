@@ -1,14 +1,14 @@
-//! Where the tasks of connections between peers run.
+//! Executor for the tasks of peer connections.
 
 use hyper::rt::Executor;
 use tokio_util::task::TaskTracker;
 
-/// Runs each request as a task that is waited for at the end.
+/// An executor that spawns each request as a tracked task, which shutdown waits for.
 #[derive(Debug, Clone)]
 pub(crate) struct Tasks(TaskTracker);
 
 impl Tasks {
-    /// Tasks on this tracker.
+    /// Creates an executor that spawns on `tasks`.
     pub(crate) fn on(tasks: &TaskTracker) -> Self {
         Self(tasks.clone())
     }

@@ -1,9 +1,9 @@
-//! Quilts of which only columns are fetched: those of the index, and those of a file.
+//! Partial quilt reads, which fetch only the columns of the index and of one file.
 //!
-//! An aggregator gives the content of a file, and the list of files says what else is in its columns: so all
-//! their bytes are known, and the hashes of the columns prove them. Whoever wrote a quilt may have laid it out
-//! otherwise, though. Where columns do not fit, storage nodes are asked for them, or the whole quilt is fetched,
-//! and only what differs from that is a lie.
+//! An aggregator returns a file's content, and the index gives the remaining bytes of its columns, so the columns can
+//! be rebuilt and verified against their hashes. A quilt's writer may have used a different layout, however. If the
+//! columns do not match, they are fetched from storage nodes or the whole quilt is fetched, and an origin is penalized
+//! only if its bytes differ from those.
 
 use std::{sync::Arc, time::Duration, time::SystemTime};
 
@@ -26,19 +26,19 @@ use crate::{
     },
 };
 
-/// How long the hashes of a quilt are waited for, which decide how it is fetched: one round trip, usually.
+/// Timeout for a quilt's hashes, which determine how it is fetched. They usually take one round trip.
 const HASHES_WITHIN: Duration = Duration::from_secs(1);
 
-/// A file as an origin gives it.
+/// A quilt file fetched from an origin.
 enum Fetched {
-    /// Its columns are proved, or nothing can prove them.
+    /// The file is verified, or cannot be verified.
     File(Patch, Level),
-    /// Its columns do not fit, and the whole quilt will tell: what this origin said.
+    /// The columns do not match, so the whole quilt must decide. Holds the origin and the digest of its response.
     Doubtful(Arc<Origin>, blake3::Hash),
 }
 
 impl Quilts {
-    /// What is to be known before columns are fetched; `None` where the whole quilt is.
+    /// Returns the layout needed to fetch columns, or `None` if the quilt should be fetched whole.
     pub(super) async fn matrix(
         &self,
         id: BlobId,
@@ -47,7 +47,7 @@ impl Quilts {
     ) -> Result<Option<Matrix>, QuiltServeError> {
         let (cache, fills) = (&self.context.cache, &self.context.fills);
         let token = cache.log().positions.known();
-        // Given back unless an origin is asked.
+        // Refunded unless an origin is contacted.
         let charge = fills.charge(account)?;
         let coming = if fills.checks() { self.context.storage_nodes.ask(id) } else { None };
         let hashes = match coming {
@@ -62,7 +62,7 @@ impl Quilts {
                 Ok((length, _)) => length,
                 Err(error) => match *error {
                     FillError::Shed(_) | FillError::Throttled { .. } => return Err(error.into()),
-                    // The fill of the whole tells it better, or a peer has it.
+                    // Fetching the whole quilt gives a better error, or finds it on a peer.
                     _ => return Ok(None),
                 },
             },
@@ -73,7 +73,7 @@ impl Quilts {
         }
         match Shape::of(self.context.encoding, length) {
             Ok(shape) => Ok(Some(Matrix { id, length, shape, hashes })),
-            // Nobody can serve a file of it.
+            // No source could serve a file from this blob.
             Err(error) if hashes.is_some() || length > fills.whole() => {
                 Err(QuiltServeError::NotAQuilt(error))
             }
@@ -81,7 +81,7 @@ impl Quilts {
         }
     }
 
-    /// The index of a quilt, as an aggregator lists it and its columns prove.
+    /// Fetches a quilt's index from an aggregator, verifies it against its columns, and caches it.
     pub(super) async fn index(
         &self,
         matrix: Matrix,
@@ -105,7 +105,7 @@ impl Quilts {
         Ok(indexed)
     }
 
-    /// An index, and whether it is proved.
+    /// Fetches an index, and returns whether it was verified.
     async fn listed(&self, matrix: &Matrix) -> Result<(QuiltIndex, bool), FillError> {
         let (pool, encoding, id) = (self.context.fills.pool(), self.context.encoding, matrix.id);
         let mut source = PartSource::new(pool, &self.context.cache, &id);
@@ -135,7 +135,7 @@ impl Quilts {
             }
             source.passed(&origin, &AttemptError::Lied);
             doubtful.get_or_insert((index, origin));
-            // The true one is one request away.
+            // The authoritative index is only one storage node request away.
             if let Some(truth) = self.context.true_index(matrix).await {
                 doubtful.iter().filter(|(other, _)| *other != truth).for_each(|it| it.1.lied(&id));
                 return Ok((truth, true));
@@ -146,13 +146,13 @@ impl Quilts {
             return Ok((truth, true));
         }
         match doubtful {
-            // The whole quilt tells.
+            // A smaller quilt is fetched whole instead.
             Some((index, _)) if matrix.length > self.context.fills.whole() => Ok((index, false)),
             _ => Err(failure),
         }
     }
 
-    /// A file by its columns.
+    /// Fetches one file by its columns.
     pub(super) async fn fetch(
         &self,
         indexed: &Indexed,
@@ -189,7 +189,7 @@ impl Quilts {
                 }
                 return Ok(File::Entry(truth));
             }
-            // A peer or Redis may have the whole.
+            // A peer or Redis may have the whole quilt.
             Err(_) if fits => {
                 drop((held, charge));
                 return self.cut_out(id, account, patience).await.map(File::Entry);
@@ -247,7 +247,7 @@ impl Quilts {
             if matrix.length <= context.fills.whole() {
                 return Ok(Fetched::Doubtful(origin, digest));
             }
-            // Nothing else can tell than what others say.
+            // Agreement between origins is the only remaining check.
             if source.agree(&origin, digest) {
                 return Ok(Fetched::File(file, Level::Origin));
             }
@@ -261,7 +261,7 @@ impl Quilts {
         }
     }
 
-    /// The whole content of a file from the next origin that gives it.
+    /// Downloads a file's whole content from the next origin that serves it.
     async fn body(
         &self,
         source: &mut PartSource,

@@ -1,4 +1,4 @@
-//! What quilts are read with, and what proves that a column is the quilt's.
+//! Dependencies for reading quilts, and verification of their columns.
 
 use std::{ops::Range, sync::Arc};
 
@@ -16,31 +16,31 @@ use crate::{
     verify::metrics::{Checked, VerifyMetrics},
 };
 
-/// What quilts are read with. Cheap to clone.
+/// Dependencies for reading quilts. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Context {
-    /// The code of their network.
+    /// The network's erasure coding parameters.
     pub encoding: Encoding,
-    /// Where files are kept.
+    /// Cache for quilt files.
     pub cache: Arc<Cache>,
-    /// Where whole quilts come from.
+    /// Source of whole quilts.
     pub fills: Fills,
-    /// Who gives columns, and their hashes.
+    /// Source of columns and their hashes.
     pub storage_nodes: StorageNodes,
-    /// Where it is counted.
+    /// Verification metrics.
     pub metrics: Arc<VerifyMetrics>,
-    /// Cutting and proving take a core for milliseconds, and memory: a few at a time.
+    /// Concurrency limit for extraction and verification, which take memory and milliseconds of CPU time.
     pub cores: Arc<Semaphore>,
 }
 
 impl Context {
-    /// Half of the cores, at least one, for cutting and proving.
+    /// Creates a concurrency limit of half the CPUs, and at least one.
     pub fn cores() -> Arc<Semaphore> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Arc::new(Semaphore::new(cores.div_ceil(2)))
     }
 
-    /// Whether these are the bytes of columns of a quilt, given one after the other.
+    /// Returns whether `bytes`, concatenated, match the hashes of these columns.
     pub(super) async fn prove(
         &self,
         hashes: &Arc<SliverHashes>,
@@ -54,14 +54,14 @@ impl Context {
         proving.await.unwrap_or(false)
     }
 
-    /// Counts a check: whether columns were those of the quilt.
+    /// Counts the result of a column verification.
     pub(super) fn checked(&self, are_right: bool) {
         let result = if are_right { "match" } else { "mismatch" };
         self.metrics.proof.checked("proof");
         self.metrics.verified.get_or_create(&Checked { result }).inc();
     }
 
-    /// A column from a storage node that keeps it, proved.
+    /// Fetches a column from its storage node and verifies it.
     pub(super) async fn column(&self, of: &Matrix, column: u16) -> Option<Bytes> {
         let hashes = of.hashes.as_ref()?;
         let bytes = self.storage_nodes.column(&of.id, hashes, column).await?;
@@ -77,7 +77,7 @@ impl Context {
         Some(all)
     }
 
-    /// The index as it stands in the columns that storage nodes give.
+    /// Reads the index from verified columns fetched from storage nodes.
     pub(super) async fn true_index(&self, of: &Matrix) -> Option<QuiltIndex> {
         let first = self.column(of, 0).await?;
         let count = quilt::columns_of_index(of.shape, &first).ok()?;
@@ -86,7 +86,7 @@ impl Context {
         QuiltIndex::read_columns(self.encoding, of.shape, &columns).ok()
     }
 
-    /// A file as it stands in the columns that storage nodes give.
+    /// Reads a file from verified columns fetched from storage nodes.
     pub(super) async fn true_file(&self, of: &Matrix, columns: Range<u16>) -> Option<Patch> {
         let bytes = columns.len() as u64 * of.shape.column_len() as u64;
         let _held = self.cache.reserve(bytes)?;

@@ -1,4 +1,4 @@
-//! A file of a quilt as an entry, wherever its bytes were taken from.
+//! Builds cache entries for quilt files, regardless of their source.
 
 use http::HeaderValue;
 use wcdn_proto::{Position, QuiltPatchId};
@@ -15,17 +15,17 @@ use crate::{
     entry::{Entry, Level, Record, SLICE, budget::Reservation},
 };
 
-/// What is known of bytes beside what they say themselves.
+/// Verification level and fetch time of a file's bytes.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Origin {
     pub(super) level: Level,
-    /// The position that was known when they were asked for.
+    /// Event log position when the bytes were requested.
     pub(super) token: Position,
-    /// When they came.
+    /// Time at which the bytes arrived.
     pub(super) inserted: SystemTime,
 }
 
-/// The entry of a file.
+/// Builds the cache entry for a file.
 pub(super) fn entry(patch: Patch, of: Origin, etag: HeaderValue, held: Reservation) -> Entry {
     let (media, owner_headers) = described(&patch.identifier, &patch.tags, &patch.data);
     let length = patch.data.len() as u64;
@@ -43,7 +43,7 @@ pub(super) fn entry(patch: Patch, of: Origin, etag: HeaderValue, held: Reservati
     entry.with(owner_headers)
 }
 
-/// What its name, its tags and its beginning say of a file.
+/// Derives a file's media type and headers from its name, tags and first bytes.
 pub(super) fn described(name: &str, tags: &Tags, beginning: &[u8]) -> (MediaType, OwnerHeaders) {
     let said = || tags.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let owner_headers = OwnerHeaders::by(said()).named(HeaderValue::from_str(name).ok());
@@ -57,12 +57,12 @@ pub(super) fn described(name: &str, tags: &Tags, beginning: &[u8]) -> (MediaType
     (media, owner_headers)
 }
 
-/// The validator of a file, whose bytes were checked or will never be.
+/// Returns a file's `ETag`. `is_checked` is true if the bytes are verified or verification is disabled.
 pub(super) fn etag(id: &QuiltPatchId, is_checked: bool) -> HeaderValue {
     if is_checked { etag::etag(id) } else { etag::unchecked_etag(id) }
 }
 
-/// Whether a file is where an id says.
+/// Returns whether a patch occupies the columns that `id` specifies.
 pub(super) fn is_at(patch: &QuiltPatch, id: &QuiltPatchId) -> bool {
     (patch.start, patch.end) == (id.start(), id.end())
 }

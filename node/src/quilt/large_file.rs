@@ -1,4 +1,4 @@
-//! A file of a quilt that is too large to hold: read and proved column by column, as it is sent.
+//! Streaming of a quilt file that is too large to cache. It is read and verified one column at a time.
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
@@ -23,7 +23,7 @@ use crate::{
     overload::ShedReason,
 };
 
-/// A file whose beginning is here.
+/// A large quilt file whose first column has been read.
 #[derive(Debug)]
 pub struct LargeFile {
     reading: Reading,
@@ -31,40 +31,40 @@ pub struct LargeFile {
     token: Position,
 }
 
-/// A file that is being read. Memory stays at one column a viewer.
+/// A reader for a large file. It holds one column per viewer in memory.
 ///
-/// Aggregators give a file from its beginning only, and begin once they have read all of it. So columns are asked of the
-/// storage nodes that keep them, and an aggregator only without those: then from the beginning, whatever is wanted.
+/// Aggregators serve a file only from its start, and only after reading all of it. Columns are therefore fetched from
+/// storage nodes. An aggregator is the fallback, and is read from the start whatever range is wanted.
 #[derive(Debug)]
 struct Reading {
     context: Context,
     matrix: Matrix,
     patch: QuiltPatch,
-    /// What stands before the content in the first column.
+    /// The header that precedes the content in the first column.
     head: Bytes,
-    /// Bytes of the content.
+    /// Length of the content in bytes.
     length: u64,
     source: PartSource,
     open: Option<Open>,
-    /// One that was read before it was wanted.
+    /// A column that was read ahead.
     ready: Option<Column>,
     _charge: Charge,
 }
 
-/// The content as it comes from an origin.
+/// A download of the file's content from an origin.
 #[derive(Debug)]
 struct Open {
     download: Download,
-    /// Bytes that were taken.
+    /// Bytes consumed so far.
     at: u64,
-    /// What came and was not taken yet.
+    /// Bytes received but not yet consumed.
     rest: Bytes,
 }
 
-/// The content within one column.
+/// The part of the content that one column holds.
 #[derive(Debug, Clone)]
 struct Column {
-    /// Where in the content it lies.
+    /// Byte range within the content.
     span: Range<u64>,
     bytes: Bytes,
     held: Arc<Reservation>,
@@ -109,27 +109,27 @@ impl LargeFile {
         Ok(Self { reading, described, token })
     }
 
-    /// The position that was known when it was asked for.
+    /// Returns the event log position at which the file was requested.
     pub(super) fn token(&self) -> Position {
         self.token
     }
 
-    /// Bytes of the content.
+    /// Returns the length of the content in bytes.
     pub fn length(&self) -> u64 {
         self.reading.length
     }
 
-    /// How far bytes are checked before they leave.
+    /// Returns the level to which bytes are verified before they are sent.
     pub fn level(&self) -> Level {
         if self.reading.matrix.hashes.is_some() { Level::Full } else { Level::Origin }
     }
 
-    /// What it is.
+    /// Returns the file's metadata.
     pub fn described(&self) -> Described {
         self.described.clone()
     }
 
-    /// The bytes of `range`, as they come.
+    /// Streams the bytes of `range`.
     pub(crate) fn content(self, range: Range<u64>) -> Content {
         Content::stream(stream::try_unfold(
             (self.reading, range),
@@ -153,7 +153,7 @@ impl Reading {
         self.matrix.shape.column_len() as u64
     }
 
-    /// Which column of the file holds a byte of the content, and what else of that.
+    /// Returns the index of the file's column that holds offset `at`, and the content range in that column.
     fn place(&self, at: u64) -> (u16, Range<u64>) {
         let (head, size) = (self.head.len() as u64, self.column_len());
         let n = (head + at) / size;
@@ -161,7 +161,7 @@ impl Reading {
         (u16::try_from(n).unwrap_or(u16::MAX), span)
     }
 
-    /// The first column with content, which tells how long the file is.
+    /// Reads the first column with content, which gives the file's length.
     async fn first(&mut self) -> Result<Column, FillError> {
         if let Some(first) = self.kept_first().await {
             return first;
@@ -176,14 +176,14 @@ impl Reading {
                     self.pass_over();
                     continue;
                 }
-                // It is laid out in a way of its own, and nobody has its columns.
+                // The quilt has a nonstandard layout, and its columns are unavailable.
                 self.matrix.hashes = None;
             }
             return Ok(Column { span, bytes, held });
         }
     }
 
-    /// The same from the storage node that keeps it.
+    /// Reads the first column from its storage node.
     async fn kept_first(&mut self) -> Option<Result<Column, FillError>> {
         let column = self.context.column(&self.matrix, self.patch.start).await?;
         let (head, length) = quilt::measure(&column)?;
@@ -199,12 +199,12 @@ impl Reading {
         Some(self.room(&span).map(|held| Column { span, bytes, held }))
     }
 
-    /// Bytes of the columns of the file.
+    /// Returns the total size of the file's columns in bytes.
     fn most(&self) -> u64 {
         u64::from(self.patch.end - self.patch.start) * self.column_len()
     }
 
-    /// Whether as many origins as must give the same beginning, and the same length.
+    /// Returns whether a quorum of origins agrees on the first bytes and the length.
     fn is_agreed(&mut self, beginning: &Bytes) -> bool {
         let mut said = blake3::Hasher::new();
         said.update(&self.length.to_le_bytes()).update(beginning);
@@ -212,7 +212,7 @@ impl Reading {
         origin.is_some_and(|origin| self.source.agree(origin, said.finalize()))
     }
 
-    /// The column with a byte of the content.
+    /// Reads the column that holds offset `at`.
     async fn column(&mut self, at: u64) -> Result<Column, Arc<FillError>> {
         if let Some(ready) = self.ready.take().filter(|ready| ready.span.contains(&at)) {
             return Ok(ready);
@@ -221,7 +221,7 @@ impl Reading {
         let held = self.room(&span)?;
         let mut doubtful = Vec::new();
         loop {
-            // What would have to be read before it, if an origin that is open comes to it at all.
+            // Bytes to skip in the open download, if it has not passed this column.
             let gap = self.open.as_ref().and_then(|open| span.start.checked_sub(open.at));
             if gap != Some(0)
                 && let Some(bytes) = self.kept(n, &span).await
@@ -253,7 +253,7 @@ impl Reading {
         held.map(Arc::new).ok_or(FillError::Shed(ShedReason::Memory))
     }
 
-    /// A column from the storage node that keeps it.
+    /// Reads the content of a column from its storage node.
     async fn kept(&self, n: u16, span: &Range<u64>) -> Option<Bytes> {
         let column = self.context.column(&self.matrix, self.patch.start.checked_add(n)?).await?;
         let from = self.head.len() as u64 + span.start - u64::from(n) * self.column_len();
@@ -261,7 +261,7 @@ impl Reading {
         Some(column.slice(usize::try_from(from).ok()?..usize::try_from(to).ok()?))
     }
 
-    /// Asks the next origin for the file, from its beginning; `length` is what it must say.
+    /// Starts a download of the file from the next origin, which must report `length` if that is given.
     async fn begin(&mut self, length: Option<u64>) -> Result<(), FillError> {
         let pool = self.context.fills.pool().clone();
         let id = self.patch.id(self.matrix.id);
@@ -285,7 +285,7 @@ impl Reading {
         }
     }
 
-    /// The content of a column from the origin that is open, and whether it is right; `None` where that one failed.
+    /// Reads a column from the open download, and returns whether it verified. Returns `None` if the origin failed.
     async fn draw_proved(&mut self, n: u16, span: &Range<u64>) -> Option<(Bytes, bool)> {
         let open = self.open.as_mut()?;
         let (before, drawn) = (open.at, open.draw(span).await);
@@ -301,7 +301,7 @@ impl Reading {
         };
         let Some(hashes) = &self.matrix.hashes else { return Some((bytes, true)) };
         let column = self.patch.start + n;
-        // What of the head is in it: names can be longer than small columns.
+        // The part of the header in this column. A long name can span several small columns.
         let before = usize::from(n) * self.matrix.shape.column_len();
         let head = self.head.slice(before.min(self.head.len())..);
         let all = vec![head, bytes.clone()];
@@ -310,16 +310,16 @@ impl Reading {
         Some((bytes, is_right))
     }
 
-    /// Lets go of the origin once it has given all.
+    /// Closes the download once it is complete.
     async fn end(&mut self) {
         if let Some(mut open) = self.open.take_if(|open| open.at == self.length) {
-            // Its connection is free once the end was seen.
+            // The connection is reusable only after the end of the body is read.
             let _end = open.download.next().await;
             self.source.served(open.download.origin());
         }
     }
 
-    /// Goes on without the origin that is open, whose bytes do not fit.
+    /// Abandons the open download, whose bytes failed verification.
     fn pass_over(&mut self) -> Option<Arc<Origin>> {
         let origin = Arc::clone(self.open.take()?.download.origin());
         self.source.passed(&origin, &AttemptError::Lied);
@@ -328,7 +328,7 @@ impl Reading {
 }
 
 impl Open {
-    /// The bytes of `span`, which lies before nothing that was taken; what is between is left out.
+    /// Reads `span`, skipping any bytes before it. It must not start before the current offset.
     async fn draw(&mut self, span: &Range<u64>) -> Result<Bytes, AttemptError> {
         let room = usize::try_from(span.end - span.start).unwrap_or_default();
         let mut bytes = BytesMut::with_capacity(room);

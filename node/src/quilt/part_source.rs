@@ -1,4 +1,4 @@
-//! Who gives a part of a quilt: one origin after the other, and two at once where the first lets us wait.
+//! Failover and request hedging across origins for one part of a quilt.
 
 use std::{sync::Arc, time::Duration};
 
@@ -17,30 +17,29 @@ use crate::{
     origin::{Origin, Permit, Pool, attempt::AttemptError, quorum::Quorum},
 };
 
-/// The origins that are asked for one part, until one gives it.
+/// The origins to try for one part of a quilt.
 ///
-/// As for blobs: another is asked as well where the first lets us wait longer than is usual, within the budget for
-/// that.
+/// As with blobs, a hedged request goes to a second origin when the first is slower than usual, within the hedging
+/// budget.
 #[derive(Debug)]
 pub(super) struct PartSource {
     pool: Pool,
     origins: Failover,
-    /// What was given that nothing proves, and by whom.
+    /// Digests of unverifiable responses, and the origins that returned each.
     doubtful: Vec<(blake3::Hash, Quorum)>,
 }
 
 impl PartSource {
-    /// Nobody was asked yet for a part of the blob `id`.
+    /// Starts failover for a part of the blob `id`.
     pub(super) fn new(pool: &Pool, cache: &Cache, id: &BlobId) -> Self {
         let origins = Failover::for_blob(pool, cache, id, None);
         Self { pool: pool.clone(), origins, doubtful: Vec::new() }
     }
 
-    /// What the next origin gives that does not fail; who fails is noted.
+    /// Returns the first successful response, and records each failure.
     ///
     /// # Errors
-    /// [`FillError::NotFound`] and [`FillError::Blocked`] where enough origins say so, else
-    /// [`FillError::Exhausted`].
+    /// [`FillError::NotFound`] or [`FillError::Blocked`] if enough origins agree; otherwise [`FillError::Exhausted`].
     pub(super) async fn next<T, F>(&mut self, ask: impl Fn(Permit) -> F) -> Result<T, FillError>
     where
         F: Future<Output = Result<T, AttemptError>>,
@@ -84,7 +83,7 @@ impl PartSource {
         }
     }
 
-    /// Whoever was asked and is not waited for any more may be asked again.
+    /// Records the hedge result for abandoned requests, and makes their origins available again.
     fn let_off(&mut self, under_way: Vec<(Arc<Origin>, Instant)>, won: Instant) {
         for (origin, since) in under_way {
             let is_overtaken = since < won;
@@ -98,23 +97,23 @@ impl PartSource {
         }
     }
 
-    /// Notes that an origin failed in the middle of its answer.
+    /// Records that an origin failed partway through its response.
     pub(super) fn failed(&mut self, origin: &Arc<Origin>, error: &AttemptError) {
         self.origins.failed(origin, error);
     }
 
-    /// Notes that what an origin gave is of no use, which may not be its fault.
+    /// Skips an origin whose response was unusable, which may not be its fault.
     pub(super) fn passed(&mut self, origin: &Origin, why: &AttemptError) {
         self.origins.passed(origin, why);
     }
 
-    /// Notes that an origin gave all that was wanted: so whoever failed did so by its own fault.
+    /// Records a complete response, which shows that earlier failures were the other origins' fault.
     pub(super) fn served(&mut self, origin: &Origin) {
         origin.served();
         self.origins.is_served();
     }
 
-    /// Notes what an origin gives that nothing proves; whether as many independent ones give the same as must.
+    /// Records an unverifiable response, and returns whether a quorum of independent origins agrees on it.
     pub(super) fn agree(&mut self, origin: &Origin, digest: blake3::Hash) -> bool {
         let known = self.doubtful.iter().position(|(other, _)| *other == digest);
         let n = known.unwrap_or_else(|| {
@@ -127,7 +126,7 @@ impl PartSource {
     }
 }
 
-/// What a viewer is told who has waited so long.
+/// Returns the timeout error for a viewer who waited for `waited`.
 pub(super) fn slow(waited: Duration) -> FillError {
     FillError::Slow { waited, tried: Tried::default() }
 }

@@ -1,4 +1,4 @@
-//! The hashes of large blobs, of which parts are asked for again and again.
+//! Cache for the hashes of large blobs, whose slices are requested repeatedly.
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -6,16 +6,16 @@ use parking_lot::Mutex;
 use wcdn_proto::BlobId;
 use wcdn_walrus::SliverHashes;
 
-/// Those that were used last.
+/// An LRU cache of sliver hashes.
 #[derive(Debug, Default)]
 pub(super) struct HashCache {
     hashes: Mutex<VecDeque<(BlobId, Arc<SliverHashes>)>>,
 }
 
-/// How many: 64 KiB each.
+/// Maximum number of entries, of 64 KiB each.
 const MOST: usize = 64;
 
-/// Shorter blobs are asked for as a whole, once.
+/// Minimum blob length to cache hashes for. Smaller blobs are fetched once, whole.
 const LEAST: u64 = 1 << 20;
 
 impl HashCache {

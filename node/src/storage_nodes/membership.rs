@@ -1,4 +1,4 @@
-//! Who is asked for hashes: whom the configuration names, or else whom a control plane does.
+//! Selects the storage nodes to query: those in the configuration, or else those from a control plane.
 
 use std::{sync::Arc, time::Duration};
 
@@ -11,25 +11,25 @@ use crate::{config, storage_nodes::metrics::ProofMetrics};
 /// are spread over the world.
 const MIN_CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Decides who is among the [`Nodes`].
+/// Manager of the members of [`Nodes`].
 #[derive(Debug)]
 pub struct Membership {
     nodes: Arc<Nodes>,
-    /// Connects to whatever address.
+    /// HTTP client that can connect to any address.
     open: HttpClient,
-    /// Connects to the public internet alone.
+    /// HTTP client restricted to public addresses.
     public: HttpClient,
     network: Network,
-    /// Whether the configuration names some: then nobody else does.
+    /// Whether the configuration lists nodes, in which case control plane updates are ignored.
     are_configured: bool,
     metrics: Arc<ProofMetrics>,
 }
 
 impl Membership {
-    /// Begins with those that the configuration names, which has been checked.
+    /// Starts with the nodes from the validated configuration.
     ///
-    /// Whoever runs a storage node writes its address into the committee, and may change it: only those in the public
-    /// internet are asked. What the configuration names by itself is the operator's own word.
+    /// Storage node operators control their addresses in the committee, so only public ones are contacted. URLs listed
+    /// directly in the configuration are trusted.
     pub fn new(
         config: &config::Walrus,
         nodes: Arc<Nodes>,
@@ -66,12 +66,12 @@ impl Membership {
         this
     }
 
-    /// Whose blobs this node serves.
+    /// Returns the Walrus network that this node serves.
     pub fn network(&self) -> Network {
         self.network
     }
 
-    /// Has these asked from now on, unless the configuration names others.
+    /// Replaces the set of nodes, unless the configuration lists its own.
     pub fn take(&self, members: &[Member], allow_private: bool) {
         let http = if allow_private { &self.open } else { &self.public };
         if !self.are_configured {

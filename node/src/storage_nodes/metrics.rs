@@ -1,4 +1,4 @@
-//! What storage nodes give, and what is proved by it.
+//! Metrics for storage node requests and verification methods.
 
 use prometheus_client::{
     encoding::EncodeLabelSet,
@@ -7,7 +7,7 @@ use prometheus_client::{
 };
 use wcdn_proto::pb::edge::v1::Checks;
 
-/// How often hashes of blobs were asked for, and what came of it.
+/// Counters of hash requests, verifications and storage node failures.
 #[derive(Debug, Default)]
 pub struct ProofMetrics {
     asked: Family<Asked, Counter>,
@@ -56,23 +56,23 @@ impl ProofMetrics {
         self.node_failures.inc();
     }
 
-    /// Counts a blob: `given` or `missing`.
+    /// Counts a hash request by result: `given` or `missing`.
     pub(crate) fn asked(&self, result: &'static str) {
         self.asked.get_or_create(&Asked { result }).inc();
     }
 
-    /// So many storage nodes can be asked.
+    /// Sets the number of known storage nodes.
     pub(crate) fn nodes(&self, count: usize) {
         self.nodes.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
-    /// How blobs were checked since the start.
+    /// Returns the number of verifications by method since startup.
     pub(crate) fn checks(&self) -> Checks {
         let of = |by| self.checks.get_or_create(&By { by }).get();
         Checks { by_proof: of("proof"), by_id: of("id") }
     }
 
-    /// Counts a check: by `proof` or `id`.
+    /// Counts a verification by method: `proof` or `id`.
     pub(crate) fn checked(&self, by: &'static str) {
         self.checks.get_or_create(&By { by }).inc();
     }

@@ -1,4 +1,4 @@
-//! The storage nodes that may be asked, and those that are left alone for a while.
+//! The set of storage nodes, with health tracking and backoff.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -10,7 +10,7 @@ use wcdn_walrus::StorageNode;
 
 use super::latency::Latency;
 
-/// Some storage nodes, and how each has answered.
+/// The known storage nodes and their health.
 #[derive(Debug)]
 pub struct Nodes {
     present: ArcSwap<Present>,
@@ -24,17 +24,17 @@ struct Present {
     of_shards: HashMap<u16, Vec<Arc<Node>>>,
 }
 
-/// One of them.
+/// One storage node and its health.
 #[derive(Debug)]
 pub struct Node {
-    /// Asks it.
+    /// HTTP client for the node.
     pub client: StorageNode,
     health: Arc<Mutex<Health>>,
 }
 
 #[derive(Debug, Default)]
 struct Health {
-    /// Since the last answer.
+    /// Number of consecutive failures.
     failures: u32,
     alone_until: Option<Instant>,
     latency: Latency,
@@ -43,10 +43,10 @@ struct Health {
 /// Owners of one shard: the previous and the new one during an epoch change.
 const MAX_OWNERS: usize = 2;
 
-/// How long one is left alone that failed once; twice as long for each time more.
+/// Backoff after the first failure. It doubles with each further one.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The longest such time.
+/// Maximum backoff.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
 impl Nodes {
@@ -56,8 +56,7 @@ impl Nodes {
         this
     }
 
-    /// Has these asked from now on, each with its shards. Of those that were there before it is still known how they
-    /// have answered.
+    /// Replaces the nodes and their shards. Nodes that remain keep their health state.
     pub(super) fn replace(&self, nodes: impl IntoIterator<Item = (StorageNode, Vec<u16>)>) {
         let (before, mut present) = (self.present.load(), Present::default());
         for (client, shards) in nodes {
@@ -79,7 +78,7 @@ impl Nodes {
         self.present.load().nodes.is_empty()
     }
 
-    /// Some that are well, at random; then those that are to be left alone, the shortest time first.
+    /// Returns up to `count` nodes: healthy ones in random order, then those whose backoff ends soonest.
     pub(super) fn some(&self, count: usize) -> Vec<Arc<Node>> {
         let now = Instant::now();
         let mut order = self.present.load().nodes.clone();
@@ -89,7 +88,7 @@ impl Nodes {
         order
     }
 
-    /// The one that has a shard, if that is known.
+    /// Returns the owner of a shard, if known.
     pub fn of_shard(&self, shard: u16) -> Option<Arc<Node>> {
         self.owners(shard).into_iter().next()
     }
@@ -120,18 +119,18 @@ impl Nodes {
 }
 
 impl Node {
-    /// Whether it has failed just now.
+    /// Returns whether the node is in backoff after a failure.
     pub fn is_left_alone(&self) -> bool {
         self.health.lock().alone_until.is_some_and(|end| end > Instant::now())
     }
 
-    /// It has answered as it should.
+    /// Records a successful response, and clears the backoff.
     pub fn answered(&self) {
         let mut health = self.health.lock();
         (health.failures, health.alone_until) = (0, None);
     }
 
-    /// It has not, and is left alone for a while.
+    /// Records a failure, and starts or extends the backoff.
     pub fn failed(&self) {
         let mut health = self.health.lock();
         let pause = PAUSE.saturating_mul(1 << health.failures.min(6)).min(LONGEST_PAUSE);

@@ -1,7 +1,7 @@
-//! Rows of blobs that no origin gives, from the storage nodes themselves.
+//! Fetches rows that no origin can serve directly from storage nodes.
 //!
-//! The node that keeps a row sends it at once. Where that one is down, all the others have symbols of it, and those of
-//! two thirds are enough.
+//! The node that stores a row returns it immediately. If that node is down, the row is decoded from the other nodes'
+//! symbols, of which two thirds suffice.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -27,16 +27,16 @@ use wcdn_walrus::{
 
 use super::{Node, StorageNodes, TRIES};
 
-/// Nodes that are asked at once.
+/// Maximum concurrent symbol requests.
 const AT_ONCE: usize = 128;
 
-/// Symbols that are asked for in one request: what stands before a node may refuse a line of more than 8 kB.
+/// Maximum symbols per request. A proxy in front of a node may reject request lines over 8 kB.
 const MOST_SYMBOLS: usize = 500;
 
 /// Columns that a node may return beyond twice the expected number. The committee can be outdated.
 const EXTRA_COLUMNS: usize = 8;
 
-/// What is here of some rows: the symbols of each, by column.
+/// Symbols received so far, by row and column.
 type Found = BTreeMap<u16, BTreeMap<u16, Bytes>>;
 
 /// The storage node route that symbols are requested from.
@@ -49,7 +49,7 @@ enum Route {
 }
 
 impl StorageNodes {
-    /// Rows of a blob, proved: those that storage nodes give, or enough of them to compute.
+    /// Returns the verified rows that storage nodes serve directly or that can be decoded from symbols.
     ///
     /// Rows that are overdue are also decoded from symbols, while their requests continue.
     ///
@@ -83,7 +83,7 @@ impl StorageNodes {
         found
     }
 
-    /// Whether the node that keeps a row has failed just now: then no aggregator is likely to read it.
+    /// Returns whether the row's storage node failed recently, so that aggregators probably cannot read the row either.
     pub fn is_missed(&self, id: &BlobId, row: u16) -> bool {
         let node = self.nodes.of_shard(shard_of(id, row, self.encoding.n_shards()));
         node.is_some_and(|node| node.is_left_alone())
@@ -145,7 +145,7 @@ impl StorageNodes {
         while let Some(least) = found.values().map(BTreeMap::len).min()
             && least < needed
         {
-            // Some of these are down as well.
+            // Request extra symbols, because some of these nodes are down too.
             while least + coming < needed + needed / 16
                 && under_way.len() < AT_ONCE
                 && let Some((node, columns)) = waiting.next()
@@ -168,17 +168,17 @@ impl StorageNodes {
                         row.insert(symbol.column, symbol.bytes);
                     }
                 }
-                // They may still come, and are not counted on.
+                // Stop counting on overdue requests, although they may still complete.
                 () = sleep(overdue), if waiting.len() > 0 => coming = 0,
             }
         }
         Some(found)
     }
 
-    /// All columns, a few at a time, each with the node that has them: those that are well first.
+    /// Groups all columns into batches of `together`, each with its node. Healthy nodes come first.
     fn columns(&self, id: &BlobId, together: usize) -> Vec<(Arc<Node>, Vec<u16>)> {
         let n = self.encoding.n_shards();
-        // Who has a column is not always known.
+        // Fallback for columns whose owner is unknown.
         let any = self.nodes.some(TRIES);
         let mut columns: HashMap<*const Node, (Arc<Node>, Vec<u16>)> = HashMap::new();
         for column in 0..n {

@@ -1,4 +1,4 @@
-//! Single rows and columns of blobs, from the storage nodes that have them.
+//! Fetches single rows and columns of a blob from the storage nodes that hold them.
 
 use bytes::Bytes;
 use wcdn_proto::BlobId;
@@ -6,7 +6,7 @@ use wcdn_walrus::{SliverHashes, shard_of};
 
 use super::{StorageNodes, TRIES};
 
-/// A part of a blob that one storage node has.
+/// A row or column of a blob, held by one storage node.
 #[derive(Debug, Clone, Copy)]
 enum Sliver {
     Row(u16),
@@ -14,7 +14,7 @@ enum Sliver {
 }
 
 impl StorageNodes {
-    /// A row of a blob's extended matrix, if a storage node gives it.
+    /// Fetches a row of a blob's extended matrix, if a storage node serves it.
     ///
     /// # Cancel safety
     /// Cancel safe.
@@ -22,7 +22,7 @@ impl StorageNodes {
         self.sliver(id, hashes, Sliver::Row(row)).await
     }
 
-    /// A column of a blob, as a storage node sends it that should have it. It is to be proved.
+    /// Fetches a column of a blob from its storage node. The caller must verify it.
     ///
     /// # Cancel safety
     /// Cancel safe.

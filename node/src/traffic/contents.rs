@@ -1,7 +1,7 @@
-//! What was asked for, how often, and how many bytes of it were sent: contents, and files by their names.
+//! Request and byte counters per content ID and per named file.
 //!
-//! An entry of the cache counts for itself: two additions, and the first request since the last gathering puts it on a list. What is
-//! sent without an entry is counted in a table. So it is with files that names are known to lead to.
+//! A cache entry has its own counters: a hit costs two atomic additions, and the first hit since the last collection
+//! puts them on a dirty list. Cached names work the same way. Responses without an entry are counted in a table.
 
 use std::{
     array,
@@ -20,11 +20,11 @@ use wcdn_proto::ContentId;
 
 use super::counts::{Count, Counts, PARTS};
 
-/// Where an entry counts what is sent of it. It takes room once there is something to count, and that may outlive the entry.
+/// The traffic counters of one entry. They are allocated on first use, and may outlive the entry.
 #[derive(Debug)]
 pub(crate) struct Tally<K = ContentId>(OnceLock<Arc<Sums<K>>>);
 
-/// Something that was asked for by its id, and where it counts for itself, if it does.
+/// An ID to count, and its entry's counters if it has any.
 pub(crate) type Counted<'a, K> = (&'a K, Option<&'a Tally<K>>);
 
 #[derive(Debug)]
@@ -34,12 +34,12 @@ struct Sums<K> {
     bytes: AtomicU64,
 }
 
-/// All that was sent since the last gathering, by ids of one kind.
+/// Traffic since the last collection, for one kind of ID.
 #[derive(Debug)]
 pub(super) struct Contents<K> {
-    /// The sums of entries that are not zero.
+    /// Dirty list: entry counters that are not zero.
     touched: [Mutex<Vec<Arc<Sums<K>>>>; PARTS],
-    /// What no entry counted.
+    /// Traffic that was not counted on an entry.
     others: Counts<K>,
 }
 
@@ -49,7 +49,7 @@ impl<K> Default for Tally<K> {
     }
 }
 
-/// What was counted of something makes it nothing else.
+/// Counters do not affect the equality of their owner.
 impl<K> PartialEq for Tally<K> {
     fn eq(&self, _: &Self) -> bool {
         true
@@ -65,10 +65,10 @@ impl<K> Default for Contents<K> {
 }
 
 impl<K: Clone + Eq + Hash> Contents<K> {
-    /// Counts what was sent, where there is an entry by its tally.
+    /// Records traffic, on the entry's own counters if it has any.
     pub(super) fn add(&self, (id, tally): Counted<'_, K>, count: Count) {
         match tally {
-            // It is by a request that sums get on the list: bytes that come without one go to the table.
+            // Only a request puts counters on the dirty list, so bytes without one go to the table.
             Some(tally) if count.requests > 0 => self.add_to(tally, id, count),
             _ => self.others.add(id, count),
         }
@@ -91,14 +91,14 @@ impl<K: Clone + Eq + Hash> Contents<K> {
     fn add_to(&self, tally: &Tally<K>, id: &K, count: Count) {
         let sums = tally.sums(|| id.clone());
         debug_assert!(sums.of == *id, "an entry is of one id");
-        // The bytes first: whoever takes the request finds them, too.
+        // Add the bytes first, so that a collector that sees the request sees them too.
         sums.bytes.fetch_add(count.bytes, Relaxed);
         if sums.requests.fetch_add(count.requests, Release) == 0 {
             self.touched[self.others.part(id)].lock().push(Arc::clone(sums));
         }
     }
 
-    /// Takes all sums; they begin anew. One id may come several times.
+    /// Takes and resets all counts. An ID may appear more than once.
     pub(super) fn take(&self) -> impl Iterator<Item = (K, Count)> {
         let touched = self.touched.iter().flat_map(|part| std::mem::take(&mut *part.lock()));
         touched.map(|sums| (sums.of.clone(), sums.take())).chain(self.others.take())
@@ -115,7 +115,7 @@ impl<K> Tally<K> {
 
 impl<K> Sums<K> {
     fn take(&self) -> Count {
-        // From now on the next request puts them on the list again.
+        // The next request puts these counters on the dirty list again.
         let requests = self.requests.swap(0, Acquire);
         Count { requests, bytes: self.bytes.swap(0, Relaxed) }
     }

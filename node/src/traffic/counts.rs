@@ -1,4 +1,4 @@
-//! Requests and bytes, by whatever they are told apart by.
+//! Request and byte counts by an arbitrary key.
 
 use std::{
     array,
@@ -17,14 +17,14 @@ pub(crate) struct Count {
     pub(crate) bytes: u64,
 }
 
-/// Sums by a key, in parts of which each has a lock of its own.
+/// A sharded map of counts, with one lock per shard.
 #[derive(Debug)]
 pub(super) struct Counts<K> {
     parts: [Mutex<HashMap<K, Count, RandomState>>; PARTS],
     hasher: RandomState,
 }
 
-/// Many more than cores that could want one.
+/// Number of shards. Far more than the number of contending CPUs.
 pub(super) const PARTS: usize = 64;
 
 impl AddAssign for Count {
@@ -41,7 +41,7 @@ impl<K> Default for Counts<K> {
 }
 
 impl<K: Hash + Eq + Clone> Counts<K> {
-    /// Adds to a sum.
+    /// Adds `count` to the total for `key`.
     pub(super) fn add(&self, key: &K, count: Count) {
         let mut part = self.parts[self.part(key)].lock();
         match part.get_mut(key) {
@@ -52,12 +52,12 @@ impl<K: Hash + Eq + Clone> Counts<K> {
         }
     }
 
-    /// Which of the parts a key is in.
+    /// Returns the shard index of a key.
     pub(super) fn part(&self, key: &K) -> usize {
         usize::try_from(self.hasher.hash_one(key) % PARTS as u64).unwrap_or_default()
     }
 
-    /// Takes all of them; they begin anew.
+    /// Takes and resets all counts.
     pub(super) fn take(&self) -> impl Iterator<Item = (K, Count)> {
         self.parts.iter().flat_map(|part| std::mem::take(&mut *part.lock()))
     }

@@ -1,15 +1,15 @@
-//! Records that wait, as they lie on the disk.
+//! On-disk format of pending traffic records.
 //!
 //! ```text
-//! traffic = "wcdn traffic 1\n" | an entry each
+//! traffic = "wcdn traffic 1\n" | entries
 //! entry   = kind u8 | length u32 | bytes | first 8 bytes of the BLAKE3 of kind and bytes
-//! kind    = 1 series | number of the first record | how many were told | how many before it no longer wait
-//!         | 2 the message wcdn.edge.v1.Traffic: a part of the record that is open
-//!         | 3 length u32 and the same message, for each record that is closed: they have all that was open
+//! kind    = 1 series | number of the first record | count sent | count removed from the front
+//!         | 2 message wcdn.edge.v1.Traffic: one part of the open record
+//!         | 3 length u32 and the same message, per closed record; these replace all open parts
 //! ```
 //!
-//! Numbers are little-endian, of 64 bits where nothing is said. What follows a damaged entry does not count: it was being written
-//! when the node died.
+//! Numbers are little-endian, and 64 bits unless stated. Decoding stops at a corrupt entry, which was being written
+//! when the node crashed.
 
 use bytes::Bytes;
 use prost::Message as _;
@@ -23,7 +23,7 @@ const NUMBERS: u8 = 1;
 const PART: u8 = 2;
 const CLOSED: u8 = 3;
 
-/// All of it.
+/// Encodes a complete journal file.
 pub(super) fn whole(records: &Records) -> Vec<u8> {
     let closed = records.closed().map(|record| closed(std::slice::from_ref(record)));
     let parts = records.open().iter().map(|part| self::part(part));
@@ -34,18 +34,18 @@ pub(super) fn whole(records: &Records) -> Vec<u8> {
     bytes
 }
 
-/// Records have other numbers, and so many no longer wait.
+/// Encodes an entry that sets the numbering and removes the first `gone` records.
 pub(super) fn numbers(Numbers { series, first, told }: Numbers, gone: usize) -> Vec<u8> {
     let numbers = [series, first, told as u64, gone as u64].map(u64::to_le_bytes);
     entry(NUMBERS, numbers.as_flattened())
 }
 
-/// The open record has one part more.
+/// Encodes an entry that adds a part to the open record.
 pub(super) fn part(part: &[u8]) -> Vec<u8> {
     entry(PART, part)
 }
 
-/// The open record was closed, as these.
+/// Encodes an entry that replaces the open record with these closed ones.
 pub(super) fn closed(records: &[Record]) -> Vec<u8> {
     let mut bytes = Vec::new();
     for record in records {
@@ -73,7 +73,7 @@ fn sum(kind: u8, bytes: &[u8]) -> [u8; 8] {
     [a, b, c, d, e, f, g, h]
 }
 
-/// What was kept, as far as it is whole; `None` if it tells no numbers.
+/// Decodes a journal up to its first corrupt entry. Returns `None` if it has no numbering entry.
 pub(super) fn decode(bytes: &[u8]) -> Option<Records> {
     let mut rest = bytes.strip_prefix(MAGIC)?;
     let nobody = Numbers { series: 0, first: 0, told: 0 };
@@ -82,7 +82,7 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Records> {
     (records.numbers() != nobody).then_some(records)
 }
 
-/// The next entry, if it is whole.
+/// Reads the next entry, if it is intact.
 fn next<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
     let ([kind], behind) = rest.split_first_chunk::<1>()?;
     let (bytes, behind) = prefixed(behind)?;
@@ -93,7 +93,7 @@ fn next<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
     })
 }
 
-/// So many bytes as their length says, and those behind.
+/// Splits off a length-prefixed field, and returns it with the remainder.
 fn prefixed(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (length, behind) = bytes.split_first_chunk()?;
     behind.split_at_checked(usize::try_from(u32::from_le_bytes(*length)).ok()?)

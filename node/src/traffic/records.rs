@@ -1,7 +1,7 @@
-//! Records that wait until a control plane has them in its store.
+//! Queue of traffic records that no control plane has stored yet.
 //!
-//! The first that wait have numbers: they were told, and may be in the store though no answer came, so they stay as they are. Those
-//! behind get theirs when they are told. Until then they are put together where there are too many, those of a minute first.
+//! A record gets its sequence number when it is first sent. From then on it is immutable, because it may have been
+//! stored even if no response arrived. When the queue is too long, unsent records are merged, first within each minute.
 
 use std::{collections::VecDeque, ops::Range};
 
@@ -12,54 +12,54 @@ use wcdn_proto::pb::edge::v1::Traffic;
 use super::sum::Sum;
 use crate::event_log::disk::by_clock;
 
-/// Those of one node, in order.
+/// One node's pending records, in order.
 #[derive(Debug)]
 pub(super) struct Records {
     numbers: Numbers,
     closed: VecDeque<Record>,
-    /// Bytes of these.
+    /// Total size of the closed records in bytes.
     bytes: usize,
-    /// Parts of the one that is open.
+    /// Parts of the open record.
     open: Vec<Bytes>,
 }
 
-/// How records are numbered.
+/// Sequence numbering of the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Numbers {
     pub(super) series: u64,
-    /// The number of the first that waits.
+    /// Sequence number of the first pending record.
     pub(super) first: u64,
-    /// How many were told since it is the first, itself included.
+    /// Number of pending records, from the first, that have been sent.
     pub(super) told: usize,
 }
 
-/// One that is closed.
+/// A closed record.
 #[derive(Debug, Clone)]
 pub(super) struct Record {
     from_ms: u64,
-    /// The message, without its number.
+    /// The encoded message, without its sequence number.
     pub(super) encoded: Bytes,
 }
 
-/// Records of a day, and bytes of all that wait.
+/// Queue limits: one day of records, and their total size in bytes.
 const MOST_RECORDS: usize = 8_640;
 const MOST_BYTES: usize = 32 << 20;
 
-/// Where one of these is passed, this share of both is made free.
+/// When either limit is exceeded, merging frees one part in this many of both.
 const FREED: usize = 8;
 
-/// Records are put together that began in the same minute; where that is not enough, hour, day, and ever.
+/// Windows within which records are merged, tried in order: minute, hour, day and unlimited.
 const SPANS_MS: [u64; 4] = [60_000, 3_600_000, 86_400_000, u64::MAX];
 
-/// Records of one report, and their bytes: control planes take messages of 1 MiB.
+/// Maximum records and bytes per report. Control planes accept messages of up to 1 MiB.
 const MOST_TOLD: usize = 64;
 const MOST_TOLD_BYTES: usize = 1_000_000;
 
-/// One that is open is closed before its time once its parts have so many bytes: some 100,000 contents.
+/// Size in bytes at which the open record is closed early: about 100,000 contents.
 const MOST_OPEN_BYTES: usize = 4 << 20;
 
 impl Numbers {
-    /// A new series, after another one. Nobody was told anything of it.
+    /// Starts a new series after `series`, with no records sent.
     pub(super) fn after(series: u64) -> Self {
         Self { series: by_clock().max(series.saturating_add(1)), first: 1, told: 0 }
     }
@@ -70,7 +70,7 @@ impl Record {
         Self { from_ms: traffic.from_ms, encoded: traffic.encode_to_vec().into() }
     }
 
-    /// One that was kept; `None` if it is none.
+    /// Restores a saved record. Returns `None` if it cannot be decoded.
     pub(super) fn kept(encoded: Bytes) -> Option<Self> {
         let from_ms = Traffic::decode(encoded.clone()).ok()?.from_ms;
         Some(Self { from_ms, encoded })
@@ -78,7 +78,7 @@ impl Record {
 }
 
 impl Records {
-    /// None yet.
+    /// Creates an empty queue.
     pub(super) fn new(numbers: Numbers) -> Self {
         Self { numbers, closed: VecDeque::new(), bytes: 0, open: Vec::new() }
     }
@@ -95,23 +95,23 @@ impl Records {
         &self.open
     }
 
-    /// How many wait.
+    /// Returns the number of closed records.
     pub(super) fn len(&self) -> usize {
         self.closed.len()
     }
 
-    /// Bytes of those that wait.
+    /// Returns the size of the closed records in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// Adds a part to the open record. Whether that is to be closed, whatever time it is.
+    /// Adds a part to the open record. Returns whether the record is full and must be closed early.
     pub(super) fn add(&mut self, part: Bytes) -> bool {
         self.open.push(part);
         self.open.iter().map(Bytes::len).sum::<usize>() > MOST_OPEN_BYTES
     }
 
-    /// Closes the open record. As what it waits.
+    /// Closes the open record, and returns the resulting queued records.
     pub(super) fn close(&mut self) -> Vec<Record> {
         let parts = std::mem::take(&mut self.open);
         let records = if parts.is_empty() { Vec::new() } else { summed(parts) };
@@ -119,14 +119,14 @@ impl Records {
         records
     }
 
-    /// Adds records that are closed. Parts that were open are in them.
+    /// Appends closed records, and discards the open parts, which they include.
     pub(super) fn put(&mut self, records: Vec<Record>) {
         self.open.clear();
         self.bytes += size(&records);
         self.closed.extend(records);
     }
 
-    /// Goes on where a process before this one ended: what this one has closed comes behind.
+    /// Takes over the previous process's queue, and appends this process's records to it.
     pub(super) fn follow(&mut self, mut before: Self) {
         before.close();
         before.put(self.closed.drain(..).collect());
@@ -134,11 +134,11 @@ impl Records {
         *self = before;
     }
 
-    /// The next records to be told, which have their numbers from now on.
+    /// Returns the next batch to send, and fixes its sequence numbers.
     pub(super) fn tell(&mut self) -> Vec<Traffic> {
         let (mut told, mut bytes) = (Vec::new(), 0);
         for (number, record) in (self.numbers.first..).zip(&self.closed).take(MOST_TOLD) {
-            // What frames it has fewer bytes than that.
+            // 32 bytes is an upper bound on the framing.
             bytes += record.encoded.len() + 32;
             if bytes > MOST_TOLD_BYTES && !told.is_empty() {
                 break;
@@ -149,10 +149,11 @@ impl Records {
         told
     }
 
-    /// A store has everything up to a number. How many records no longer wait.
+    /// Removes the records that the control plane has stored, up to `number`, and returns their count.
     ///
-    /// One that was put back to an earlier state lacks what it had; where the folder of this node was, the store knows of more than
-    /// was told. Either way a new series begins with what waits: under its old numbers it would be taken for something else.
+    /// If the database was restored from a backup, `number` is too low. If this node's data directory was, it is too
+    /// high. In both cases the pending records start a new series, because their old numbers would be mistaken for
+    /// other records.
     pub(super) fn answered(&mut self, number: u64) -> usize {
         let Numbers { series, first, told } = self.numbers;
         let stored = number.saturating_add(1).checked_sub(first);
@@ -166,7 +167,8 @@ impl Records {
         gone
     }
 
-    /// Drops the first records and takes these numbers, as it was kept; `None` if that cannot be.
+    /// Replays a journal entry: drops the first `gone` records and sets the numbering. Returns `None` if that is
+    /// inconsistent.
     pub(super) fn renumber(&mut self, numbers: Numbers, gone: usize) -> Option<()> {
         let left = self.closed.len().checked_sub(gone)?;
         (numbers.told <= left).then(|| {
@@ -181,7 +183,7 @@ impl Records {
         }
     }
 
-    /// Puts the oldest records together if there are too many. Whether there were.
+    /// Merges the oldest records if the queue exceeds its limits. Returns whether it did exceed them.
     pub(super) fn shrink(&mut self) -> bool {
         if self.closed.len() <= MOST_RECORDS && self.bytes <= MOST_BYTES {
             return false;
@@ -194,7 +196,7 @@ impl Records {
         true
     }
 
-    /// The oldest neighbours without numbers that began in the same stretch of so many milliseconds, and not all at once.
+    /// Finds the oldest run of unsent records that start in the same window of `span_ms`, but not all at the same time.
     fn run(&self, span_ms: u64) -> Option<Range<usize>> {
         let mut end = self.numbers.told;
         let begun: Vec<u64> = self.closed.range(end..).map(|record| record.from_ms).collect();
@@ -215,7 +217,7 @@ impl Records {
     }
 }
 
-/// What several tell, in as many records as that takes.
+/// Merges encoded parts into as few records as possible.
 fn summed(parts: impl IntoIterator<Item = Bytes>) -> Vec<Record> {
     let mut sum = Sum::default();
     parts.into_iter().for_each(|part| sum.add(decoded(part)));

@@ -1,4 +1,4 @@
-//! What is looked at of one in 64 requests: where viewers come from, and what exactly they were answered.
+//! Details sampled from one in 64 requests: referrer, country and exact status code.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +8,11 @@ use wcdn_proto::pb::edge::v1::{Sampled, Traffic};
 
 use super::Asker;
 
-/// Looks at some requests.
+/// A request sampler.
 #[derive(Debug)]
 pub(super) struct Samples {
     country_header: Option<HeaderName>,
-    /// Which of them these are. After each start it is another one, or what is rare would be seen always, or never.
+    /// Random sampling offset. It changes at each start, so that rare responses are not always or never sampled.
     lot: u64,
     seen: Mutex<Seen>,
 }
@@ -24,17 +24,17 @@ struct Seen {
     statuses: ByName,
 }
 
-/// Requests by names that come from viewers.
+/// Request counts by a string that viewers control.
 #[derive(Debug, Default)]
 pub(super) struct ByName(BTreeMap<String, u64>);
 
-/// Of so many requests of a kind one is looked at.
+/// Sampling rate: one in this many requests of each kind.
 const ONE_IN: u32 = 64;
 
-/// Names that are told apart; others are counted under none.
+/// Maximum distinct names. Further ones are counted under the empty name.
 const MOST_NAMES: usize = 1_000;
 
-/// Characters of the name of a host (RFC 1035 §2.3.4).
+/// Maximum length of a host name (RFC 1035 §2.3.4).
 const MOST_OF_HOST: usize = 253;
 
 impl Samples {
@@ -42,29 +42,29 @@ impl Samples {
         Self { country_header, lot: rand::random(), seen: Mutex::default() }
     }
 
-    /// Whether the request after so many of its kind is among them.
+    /// Returns whether to sample the request that follows `before` others of its kind.
     pub(super) fn wants(&self, before: u64) -> bool {
         before.wrapping_add(self.lot).is_multiple_of(ONE_IN.into())
     }
 
-    /// Looks at a request. Nobody waits for that: where two are looked at at once, one is passed over.
+    /// Samples a request. Never blocks: if another is being sampled, this one is skipped.
     pub(super) fn look(&self, status: StatusCode, asker: &Asker<'_>) {
         let Some(mut seen) = self.seen.try_lock() else { return };
         seen.statuses.add(status.as_str(), 1);
         if let Some(host) = referrer(asker.headers) {
             seen.referrers.add(&host, 1);
         }
-        // Whoever comes without a proxy may write what it likes.
+        // A client that connects directly could forge the header.
         let header = self.country_header.as_ref().filter(|_| asker.is_proxied);
         if let Some(country) = header.and_then(|name| country(asker.headers, name)) {
             seen.countries.add(&country, 1);
         }
     }
 
-    /// Tells what was seen since the last time.
+    /// Moves the samples taken since the last call into `told`.
     pub(super) fn take(&self, told: &mut Traffic) {
         let Seen { referrers, countries, statuses } = std::mem::take(&mut *self.seen.lock());
-        // Each of them has a status.
+        // Every sample has a status.
         told.sampled = if statuses.0.is_empty() { 0 } else { ONE_IN };
         (told.referrers, told.countries) = (referrers.to_wire(), countries.to_wire());
         told.statuses = statuses.to_wire();
@@ -72,7 +72,7 @@ impl Samples {
 }
 
 impl ByName {
-    /// Adds requests to those of a name.
+    /// Adds `requests` to the count for `name`.
     pub(super) fn add(&mut self, name: &str, requests: u64) {
         let has_place = self.0.len() < MOST_NAMES || self.0.contains_key(name);
         let name = if has_place { name } else { "" };
@@ -80,7 +80,7 @@ impl ByName {
         *sum = sum.saturating_add(requests);
     }
 
-    /// As they travel.
+    /// Converts the counts to their protobuf form.
     pub(super) fn to_wire(&self) -> Vec<Sampled> {
         let sampled =
             |(name, requests): (&String, &u64)| Sampled { name: name.clone(), requests: *requests };
@@ -88,7 +88,7 @@ impl ByName {
     }
 }
 
-/// The host of the page that led here. One that is called by an address may be the viewer itself, and is left out.
+/// Returns the referrer's host. An IP address is omitted, because it may be the viewer's own.
 fn referrer(headers: &HeaderMap) -> Option<String> {
     let (_, behind) = headers.get(REFERER)?.to_str().ok()?.split_once("://")?;
     let authority = behind.split(['/', '?', '#']).next()?;
@@ -100,7 +100,7 @@ fn referrer(headers: &HeaderMap) -> Option<String> {
     is_name.then(|| host.to_ascii_lowercase())
 }
 
-/// Two letters or digits, as balancers write countries.
+/// Returns the country code that a load balancer sent: two letters or digits.
 fn country(headers: &HeaderMap, name: &HeaderName) -> Option<String> {
     let text = headers.get(name)?.to_str().ok()?.trim();
     let is_country = text.len() == 2 && text.bytes().all(|byte| byte.is_ascii_alphanumeric());

@@ -1,8 +1,9 @@
-//! Records of a node until a control plane has them: in memory, and in a file of its folder for the next start.
+//! Holds traffic records until a control plane stores them: in memory, and in a journal file for the next start.
 //!
-//! What is in memory counts; the file follows. Where it cannot be written for a while, or has much in it that no longer counts, it is
-//! written anew. **While another process has the folder**, one that hands over to this one, records wait in memory: it still tells
-//! those that it has there, under their numbers. Once it has ended, this one goes on with them.
+//! Memory is authoritative, and the file follows it. The file is rewritten after a write failure, or when much of it is
+//! obsolete. **During a handover, while the previous process holds the directory,** new records stay in memory, because
+//! that process is still sending the saved ones under their sequence numbers. When it exits, this process takes them
+//! over.
 
 use std::{
     fs::{self, File, TryLockError},
@@ -24,12 +25,12 @@ use super::{
 };
 use crate::event_log::disk::replace;
 
-/// Where records wait.
+/// A persistent queue of traffic records.
 #[derive(Debug)]
 pub(crate) struct Spool {
     dir: Option<PathBuf>,
     state: Mutex<State>,
-    /// Held by the thread that writes: while the disk hangs, others wait without one of theirs.
+    /// Held by the writing thread, so that other callers do not each block a thread while the disk hangs.
     turn: Arc<tokio::sync::Mutex<()>>,
     changed: Notify,
     closed: Notify,
@@ -39,29 +40,29 @@ pub(crate) struct Spool {
 #[derive(Debug)]
 struct State {
     records: Records,
-    /// What is to be added to the file.
+    /// Journal entries not yet appended to the file.
     unsaved: Vec<u8>,
-    /// Whether all of it is to be written anew instead.
+    /// Whether the file must be rewritten rather than appended to.
     is_outdated: bool,
-    /// Bytes of the file.
+    /// Length of the file in bytes.
     length: usize,
     folder: Folder,
-    /// By which other processes know that it is ours.
+    /// File lock that shows other processes that this one owns the directory.
     _lock: Option<File>,
 }
 
-/// Who tells what is in the folder.
+/// Ownership of the spool directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Folder {
-    /// This process.
+    /// This process owns it.
     Ours,
-    /// Another one, as far as is known.
+    /// Another process is assumed to own it.
     Taken,
-    /// There is none for this process.
+    /// This process has no directory.
     None,
 }
 
-/// Records to be told.
+/// A batch of records to send.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Report {
     pub(crate) series: u64,
@@ -71,11 +72,12 @@ pub(crate) struct Report {
 const FILE: &str = "traffic";
 const LOCK: &str = "traffic.lock";
 
-/// Bytes that may be in the file beyond twice those that count, and may wait to be added to it.
+/// Bytes by which the file and its unsaved entries may exceed twice the live data before a rewrite.
 const SPARE: usize = 4 << 20;
 
 impl Spool {
-    /// None yet. Its folder is looked at when it is saved for the first time. The gauge says how many records wait.
+    /// Creates an empty spool. The directory is first read at the first save. `waiting` tracks the number of pending
+    /// records.
     pub(crate) fn new(dir: Option<PathBuf>, waiting: Gauge) -> Self {
         let state = State {
             records: Records::new(Numbers::after(0)),
@@ -95,7 +97,7 @@ impl Spool {
         }
     }
 
-    /// Adds a part to the open record, and may close that.
+    /// Adds a part to the open record, and closes the record if `closes` is set or it is full.
     pub(crate) fn add(&self, part: &Traffic, closes: bool) {
         let part = Bytes::from(part.encode_to_vec());
         let mut state = self.state.lock();
@@ -109,7 +111,7 @@ impl Spool {
         self.settle(&mut state);
     }
 
-    /// The next records to be told. They are to be saved before anybody hears of them.
+    /// Returns the next batch to send. The caller must save the spool before sending it.
     pub(crate) fn tell(&self) -> Option<Report> {
         let mut state = self.state.lock();
         if state.folder == Folder::Taken || state.records.len() == 0 {
@@ -121,7 +123,7 @@ impl Spool {
         Some(Report { series: numbers.series, records })
     }
 
-    /// A control plane has all records of a series up to this number. Whether fewer wait now.
+    /// Acknowledges the records of `series` up to `number`. Returns whether any were removed.
     pub(crate) fn answered(&self, series: u64, number: u64) -> bool {
         let mut state = self.state.lock();
         if state.records.numbers().series != series {
@@ -142,7 +144,7 @@ impl Spool {
         gone > 0
     }
 
-    /// This process ends. If another one has the folder to the last, what is in memory is told from there, or never.
+    /// Prepares for shutdown. If another process still holds the directory, records are sent from memory or lost.
     pub(crate) fn leave(&self) {
         let mut state = self.state.lock();
         if state.folder == Folder::Taken {
@@ -150,23 +152,23 @@ impl Spool {
         }
     }
 
-    /// Waits until a record is closed that nobody waited for before.
+    /// Waits until a record has been closed since the last wait.
     ///
     /// # Cancel safety
-    /// Nothing is lost.
+    /// Cancel safe.
     pub(crate) async fn closed(&self) {
         self.closed.notified().await;
     }
 
-    /// The same for anything that is to be saved.
+    /// Waits until there are changes to save.
     pub(crate) async fn changed(&self) {
         self.changed.notified().await;
     }
 
-    /// Writes what is new, if the node keeps anything.
+    /// Writes pending changes, if the node has a data directory.
     ///
     /// # Errors
-    /// The disk's; then all of it is written the next time.
+    /// Any I/O error. The next save then rewrites the whole file.
     pub(crate) async fn save(self: &Arc<Self>) -> io::Result<()> {
         let Some(dir) = self.dir.clone() else { return Ok(()) };
         let turn = Arc::clone(&self.turn).lock_owned().await;
@@ -203,7 +205,7 @@ impl Spool {
         written
     }
 
-    /// Goes on with what a process before this one kept. Whether that has ended.
+    /// Locks the directory and loads the previous process's records. Returns `false` if that process is still running.
     fn take_over(&self, dir: &Path) -> bool {
         let lock = File::options().create(true).append(true).open(dir.join(LOCK));
         let lock =
@@ -242,14 +244,14 @@ impl Spool {
 }
 
 impl State {
-    /// Notes what is to be added to the file, unless that is written anew.
+    /// Queues a journal entry, unless the file is about to be rewritten.
     fn note(&mut self, entry: impl FnOnce() -> Vec<u8>) {
         if !self.is_outdated {
             self.unsaved.extend(entry());
         }
     }
 
-    /// What is to be written, and whether it is all of the file.
+    /// Takes the bytes to write, and returns whether they replace the whole file.
     fn unsaved(&mut self) -> (Vec<u8>, bool) {
         let unsaved = std::mem::take(&mut self.unsaved);
         match std::mem::take(&mut self.is_outdated) {
@@ -259,7 +261,7 @@ impl State {
     }
 }
 
-/// Only to a file that is there: one without its beginning would tell nothing.
+/// Appends to an existing file only: a journal without its header could not be decoded.
 fn append(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut file = File::options().append(true).open(path)?;
     file.write_all(bytes)?;

@@ -1,4 +1,4 @@
-//! What was told of several stretches of time, added up.
+//! Merging of traffic records from several time intervals.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -10,7 +10,7 @@ use wcdn_proto::{
 
 use super::{counts::Count, samples::ByName, viewers::Sketch};
 
-/// Added up, from the beginning of the first to the end of the last.
+/// Merged traffic, from the start of the first interval to the end of the last.
 #[derive(Debug, Default)]
 pub(super) struct Sum {
     from_ms: Option<u64>,
@@ -32,11 +32,11 @@ pub(super) struct Sum {
     viewers: Sketch,
 }
 
-/// Contents that are told apart, and names.
+/// Maximum distinct contents, and maximum distinct file names.
 const MOST_CONTENTS: usize = 200_000;
 
-/// Contents and keys in one record: it must fit into a message of 1 MiB, with a thousand hosts of 253 characters. Names of files, which
-/// are told by shorter ids, have the room that contents leave.
+/// Maximum contents and API keys per record, which must fit in a 1 MiB message along with 1,000 hosts of 253
+/// characters. Named files have shorter IDs, and use the slots that contents leave free.
 const CONTENTS: usize = 5_000;
 const KEYS: usize = 4_000;
 
@@ -60,7 +60,7 @@ impl Sum {
         }
         self.has_vaults |= more.has_vaults;
         for NameTraffic { file, requests, bytes } in more.names {
-            // Of the others nobody asks how often all were sent together.
+            // Names beyond the limit are dropped, because their combined total is never queried.
             if self.names.len() < MOST_CONTENTS || self.names.contains_key(&file) {
                 *self.names.entry(file).or_default() += Count { requests, bytes };
             }
@@ -87,8 +87,8 @@ impl Sum {
         *self.contents.entry(key).or_default() += count;
     }
 
-    /// As they travel: the first one has all but the contents, names and keys that find no room in it; those are in others of the same
-    /// time.
+    /// Converts the sum to records. Contents, names and keys that do not fit in the first go into further records for
+    /// the same interval.
     pub(super) fn into_records(self) -> Vec<Traffic> {
         let (from_ms, until_ms) = (self.from_ms.unwrap_or_default(), self.until_ms);
         let mut contents =

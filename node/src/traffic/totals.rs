@@ -1,4 +1,4 @@
-//! What metrics count as well, since the node started.
+//! Traffic totals since the node started, read from the metrics.
 
 use std::iter::repeat;
 
@@ -6,36 +6,36 @@ use wcdn_proto::pb::edge::v1::{SourceTraffic, Traffic};
 
 use crate::content::Source;
 
-/// Sums that only grow.
+/// A snapshot of monotonic traffic counters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Totals {
-    /// Responses begun, by where their bytes came from and class of status.
+    /// Responses started, by content source and status class.
     pub(crate) responses: [[u64; STATUS_CLASSES.len()]; Source::ALL.len()],
-    /// Sent to viewers.
+    /// Bytes sent to viewers.
     pub(crate) bytes: u64,
-    /// Fetched from origins.
+    /// Bytes fetched from origins.
     pub(crate) origin_bytes: u64,
     /// Responses that ended before their last byte.
     pub(crate) cut: u64,
-    /// Response heads by the class of how long they took.
+    /// Histogram of the time to response headers.
     pub(crate) heads: Vec<u64>,
 }
 
-/// Classes of status.
+/// Labels of the HTTP status classes.
 pub(crate) const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
 
 impl Totals {
-    /// Responses whose bytes came from one of these.
+    /// Returns the number of responses served from any of `sources`.
     pub(crate) fn by_source(&self, sources: &[Source]) -> u64 {
         sources.iter().flat_map(|source| &self.responses[*source as usize]).sum()
     }
 
-    /// Responses of a class of status.
+    /// Returns the number of responses in a status class.
     pub(crate) fn of_class(&self, class: usize) -> u64 {
         self.responses.iter().map(|classes| classes[class]).sum()
     }
 
-    /// What is new since an earlier time.
+    /// Returns the traffic since an earlier snapshot.
     pub(crate) fn since(&self, before: &Self) -> Traffic {
         let new = |now: &[u64], before: &[u64]| -> Vec<u64> {
             let before = before.iter().copied().chain(repeat(0));
@@ -58,7 +58,7 @@ impl Totals {
     }
 }
 
-/// As heads travel: the classes that there were any of, and how many.
+/// Encodes the latency histogram sparsely: the non-empty buckets and their counts.
 pub(crate) fn heads_to_wire(heads: &[u64]) -> (Vec<u32>, Vec<u64>) {
     (0..).zip(heads.iter().copied()).filter(|(_, count)| *count > 0).unzip()
 }

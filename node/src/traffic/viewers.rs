@@ -1,4 +1,4 @@
-//! About how many viewers there are: a sketch of client networks (HyperLogLog) that can be joined with others, and names none of them.
+//! Estimate of unique viewers: a mergeable HyperLogLog sketch of client networks that identifies none of them.
 
 use std::{
     array,
@@ -9,24 +9,24 @@ use std::{
 use bytes::Bytes;
 use wcdn_daemon::proxy::Customer;
 
-/// Their number decides how good an estimate is: off by 1.6 % in the middle.
+/// Number of registers. Gives a standard error of 1.6%.
 const REGISTERS: usize = 4_096;
 
-/// Bytes of a sketch as it travels: six bits for each register.
+/// Encoded size of a sketch in bytes, at six bits per register.
 const PACKED: usize = REGISTERS * 6 / 8;
 
-/// Whom hashes are for.
+/// Key derivation context for the hash keys.
 const CONTEXT: &str = "wcdn 2026-12 sketch of client networks";
 
-/// Sketches whoever asks.
+/// A concurrent sketch of client networks.
 #[derive(Debug)]
 pub(super) struct Viewers {
-    /// Without the cluster's key nobody finds out whether an address is in a sketch.
+    /// Hash keys. Without the cluster key, it is impossible to test whether an address is in a sketch.
     keys: [u64; 2],
     registers: [AtomicU8; REGISTERS],
 }
 
-/// A byte for each register; none if there was nobody.
+/// A snapshot with one byte per register; empty if there were no viewers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Sketch(Vec<u8>);
 
@@ -40,19 +40,20 @@ impl Viewers {
         }
     }
 
-    /// Notes who asks. The highest 12 bits of a hash name a register, which keeps the most zeros that followed them, and one.
+    /// Adds a client. The top 12 bits of its hash select a register, which keeps the longest run of zeros after them,
+    /// plus one.
     pub(super) fn see(&self, client: IpAddr) {
         let hash = self.hash(client.into());
         let [high, low, ..] = hash.to_be_bytes();
         let register = &self.registers[usize::from(u16::from_be_bytes([high, low]) >> 4)];
         let [rank, ..] = ((hash << 12).leading_zeros().min(52) + 1).to_le_bytes();
-        // Mostly somebody had more, and nothing is written that all cores read.
+        // The register is usually already as high, so avoid writing to a shared cache line.
         if register.load(Relaxed) < rank {
             register.fetch_max(rank, Relaxed);
         }
     }
 
-    /// A few multiplications: every request has one.
+    /// Hashes a network with only a few multiplications, because it runs for every request.
     fn hash(&self, network: Customer) -> u64 {
         let network = match network {
             Customer::V4(address) => u64::from(u32::from(address)),
@@ -61,7 +62,7 @@ impl Viewers {
         self.keys.iter().fold(network, |hash, key| mixed(hash ^ key))
     }
 
-    /// Takes who was seen since the last time.
+    /// Takes and resets the sketch.
     pub(super) fn take(&self) -> Sketch {
         let take = |register: &AtomicU8| match register.load(Relaxed) {
             0 => 0,
@@ -75,7 +76,7 @@ impl Viewers {
     }
 }
 
-/// Each bit depends on all others (the end of SplitMix64).
+/// Applies the SplitMix64 finalizer, so that each output bit depends on all input bits.
 fn mixed(hash: u64) -> u64 {
     let hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -83,7 +84,7 @@ fn mixed(hash: u64) -> u64 {
 }
 
 impl Sketch {
-    /// Adds all whom another one has seen.
+    /// Merges another sketch into this one.
     pub(super) fn join(&mut self, other: Self) {
         if self.0.is_empty() {
             *self = other;
@@ -94,7 +95,7 @@ impl Sketch {
         }
     }
 
-    /// As it travels: four registers in three bytes, the first one in the lowest bits.
+    /// Encodes four registers in every three bytes, with the first in the lowest bits.
     pub(super) fn pack(&self) -> Bytes {
         let three = |four: &[u8]| {
             let bits = four.iter().rev().fold(0_u32, |bits, it| (bits << 6) | u32::from(*it & 63));
@@ -104,7 +105,7 @@ impl Sketch {
         self.0.chunks_exact(4).flat_map(three).collect()
     }
 
-    /// What travelled; nobody, if it is no sketch.
+    /// Decodes a sketch. Invalid input gives an empty one.
     pub(super) fn unpack(packed: &[u8]) -> Self {
         if packed.len() != PACKED {
             return Self::default();

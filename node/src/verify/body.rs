@@ -1,4 +1,4 @@
-//! What is to be checked, and where in a blob it lies.
+//! The input to verification, and its position in the blob.
 
 use std::{ops::Range, sync::Arc};
 
@@ -6,13 +6,13 @@ use bytes::Bytes;
 
 use crate::entry::Entry;
 
-/// What is to be checked.
+/// Bytes to verify.
 #[derive(Debug)]
 pub(super) enum Body {
-    /// All of a blob. The entry also has what the bytes are charged to: a thread may be at them when nobody else
-    /// has them any more.
+    /// A whole blob. The entry carries the memory reservation, because a worker thread may be the last holder of the
+    /// bytes.
     Whole(Arc<Entry>),
-    /// The rows that a range of it lies in: few, of a body that is charged as a whole.
+    /// The few rows that cover a range. Their memory is reserved with the whole body.
     Rows(Range<u64>, Vec<Bytes>),
 }
 
@@ -31,7 +31,7 @@ impl Body {
         }
     }
 
-    /// Where it lies in a blob of so many bytes.
+    /// Returns the byte range within a blob of `length` bytes.
     pub(super) fn range(&self, length: u64) -> Range<u64> {
         match self {
             Self::Whole(_) => 0..length,

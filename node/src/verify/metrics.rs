@@ -1,4 +1,4 @@
-//! Checks of bytes against their id.
+//! Metrics for the verification of content against its ID.
 
 use std::sync::Arc;
 
@@ -10,33 +10,33 @@ use prometheus_client::{
 
 use crate::{histogram::Histogram, storage_nodes::metrics::ProofMetrics};
 
-/// The numbers of checks, and those of what they compare with.
+/// Metrics for verification and the hashes it uses.
 #[derive(Debug, Default)]
 pub struct VerifyMetrics {
-    /// Checks of bytes against their id.
+    /// Verifications, by result.
     pub verified: Family<Checked, Counter>,
-    /// How long a check took once begun.
+    /// Duration of a verification, excluding time in the queue.
     pub verify_seconds: Histogram,
-    /// Checks waiting for a worker.
+    /// Verifications waiting for a worker.
     pub verify_queue: Gauge,
-    /// What storage nodes give.
+    /// Metrics for hashes from storage nodes.
     pub proof: Arc<ProofMetrics>,
 }
 
-/// A check of bytes against their id.
+/// Metric label for the result of a verification.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct Checked {
-    /// `match`, `mismatch`, `late` (served unchecked, checked after) or `skipped`.
+    /// `match`, `mismatch`, `late` (served first, verified afterwards) or `skipped`.
     pub result: &'static str,
 }
 
 impl VerifyMetrics {
-    /// None yet.
+    /// Creates the metrics, all at zero.
     pub fn new(proof: &Arc<ProofMetrics>) -> Self {
         Self { proof: Arc::clone(proof), ..Self::default() }
     }
 
-    /// Registers those of checks alone.
+    /// Registers the verification metrics, but not the storage node metrics.
     pub fn register(&self, to: &mut Registry) {
         to.register(
             "verifications",

@@ -1,16 +1,16 @@
-//! Lists as spreadsheets and databases save them: cells between commas, semicolons, tabs or `|`, in quotes where they
-//! need some (RFC 4180), and names of columns above them.
+//! Denylists exported from spreadsheets and databases: a header row, and cells separated by commas, semicolons, tabs or
+//! `|`, quoted as in RFC 4180.
 
 use super::line::{InvalidLine, Item, item};
 use crate::written;
 
-/// What may stand between cells.
+/// Supported cell separators.
 pub(super) const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 
 /// Maximum number of cells in a line, as in Excel. Any further text counts as one more cell, which bounds memory.
 const MAX_CELLS: usize = 16_384;
 
-/// Names of a column with ids, the surest first: a table may number its rows, and have URLs as well.
+/// Header names of the ID column, most specific first, because a table may also have row numbers and URLs.
 const IDS: [&str; 15] = [
     "blobid",
     "quiltpatchid",
@@ -29,7 +29,7 @@ const IDS: [&str; 15] = [
     "link",
 ];
 
-/// Names of a column with reasons.
+/// Header names of the reason column.
 const REASONS: [&str; 11] = [
     "reason",
     "reasons",
@@ -44,18 +44,18 @@ const REASONS: [&str; 11] = [
     "cause",
 ];
 
-/// Which column of a table is which.
+/// Column layout of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Columns {
     separator: char,
     count: usize,
     id: usize,
-    /// All others together if there is none.
+    /// The reason column. If there is none, all other columns are joined.
     reason: Option<usize>,
 }
 
 impl Columns {
-    /// What a line names, if it names columns.
+    /// Parses a header row. Returns `None` if the line has no ID column name.
     pub(super) fn of(line: &str) -> Option<Self> {
         let separator = SEPARATORS.into_iter().find(|it| line.contains(*it)).unwrap_or(',');
         let names: Vec<String> =
@@ -65,7 +65,7 @@ impl Columns {
         Some(Self { separator, count: names.len(), id: find(&IDS)?, reason: find(&REASONS) })
     }
 
-    /// Whether the lines below are rows, and not just ids.
+    /// Returns whether rows have several columns rather than only an ID.
     pub(super) fn is_table(&self) -> bool {
         self.count > 1
     }
@@ -75,7 +75,7 @@ impl Columns {
         self.id == 0
     }
 
-    /// What a line below them says.
+    /// Parses a data row.
     pub(super) fn read(&self, line: &str) -> Result<Item, InvalidLine> {
         let cells = cells(line, self.separator)?;
         let cell = |at: usize| cells.get(at).map_or("", String::as_str);
@@ -88,19 +88,19 @@ impl Columns {
     }
 }
 
-/// `Blob_ID`, `blob id` and `BlobId` are one name.
+/// Normalizes a header name, so that `Blob_ID`, `blob id` and `BlobId` match.
 fn plain(name: &str) -> String {
     name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-/// Whether a line has cells, and nothing in them; or says to spreadsheets what is between them. Some programs end a text
-/// with a control character.
+/// Returns whether a line has only empty cells, or is a spreadsheet's `sep=` hint. Control characters count as blank,
+/// because some programs end a file with one.
 pub(super) fn is_blank(line: &str) -> bool {
     let hint = line.strip_prefix("sep=").is_some_and(|it| it.chars().count() <= 1);
     hint || line.chars().all(|c| SEPARATORS.contains(&c) || c.is_whitespace() || c.is_control())
 }
 
-/// The first cell of a line, or its first word; and what follows.
+/// Splits a line into its first cell or word, and the rest.
 pub(super) fn first(line: &str) -> Result<(String, &str), InvalidLine> {
     if line.starts_with('"') {
         return quoted(line);
@@ -111,14 +111,14 @@ pub(super) fn first(line: &str) -> Result<(String, &str), InvalidLine> {
     Ok((first.to_owned(), rest))
 }
 
-/// The cells of a line, without blanks and quotes around them.
+/// Splits a line into cells, removing surrounding whitespace and quotes.
 pub(super) fn cells(line: &str, separator: char) -> Result<Vec<String>, InvalidLine> {
     let (mut cells, mut rest) = (Vec::new(), line);
     loop {
         let cell = rest.trim_start_matches(' ');
         let (said, after) =
             if cell.starts_with('"') { quoted(cell)? } else { (String::new(), cell) };
-        // What follows a quote belongs to the cell: `"a" b`.
+        // Text after the closing quote belongs to the cell: `"a" b`.
         let (more, next) = match after.split_once(separator) {
             Some((more, next)) => (more, Some(next)),
             None => (after, None),
@@ -135,7 +135,7 @@ pub(super) fn cells(line: &str, separator: char) -> Result<Vec<String>, InvalidL
     }
 }
 
-/// A text in quotes, in which two of them stand for one; and what follows.
+/// Parses a quoted string, in which `""` is a literal quote, and returns it with the rest.
 fn quoted(text: &str) -> Result<(String, &str), InvalidLine> {
     let (mut said, mut rest) = (String::new(), text.strip_prefix('"').unwrap_or(text));
     loop {
@@ -151,12 +151,12 @@ fn quoted(text: &str) -> Result<(String, &str), InvalidLine> {
     }
 }
 
-/// A cell that reads as this text.
+/// Quotes `text` as a cell.
 pub(super) fn cell(text: &str) -> String {
     format!("\"{}\"", text.replace('"', "\"\""))
 }
 
-/// Whether words behind an id would be read as something else.
+/// Returns whether a reason would be misparsed if written unquoted after an ID.
 pub(super) fn needs_quotes(reason: &str) -> bool {
     reason.starts_with(|c: char| c == '#' || SEPARATORS.contains(&c))
         || written::bare(reason).is_empty()

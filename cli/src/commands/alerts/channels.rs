@@ -1,4 +1,4 @@
-//! Where alerts go.
+//! `wcdn alerts channels`: manages the destinations of alert notifications.
 
 use std::{
     collections::BTreeMap,
@@ -84,7 +84,7 @@ async fn set(
         ..AlertChannel::default()
     });
     let kind = kind.map_or(before.kind, |word| ChannelKind::from(word).into());
-    // What another kind needed is nothing here.
+    // Changing the kind discards the old kind's settings.
     let mut all = if kind == before.kind { before.settings } else { Default::default() };
     all.extend(settings);
     let channel = AlertChannel {
@@ -127,7 +127,8 @@ async fn known(client: &mut Client) -> Result<Vec<AlertChannel>, Failure> {
     Ok(told.channels)
 }
 
-/// A value, or what is in the file that it names: so no secret is in the history of a shell.
+/// Resolves a setting's value. `@PATH` reads a file and `@-` standard input, which keeps secrets out of the shell
+/// history.
 fn read((name, value): (String, String)) -> Result<(String, String), Failure> {
     let Some(path) = value.strip_prefix('@') else { return Ok((name, value)) };
     let mut text = String::new();

@@ -1,4 +1,4 @@
-//! Rules: when something is wrong.
+//! Commands that list, save and delete alert rules.
 
 use serde::Serialize;
 use tonic::{Code, Status};
@@ -83,7 +83,7 @@ pub(super) async fn figures(client: &mut Client, output: &Output) -> Result<Outc
     Ok(Outcome::Done)
 }
 
-/// Makes it of what there is and what is said.
+/// Saves a rule, applying the given flags on top of its current settings.
 pub(super) async fn set(
     client: &mut Client,
     output: &Output,
@@ -205,7 +205,7 @@ fn print(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
 }
 
 impl RuleDocument {
-    /// In words.
+    /// Describes the rule's firing condition in words.
     fn when(&self, output: &Output) -> String {
         let Self { figure, bound, time, .. } = self;
         let by = self.by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Files in a folder of this machine, under their names where the file system can have those.
+//! Downloads files into a local folder, under their own names where the file system allows.
 
 use std::{
     collections::HashSet,
@@ -20,25 +20,25 @@ use crate::{
     output::complain,
 };
 
-/// Where files go.
+/// The destination folder of an export.
 pub(super) struct Folder {
     path: PathBuf,
     record: Record,
     fetcher: Fetcher,
-    /// Files of this run, by their device and number: a file system may take two names for one.
+    /// Device and inode of each file exported in this run. A file system may treat two names as the same file.
     seen: HashSet<(u64, u64)>,
 }
 
-/// Bytes on their way to a file, and the digest of them.
+/// A file writer that hashes the bytes it writes.
 struct Hashing {
     to: BufWriter<File>,
     hasher: Hasher,
 }
 
-/// What the folder has besides the files begins so.
+/// Name prefix reserved for the export's own files.
 const OURS: &str = ".wcdn-";
 
-/// The file that is on its way, and where those are whose names cannot be had.
+/// The download in progress, and the folder for files whose names cannot be used.
 const PART: &str = ".wcdn-part";
 const ASIDE: &str = ".wcdn-aside";
 
@@ -50,7 +50,7 @@ impl Folder {
         Ok(Self { path: path.to_owned(), record, fetcher, seen })
     }
 
-    /// Fetches a file, unless it is there as it was fetched before.
+    /// Downloads a file, unless an earlier export left an unchanged copy.
     pub(super) async fn fetch(
         &mut self,
         client: &mut Client,
@@ -70,7 +70,7 @@ impl Folder {
             let into = Hashing { to: BufWriter::new(File::create(&part)?), hasher: Hasher::new() };
             let written = self.fetcher.fetch(client, file, Wanted::All, into).await;
             let written = written.inspect_err(|_| drop(fs::remove_file(&part)))?;
-            // Noted first: what is there and was not noted is somebody else's.
+            // Record before renaming: a file that is missing from the journal is treated as the user's own.
             self.record.note(file, written.end()?)?;
             fs::rename(&part, &place)?;
         }
@@ -79,7 +79,7 @@ impl Folder {
         Ok(())
     }
 
-    /// Where a file goes: aside, if its name cannot be had.
+    /// Returns the local path for a file, or a fallback path if its name cannot be used.
     fn place(&self, file: &admin::File) -> io::Result<PathBuf> {
         let place = self.path.join(&file.name);
         match self.has_place(&file.name, &place) {
@@ -95,9 +95,9 @@ impl Folder {
         Ok(self.path.join(aside))
     }
 
-    /// Makes the folders around a file. An error says why it cannot be there.
+    /// Creates a file's parent folders. The error explains why the path cannot be used.
     fn has_place(&self, name: &str, place: &Path) -> Result<(), String> {
-        // Whatever a control plane says, nothing is written beside the folder.
+        // Never write outside the folder, whatever name the control plane returns.
         let is_inside = Path::new(name).components().all(|it| matches!(it, Component::Normal(_)));
         if !is_inside || name.starts_with(OURS) {
             return Err("the file name is reserved or points outside the export folder".to_owned());
@@ -118,7 +118,7 @@ impl Folder {
     }
 }
 
-/// What a file is; none if there is none.
+/// Hashes a local file; `None` if it does not exist.
 async fn digest_of(place: &Path) -> io::Result<Option<Hash>> {
     let place = place.to_owned();
     let reading = spawn_blocking(move || {

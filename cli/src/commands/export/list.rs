@@ -1,4 +1,4 @@
-//! A line for each version: as a table, or as JSON.
+//! The export manifest: one row per version, as CSV or JSON.
 
 use std::{
     collections::BTreeMap,
@@ -15,10 +15,10 @@ use wcdn_proto::{
 
 use crate::{commands::files::print::word, files, output, text};
 
-/// A list that is being written. One that broke off has another name.
+/// A manifest being written. It has a temporary name until it is complete.
 pub(super) struct List {
     form: Form,
-    /// What it is called until its end, and then.
+    /// The temporary path and the final path.
     names: Option<[PathBuf; 2]>,
 }
 
@@ -27,7 +27,7 @@ enum Form {
     Json { to: Box<dyn Write>, is_empty: bool },
 }
 
-/// A version, as spreadsheets and programs read it.
+/// One file version in the manifest.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Row<'a> {
@@ -39,9 +39,9 @@ struct Row<'a> {
     blob_id: &'a str,
     size: u64,
     content_type: String,
-    /// With commas between.
+    /// Comma-separated.
     tags: String,
-    /// As JSON, also in a table.
+    /// JSON-encoded, also in CSV output.
     metadata: String,
     uploaded_at: Option<String>,
     uploaded_by: String,
@@ -51,7 +51,7 @@ struct Row<'a> {
 }
 
 impl List {
-    /// Begins one there, or on standard output. What its form is, its name says.
+    /// Starts a manifest at `path`, or on standard output. A path's extension selects the format.
     pub(super) fn begin(path: Option<&Path>, is_json: bool) -> io::Result<Self> {
         let is_json = path.map_or(is_json, |path| path.extension().is_some_and(|it| it == "json"));
         let names = path.map(|path| [files::with_suffix(path, ".part"), path.to_owned()]);
@@ -63,7 +63,7 @@ impl List {
             to.write_all(b"{\"versions\": [")?;
             Form::Json { to, is_empty: true }
         } else {
-            // What begins with it would be read as a remark.
+            // Quote fields with `#`, which readers would otherwise parse as a comment.
             Form::Table(Box::new(csv::WriterBuilder::new().comment(Some(b'#')).from_writer(to)))
         };
         Ok(Self { form, names })
@@ -73,7 +73,7 @@ impl List {
         let current = file.current.as_ref().map(|current| current.number);
         let metadata: BTreeMap<_, _> = file.metadata.iter().collect();
         let is_table = matches!(self.form, Form::Table(_));
-        // What others wrote. `wcdn import list` reads it as it was.
+        // Escape user-supplied text against formula injection. `wcdn import list` reverses this.
         let said = |text: &str| if is_table { without_formulas(text) } else { text.to_owned() };
         let row = Row {
             vault: said(&file.vault),
@@ -101,7 +101,7 @@ impl List {
         }
     }
 
-    /// Gives it its name.
+    /// Flushes the manifest and renames it to its final path.
     pub(super) fn end(self) -> io::Result<()> {
         match self.form {
             Form::Table(mut table) => table.flush()?,

@@ -1,7 +1,7 @@
-//! Which files were fetched, and what they were then.
+//! The journal of downloaded files, which lets an export resume.
 //!
-//! One line each: a digest of the name and of what the file is on Walrus, and one of its bytes here, both BLAKE3 in
-//! hexadecimal digits. Whoever goes on believes the bytes, not the line.
+//! Each line has two hex BLAKE3 digests: one of the file's name and content ID, and one of its local bytes. A resumed
+//! export hashes the local file again instead of trusting the line.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -13,19 +13,19 @@ use std::{
 use blake3::Hash;
 use wcdn_proto::pb::admin::v1 as admin;
 
-/// What is known of a folder.
+/// The download journal of one export folder.
 pub(super) struct Record {
     known: HashMap<Hash, Hash>,
-    /// What files were, whichever.
+    /// Content digests of all recorded files.
     digests: HashSet<Hash>,
     to: File,
 }
 
-/// Its name in the folder.
+/// The journal's file name in the export folder.
 const NAME: &str = ".wcdn-export";
 
 impl Record {
-    /// Reads what was noted, and goes on behind it. Of a line that broke off nothing is known.
+    /// Loads the journal and opens it for appending. Truncated lines are ignored.
     pub(super) fn open(folder: &Path) -> io::Result<Self> {
         let mut to =
             OpenOptions::new().read(true).append(true).create(true).open(folder.join(NAME))?;
@@ -42,17 +42,17 @@ impl Record {
         Ok(Self { digests: known.values().copied().collect(), known, to })
     }
 
-    /// What the bytes of a file were when it was fetched, if it was, and is the same since.
+    /// Returns the digest recorded for a file, if it was downloaded and its content ID has not changed.
     pub(super) fn digest(&self, file: &admin::File) -> Option<Hash> {
         self.known.get(&key(file)).copied()
     }
 
-    /// Whether any file had these bytes when it was fetched.
+    /// Returns whether any downloaded file had this digest.
     pub(super) fn has(&self, digest: Hash) -> bool {
         self.digests.contains(&digest)
     }
 
-    /// Notes a file that is about to be there.
+    /// Records a file that is about to be moved into place.
     pub(super) fn note(&mut self, file: &admin::File, digest: Hash) -> io::Result<()> {
         let key = key(file);
         self.known.insert(key, digest);

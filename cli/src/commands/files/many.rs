@@ -1,4 +1,4 @@
-//! Several files at once: each is done if it can be.
+//! Batch operations on files. Each file succeeds or fails independently.
 
 use std::io;
 
@@ -20,7 +20,7 @@ use crate::{
 
 const WHAT: &str = "the file update";
 
-/// What became of each.
+/// Per-file results, as JSON.
 #[derive(Debug, Serialize)]
 struct Document<'a> {
     results: Vec<ResultDocument<'a>>,
@@ -91,7 +91,7 @@ pub(super) async fn remove(
     all(&done.results, "files could not be deleted").map(|_done| outcome)
 }
 
-/// Tells what was done.
+/// Prints the results of a batch operation.
 fn told(
     output: &Output,
     results: &[FileResult],
@@ -120,7 +120,7 @@ fn is_done(result: &FileResult) -> bool {
     result.reason.is_empty()
 }
 
-/// Whether each was done.
+/// Fails unless every file succeeded.
 fn all(results: &[FileResult], what: &'static str) -> Result<Outcome, Failure> {
     let (of, failed) = (results.len(), results.iter().filter(|result| !is_done(result)).count());
     if failed == 0 { Ok(Outcome::Done) } else { Err(Failure::NotAll { failed, of, what }) }

@@ -1,4 +1,4 @@
-//! Files as people and programs read them.
+//! Text and JSON output for files and versions.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -27,7 +27,7 @@ struct VersionsDocument {
     versions: Vec<VersionDocument>,
 }
 
-/// A file, with the version that it is.
+/// A file and its current version, as JSON.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::commands) struct FileDocument {
@@ -46,7 +46,7 @@ pub(in crate::commands) struct FileDocument {
     trashed_at: Option<String>,
 }
 
-/// A file, and what has edges hear where its name leads.
+/// A file, and the change that updates its name on edges.
 #[derive(Debug, Serialize)]
 struct ChangedDocument {
     #[serde(flatten)]
@@ -88,7 +88,7 @@ pub(super) struct Extras {
     pub(super) is_blocked: bool,
 }
 
-/// The list.
+/// Prints a list of files.
 pub(super) fn list(output: &Output, files: Vec<File>, has_more: bool) -> io::Result<Outcome> {
     if output.is_json() {
         let files = files.into_iter().map(FileDocument::from).collect();
@@ -118,7 +118,7 @@ pub(super) fn list(output: &Output, files: Vec<File>, has_more: bool) -> io::Res
     Ok(Outcome::Done)
 }
 
-/// What a file was, with a mark at what it is.
+/// Prints a file's versions, marking the current one.
 pub(super) fn versions(
     output: &Output,
     file: &File,
@@ -149,7 +149,7 @@ pub(super) fn versions(
     Ok(Outcome::Done)
 }
 
-/// Shows one; to those who asked for quiet only its id.
+/// Prints one file, or only its ID in quiet mode.
 pub(super) fn one(
     output: &Output,
     file: File,
@@ -221,32 +221,32 @@ fn lines(output: &Output, file: &FileDocument, extras: &Extras) -> io::Result<()
     Ok(())
 }
 
-/// By which a file is named: its vault, and its name there.
+/// Returns a file's path as `VAULT/NAME`.
 pub(in crate::commands) fn path(file: &File) -> String {
     format!("{}/{}", file.vault, file.name)
 }
 
-/// Where it is, or nothing while a small file waits for others.
+/// Returns a version's content ID, or a placeholder while a small file waits for its quilt.
 pub(in crate::commands) fn blob(version: &Version) -> &str {
     if version.content_id.is_empty() { NOTHING } else { &version.content_id }
 }
 
-/// One place where it is served from.
+/// Returns a version's blob URL in one region.
 pub(in crate::commands) fn url(version: &Version) -> &str {
     first(&version.urls).unwrap_or(NOTHING)
 }
 
-/// One place where its name leads to it; nothing if that is not known.
+/// Returns a file's named URL in one region; empty if there is none.
 pub(in crate::commands) fn url_by_name(file: &File) -> &str {
     first(&file.urls).unwrap_or_default()
 }
 
-/// That of the first region.
+/// Returns the URL of the alphabetically first region.
 pub(super) fn first(urls: &HashMap<String, String>) -> Option<&str> {
     urls.iter().min_by_key(|(region, _)| *region).map(|(_, url)| url.as_str())
 }
 
-/// How far it is, in colour.
+/// Returns a version's state as a coloured table cell.
 pub(in crate::commands) fn state(version: &Version) -> Cell {
     let tone = match version.state() {
         VersionState::Certified => Tone::Good,
@@ -268,12 +268,11 @@ pub(in crate::commands) fn word(state: VersionState) -> &'static str {
     }
 }
 
-/// A text; none if it is empty.
 fn some(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
 }
 
-/// A time; none for 0.
+/// Formats a Unix time in milliseconds; `None` for 0.
 fn moment(unix_ms: u64) -> Option<String> {
     text::time(unix_ms).filter(|_| unix_ms > 0)
 }

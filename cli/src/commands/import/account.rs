@@ -1,4 +1,4 @@
-//! An account elsewhere: the control plane brings what it has, and this tells how far that is.
+//! Imports an account from another service. The control plane does the work; this module reports its progress.
 
 use std::{io, time::Duration};
 
@@ -22,10 +22,10 @@ use crate::{
 
 const WHAT: &str = "the import";
 
-/// Between two looks at how far it is.
+/// Interval between progress polls.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// Files of one page, and of those that did not come as many as are told.
+/// Files per page, and the maximum number of failed files to report.
 const PAGE: u32 = 1_000;
 const MAX_TOLD: usize = 10_000;
 
@@ -67,7 +67,7 @@ struct FailureDocument<'a> {
     problem: &'a str,
 }
 
-/// Begins an import, or follows the one that goes on, and reports at its end.
+/// Starts an import, or attaches to the running one, and reports the result.
 pub(super) async fn import(
     client: &mut Client,
     output: &Output,
@@ -112,7 +112,7 @@ pub(super) async fn stop(
     Ok(Outcome::Done)
 }
 
-/// Looks until it has ended. A control plane that is away comes back, and another one goes on meanwhile.
+/// Polls until the import ends. Transient failures are retried, because another control plane takes the import over.
 async fn follow(
     client: &mut Client,
     import: &mut Import,
@@ -168,7 +168,7 @@ async fn report(client: &mut Client, output: &Output, import: &Import) -> Result
     }
 }
 
-/// Those that did not come, or would not.
+/// Lists the files that failed, or that would fail in a dry run.
 async fn failures(client: &mut Client, id: &str) -> Result<Vec<ImportFile>, Failure> {
     let (mut files, mut page_token) = (Vec::new(), String::new());
     while files.len() < MAX_TOLD {

@@ -1,7 +1,7 @@
-//! Files that a list names: Walrus has them, and none of their bytes is moved.
+//! Imports a list of files that are already on Walrus, without transferring their content.
 //!
-//! The list is read to its end before anything is sent. Then it goes in pieces, one after the other; what is there already
-//! gets no second version, so a run that broke off is simply made again.
+//! The whole list is parsed first, then sent in sequential batches. Files that were already imported get no new
+//! version, so an interrupted import can be run again.
 
 use std::{collections::BTreeMap, io};
 
@@ -27,16 +27,16 @@ use crate::{
 
 const WHAT: &str = "the import";
 
-/// Files of one call, as the service limits it.
+/// Files per request; the API's limit.
 const PIECE: usize = 100;
 
-/// Bytes of a list.
+/// Maximum size of a list, in bytes.
 const MAX_LIST: u64 = 256 << 20;
 
-/// Damaged lines that are told.
+/// Maximum number of invalid lines or warnings to print.
 const MAX_TOLD: usize = 100;
 
-/// A list to be sent.
+/// A parsed list, ready to import.
 pub(in crate::commands) struct Listed {
     rows: Vec<Row>,
     args: ListedArgs,
@@ -93,7 +93,7 @@ impl Listed {
         }
     }
 
-    /// Sends it, and prints what came of it.
+    /// Imports the list and prints the results.
     pub(super) async fn make(
         self,
         client: &mut Client,
@@ -121,7 +121,7 @@ impl Listed {
         }
     }
 
-    /// Sends a piece, and once more if it may have been lost.
+    /// Sends one batch, and retries once after a transient failure.
     async fn send(
         &self,
         client: &mut Client,

@@ -1,4 +1,4 @@
-//! A list of files as people save it: a table with names and ids, in any order. Pure.
+//! Parses a user's file list: a table of names and IDs, with columns in any order. Does no I/O.
 
 mod columns;
 #[cfg(test)]
@@ -20,19 +20,19 @@ pub(super) struct List {
     pub(super) warnings: Vec<String>,
 }
 
-/// A file that a line names.
+/// A file parsed from one line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Row {
     pub(super) name: String,
     pub(super) content: ContentId,
-    /// Empty if it is not said.
+    /// Empty if the list does not specify one.
     pub(super) media_type: String,
 }
 
-/// A line that names none.
+/// A line that could not be parsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Damaged {
-    /// From 1.
+    /// 1-based line number.
     pub(super) line: u64,
     pub(super) problem: String,
 }

@@ -1,4 +1,4 @@
-//! The recovery code of an encrypted vault: a private key that people write down.
+//! The recovery code of an encrypted vault: a private key that the user writes down.
 
 use std::{
     fs::OpenOptions,
@@ -12,17 +12,17 @@ use crate::{
     secrecy::PrivateKey,
 };
 
-/// What begins every code, and digits of each group behind it.
+/// The prefix of every code, and the length of each group of characters after it.
 const BEGIN: &str = "AGE-SECRET-KEY-1";
 const GROUP: usize = 6;
 
-/// How often somebody may mistype what they have written down.
+/// Attempts that the user gets to confirm the code.
 const TRIES: usize = 3;
 
-/// Tells the code: into a new file if one is named, else on the terminal, until whoever sits there shows that it is written down.
+/// Writes the code to a new file if one is given. Otherwise shows it on the terminal, and has the user confirm it.
 ///
 /// # Errors
-/// If nobody has it then; and [`SecrecyError::NoTerminal`].
+/// If the code was neither saved nor confirmed; [`SecrecyError::NoTerminal`] without a file or a terminal.
 pub(super) fn tell(key: &PrivateKey, file: Option<&Path>) -> Result<(), Failure> {
     if let Some(path) = file {
         let written = write(key, path);
@@ -52,7 +52,7 @@ pub(super) fn tell(key: &PrivateKey, file: Option<&Path>) -> Result<(), Failure>
     })
 }
 
-/// Reads a code: asked for on a terminal, else from standard input.
+/// Reads a code from standard input, with a prompt on a terminal.
 pub(super) fn ask() -> Result<PrivateKey, Failure> {
     let code = line("Recovery code: ")?;
     Ok(code.parse().map_err(|_| SecrecyError::NoCode)?)
@@ -64,7 +64,7 @@ fn write(key: &PrivateKey, path: &Path) -> io::Result<()> {
     file.sync_all()
 }
 
-/// A line from standard input; only a terminal is shown the question.
+/// Reads a line from standard input. The prompt is shown only on a terminal.
 fn line(question: &str) -> io::Result<String> {
     let stdin = io::stdin();
     if stdin.is_terminal() {
@@ -77,7 +77,7 @@ fn line(question: &str) -> io::Result<String> {
     Ok(line)
 }
 
-/// A code as people copy it.
+/// Splits a code into groups that are easy to copy by hand.
 fn grouped(code: &str) -> String {
     let digits: Vec<char> = code.strip_prefix(BEGIN).unwrap_or(code).chars().collect();
     let groups = digits.chunks(GROUP).map(|group| group.iter().collect::<String>());

@@ -1,8 +1,8 @@
-//! Figures as people read them.
+//! Human-readable formatting of metrics.
 
 use wcdn_proto::pb::admin::v1::Figures;
 
-/// A count, with a comma between thousands.
+/// Formats a count with thousands separators.
 pub(super) fn grouped(count: u64) -> String {
     let digits = count.to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3);
@@ -15,19 +15,19 @@ pub(super) fn grouped(count: u64) -> String {
     text
 }
 
-/// A share, rounded down to a tenth of a percent: only all is 100 %. None of nothing.
+/// Formats a percentage, rounded down to a tenth so that only the whole is 100 %. `None` if `whole` is 0.
 pub(super) fn share(part: u64, whole: u64) -> Option<String> {
     let tenths = (u128::from(part.min(whole)) * 1_000).checked_div(u128::from(whole))?;
     Some(format!("{}.{} %", tenths / 10, tenths % 10))
 }
 
-/// Of those that were looked up, which were there.
+/// Formats the share of cache lookups that were hits.
 pub(super) fn hit_rate(figures: &Figures) -> Option<String> {
     let hits = figures.memory_hits.saturating_add(figures.redis_hits);
     share(hits, hits.saturating_add(figures.misses))
 }
 
-/// More or less than before; none if there was nothing before.
+/// Describes the percentage change from the previous period; `None` if that was 0.
 pub(super) fn change(now: u64, before: u64) -> Option<String> {
     let percent = (u128::from(now.abs_diff(before)) * 100).checked_div(u128::from(before))?;
     Some(match percent {
@@ -37,7 +37,7 @@ pub(super) fn change(now: u64, before: u64) -> Option<String> {
     })
 }
 
-/// So many characters at most, each as high as its part of time, the oldest first.
+/// Draws a sparkline of at most `most` characters, oldest value first.
 pub(super) fn spark(counts: &[u64], most: usize) -> String {
     const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let each = counts.len().div_ceil(most.max(1)).max(1);

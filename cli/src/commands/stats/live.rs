@@ -1,4 +1,4 @@
-//! What edges do just now: drawn anew each second on a terminal, and elsewhere as lines.
+//! Live edge traffic: redrawn every second on a terminal, otherwise printed as one line per second.
 
 use std::{
     io::{self, IsTerminal as _, Write as _},
@@ -25,10 +25,10 @@ use crate::{
 
 const WHAT: &str = "live traffic";
 
-/// How long a control plane may be away: a restart, even a slow one.
+/// Time to keep reconnecting to the control plane. Long enough for a slow restart.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Lines around those of nodes.
+/// Screen lines reserved for the header and footer.
 const AROUND: usize = 4;
 
 #[derive(Debug, Serialize)]
@@ -45,7 +45,7 @@ struct NodeDocument {
     figures: tables::Figures,
 }
 
-/// Shows it until somebody has seen enough.
+/// Shows live traffic until the user presses Ctrl-C.
 pub(super) async fn watch(
     client: &mut Client,
     output: &Output,
@@ -69,7 +69,7 @@ async fn follow(
     let mut heard = Instant::now();
     loop {
         let failure = match seconds(client, output, of, screen, &mut heard).await {
-            // A control plane that stops ends its streams; the next one goes on.
+            // A control plane closes its streams on shutdown; continue with the next one.
             Ok(()) => None,
             Err(failure) if !failure.may_heal() => return Err(failure),
             Err(failure) => Some(failure),
@@ -81,7 +81,7 @@ async fn follow(
     }
 }
 
-/// One stream, to its end.
+/// Displays the updates of one stream until it ends.
 async fn seconds(
     client: &mut Client,
     output: &Output,
@@ -104,7 +104,7 @@ async fn seconds(
     Ok(())
 }
 
-/// What some nodes do; of times, that of the slowest.
+/// Sums the nodes' metrics. The latency is that of the slowest node.
 fn together(nodes: &[LiveNode]) -> Figures {
     let figures = nodes.iter().map(|node| node.figures.unwrap_or_default());
     figures.fold(Figures::default(), |sum, more| Figures {
@@ -119,9 +119,9 @@ fn together(nodes: &[LiveNode]) -> Figures {
     })
 }
 
-/// A screen of its own, until it is dropped; none where nobody looks at one.
+/// The terminal's alternate screen, restored on drop. Inactive for JSON, quiet or redirected output.
 struct Screen {
-    /// How many lines it has.
+    /// Terminal height in lines; `None` if inactive.
     height: Option<usize>,
 }
 
@@ -158,13 +158,13 @@ impl Screen {
 impl Drop for Screen {
     fn drop(&mut self) {
         if self.height.is_some() {
-            // Nobody who closed standard output looks at it.
+            // A closed standard output has no screen to restore.
             let _unread = io::stdout().lock().write_all(b"\x1b[?1049l").is_err();
         }
     }
 }
 
-/// For whoever does not look at a screen.
+/// Prints one update as a line or a JSON document, for non-interactive output.
 fn line(output: &Output, second: WatchTrafficResponse) -> io::Result<()> {
     if !output.is_json() {
         return output.line(&summary(&second));

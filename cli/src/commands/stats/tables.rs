@@ -1,4 +1,4 @@
-//! Figures as JSON, as tables for spreadsheets, and as tables for people.
+//! Traffic statistics as JSON, CSV or human-readable tables.
 
 use std::io;
 
@@ -15,18 +15,18 @@ use crate::{
     text::{self, bytes},
 };
 
-/// How an answer is to be written.
+/// The output format of a report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Form {
     People,
     Json,
-    /// With commas between.
+    /// CSV.
     Sheet,
 }
 
 macro_rules! figures {
     ($($name:ident)*) => {
-        /// What happened in a stretch of time.
+        /// Traffic metrics for one time interval.
         #[derive(Debug, Serialize)]
         #[serde(rename_all = "camelCase")]
         pub(super) struct Figures { $($name: u64,)* }
@@ -114,7 +114,7 @@ impl Form {
     }
 }
 
-/// All of it for programs, or a line for each stretch of time.
+/// Prints the time series as JSON, or as CSV with one row per interval.
 pub(super) fn traffic(output: &Output, form: Form, told: GetTrafficResponse) -> io::Result<()> {
     let point = |point: admin::TrafficPoint| Point {
         at: text::time(point.at_ms),
@@ -137,7 +137,7 @@ pub(super) fn traffic(output: &Output, form: Form, told: GetTrafficResponse) -> 
     sheet(&[&["at"][..], Figures::NAMES].concat(), points.into_iter().map(line))
 }
 
-/// What was asked for most.
+/// Prints a top list.
 pub(super) fn top(output: &Output, form: Form, told: &[admin::Top]) -> io::Result<()> {
     let file = |it: &admin::Top| Some(it.file.clone()).filter(|file| !file.is_empty());
     match form {
@@ -169,7 +169,7 @@ pub(super) fn top(output: &Output, form: Form, told: &[admin::Top]) -> io::Resul
     }
 }
 
-/// What each vault took.
+/// Prints each vault's monthly usage.
 pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::Result<()> {
     let complete_until = text::time(told.complete_until_ms);
     match form {
@@ -227,7 +227,7 @@ pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::
     }
 }
 
-/// Lines for spreadsheets, which take none of their texts for a formula.
+/// Writes CSV, escaping cells that a spreadsheet would run as formulas.
 fn sheet(names: &[&str], lines: impl Iterator<Item = Vec<String>>) -> io::Result<()> {
     let mut table = csv::Writer::from_writer(crate::output::data());
     table.write_record(names)?;

@@ -1,4 +1,4 @@
-//! What an upload cost, or is likely to cost.
+//! The actual or estimated cost of an upload.
 
 use std::collections::HashSet;
 

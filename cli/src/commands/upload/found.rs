@@ -1,4 +1,4 @@
-//! The files that are to be sent, and what each is called.
+//! Scans the upload's sources for files, and assigns each its name in the vault.
 
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
@@ -20,22 +20,22 @@ use crate::{args::UploadArgs, failure::UploadError, output::complain, text::coun
 /// Files that tools leave in an otherwise empty folder.
 const PLACEHOLDERS: [&str; 5] = [".gitkeep", ".keep", ".gitignore", ".DS_Store", "Thumbs.db"];
 
-/// Something to be sent.
+/// A file, or standard input, to upload.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Found {
-    /// What it is called in its vault.
+    /// Name in the vault.
     pub(super) name: String,
     /// `-` for standard input.
     pub(super) path: PathBuf,
-    /// None of standard input, which ends when it does.
+    /// `None` for standard input, whose length is unknown.
     pub(super) stamp: Option<Stamp>,
 }
 
-/// By which it shows whether a file is the same as before.
+/// Size and timestamps, used to detect that a file has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Stamp {
     pub(super) size: u64,
-    /// When its bytes were changed, and when anything was: seconds and nanoseconds. The first can be set back.
+    /// Seconds and nanoseconds of mtime, then of ctime. The mtime alone can be set back.
     changed: [i64; 4],
 }
 
@@ -50,22 +50,22 @@ pub(super) struct Selection {
     pub(super) skipped: BTreeSet<String>,
     /// The sources that are folders.
     pub(super) folders: Vec<Folder>,
-    /// What is neither a file nor a link to one.
+    /// Entries that are neither regular files nor links to them.
     left_out: Vec<PathBuf>,
 }
 
 /// A source folder.
 #[derive(Debug)]
 pub(super) struct Folder {
-    /// What the names of its files start with, in NFC: empty, or ending with a slash.
+    /// Name prefix of the folder's files, in NFC: empty, or ending with a slash.
     pub(super) prefix: String,
     pub(super) rules: Rules,
 }
 
-/// All files that were named, and those in folders, except for the excluded ones.
+/// Collects the files given as arguments and those in the given folders, except for excluded ones.
 ///
 /// # Errors
-/// What is not there, has no name, or has that of another.
+/// If a source is missing, has no usable name, or has the same name as another.
 pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
     let (mut finding, mut parents) = (Selection::default(), BTreeMap::new());
     let folder = args.prefix.trim_matches('/');
@@ -75,7 +75,8 @@ pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
     for path in &args.paths {
         if path.as_os_str() == "-" {
             let name = args.name.clone().ok_or(UploadError::NoName)?;
-            // Else a download that failed would replace a file by nothing. What is looked at here is read later.
+            // Otherwise a failed piped command would replace a file with an empty one. The byte read here is replayed
+            // later.
             if Stdin::default().read(&mut [0]).is_ok_and(|read| read == 0) {
                 return Err(UploadError::EmptyInput);
             }
@@ -148,7 +149,7 @@ fn is_excluded<'a>(
     Ok(false)
 }
 
-/// Whether a folder is named as what is in it: `dist/`, `.`.
+/// Returns whether a path refers to a folder's contents instead of the folder itself: `dist/`, `.`.
 fn means_inside(folder: &Path) -> bool {
     let text = folder.as_os_str().as_bytes();
     text.ends_with(b"/") || text.ends_with(b"/.") || folder.file_name().is_none()
@@ -190,7 +191,7 @@ impl Selection {
                     Err(cause) if !kind.is_symlink() => {
                         return Err(UploadError::Unreadable { path, cause });
                     }
-                    // A link to a folder or to nothing, a socket, a pipe.
+                    // A link to a folder, a dangling link, a socket or a pipe.
                     _ => {
                         self.skipped.insert(composed(&full).into_owned());
                         self.left_out.push(path);
@@ -239,7 +240,7 @@ impl Selection {
         let (name, path) = (joined(folder, &name), path.to_owned());
         let key = composed(&name).into_owned();
         match self.found.get(&key) {
-            // Named twice.
+            // The same file was given twice.
             Some(known) if known.path == path => Ok(()),
             Some(known) => {
                 Err(UploadError::SameName { name, one: known.path.clone(), other: path })
@@ -253,7 +254,7 @@ impl Selection {
 }
 
 impl Found {
-    /// Of its bytes; 0 of what comes from a pipe.
+    /// Returns the size in bytes; 0 for standard input.
     pub(super) fn size(&self) -> u64 {
         self.stamp.map_or(0, |stamp| stamp.size)
     }
@@ -263,7 +264,7 @@ impl Found {
         self.size() <= 1 << 20
     }
 
-    /// The same for the same file under the same options, so that what broke off goes on.
+    /// Returns the upload token. It is stable for the same file and options, so that an interrupted upload resumes.
     pub(super) fn token(&self, args: &UploadArgs) -> String {
         let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         let path = path.as_os_str().as_bytes();
@@ -276,7 +277,7 @@ impl Found {
         }
     }
 
-    /// The same, where something else says which content it is.
+    /// Returns the upload token for content that `content` identifies.
     pub(super) fn token_of(&self, args: &UploadArgs, content: &[&[u8]]) -> String {
         let mut hash = blake3::Hasher::new();
         let mut part = |bytes: &[u8]| {
@@ -293,7 +294,7 @@ impl Found {
         format!("cli-{}", hash.finalize().to_hex())
     }
 
-    /// Its bytes from one on, if it is as it was.
+    /// Opens the file at offset `from`, after checking that it has not changed.
     pub(super) fn open(&self, from: u64) -> Result<Box<dyn Read + Send>, UploadError> {
         if self.stamp.is_none() {
             return Ok(Box::new(Stdin::default()));
@@ -304,7 +305,7 @@ impl Found {
         Ok(Box::new(file))
     }
 
-    /// Of all its bytes.
+    /// Hashes the whole file.
     pub(super) async fn hash(&self) -> Result<blake3::Hash, UploadError> {
         let mut file = self.open(0)?;
         let hash = spawn_blocking(move || {
@@ -315,14 +316,16 @@ impl Found {
         hash.map_err(|cause| self.unreadable(cause))
     }
 
-    /// Why it was not read. What reads it may know better than the system.
+    /// Converts a read error. An `UploadError` that the reader wrapped in it is passed through.
     pub(super) fn unreadable(&self, cause: io::Error) -> UploadError {
         let unreadable = |cause| UploadError::Unreadable { path: self.path.clone(), cause };
         cause.downcast::<UploadError>().unwrap_or_else(unreadable)
     }
 
+    /// Checks that the file has not changed since the scan.
+    ///
     /// # Errors
-    /// [`UploadError::Changed`], if it is another file than it was.
+    /// [`UploadError::Changed`] if it has.
     pub(super) fn unchanged(&self) -> Result<(), UploadError> {
         let Some(stamp) = self.stamp else { return Ok(()) };
         match Stamp::of(&metadata(&self.path)?) == stamp {
@@ -343,13 +346,13 @@ fn metadata(path: &Path) -> Result<Metadata, UploadError> {
     fs::metadata(path).map_err(|cause| UploadError::Unreadable { path: path.to_owned(), cause })
 }
 
-/// The last part of a path.
+/// Returns the last component of a path.
 fn named(path: &Path) -> Result<String, UploadError> {
     let name = path.file_name().unwrap_or_default().to_str();
     name.map(str::to_owned).ok_or_else(|| UploadError::NoText { path: path.to_owned() })
 }
 
-/// A name in a folder, which may be none.
+/// Joins a folder and a name with `/`. Either may be empty.
 fn joined(folder: &str, name: &str) -> String {
     match (folder, name) {
         ("", name) => name.to_owned(),

@@ -7,7 +7,7 @@ use super::{found::Found, sensitive, site_rules};
 /// Bytes at the start of a file that are inspected.
 const HEAD: u64 = 64 << 10;
 
-/// The files in upload order, and what was noticed about them.
+/// The files in upload order, and the warnings about them.
 #[derive(Debug, Default)]
 pub(super) struct Inspection {
     /// Everything but the pages.

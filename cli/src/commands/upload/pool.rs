@@ -144,13 +144,13 @@ impl<'a> Shared<'a> {
         }
     }
 
-    /// Starts no other file.
+    /// Records a fatal failure, after which no new file is started.
     fn end(&self, failure: Failure) {
         self.fatal.borrow_mut().get_or_insert(failure);
     }
 }
 
-/// Whether others may be taken all the same.
+/// Returns whether a failure affects only one file, so that the other uploads can continue.
 fn is_of_one_file(failure: &Failure) -> bool {
     const REASONS: [&str; 4] =
         ["FILE_TOO_LARGE", "MEDIA_TYPE_REFUSED", "FILE_INFECTED", "FILE_UNSCANNABLE"];

@@ -1,4 +1,4 @@
-//! What was uploaded, and what was not.
+//! Prints the per-file results of an upload.
 
 use std::io;
 
@@ -35,7 +35,7 @@ struct FailedDocument<'a> {
     problem: String,
 }
 
-/// Prints each file, with one place where it is served from, and one where its name leads to it.
+/// Prints each file with its blob URL and named URL in one region.
 pub(super) fn done(output: &Output, done: &Done) -> io::Result<()> {
     let Done { files, failed, .. } = done;
     for (name, failure) in failed {

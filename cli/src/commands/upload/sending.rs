@@ -1,4 +1,4 @@
-//! One file on its way: piece by piece, and on from where it broke off.
+//! Uploads one file in chunks, and resumes after an interruption.
 
 use std::{cell::Cell, future::pending, io::Read, pin::pin, time::Duration};
 
@@ -20,27 +20,27 @@ use crate::{
 
 const WHAT: &str = "the upload";
 
-/// Bytes of one message.
+/// Content bytes per gRPC message.
 const PIECE: u64 = 1 << 20;
 
-/// Pieces that are read ahead.
+/// Chunks to read ahead.
 const AHEAD: usize = 2;
 
-/// How long a piece may wait to be taken: a line that is slower than 17 kB/s is taken for a broken one.
+/// Timeout for sending one chunk. A connection slower than 17 kB/s counts as dropped.
 const STALL: Duration = Duration::from_secs(60);
 
-/// How long the answer may take once all is sent: the control plane hashes the file then, and may have it scanned.
+/// Timeout for the response after the last chunk. The control plane hashes the file then, and may scan it.
 const ANSWER: Duration = Duration::from_secs(600);
 
-/// How long a file is tried again without any more of it getting through: a restart, even a slow one.
+/// Time to keep retrying a file that makes no progress. Long enough for a slow control plane restart.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Sends one file after the other, over a connection of its own.
+/// A worker that uploads files one at a time over its own connection.
 #[derive(Debug)]
 pub(super) struct Job<'a> {
     pub(super) client: Client,
     pub(super) pool: Pool<'a>,
-    /// How much of the present file is sent, for whoever watches.
+    /// Bytes sent of the current file, for the progress line.
     pub(super) at: &'a Cell<u64>,
 }
 
@@ -54,14 +54,14 @@ pub(super) struct Sent {
     pub(super) token: String,
 }
 
-/// How far a file is that was begun before.
+/// The control plane's progress on a resumable upload.
 pub(super) enum Standing {
     At(u64),
     Done(Box<File>),
 }
 
 impl Job<'_> {
-    /// Sends a file, and goes on with it after it broke off.
+    /// Uploads a file, and resumes it after transient failures.
     pub(super) async fn send(&mut self, found: &Found) -> Result<Sent, Failure> {
         let (mut source, mut furthest, mut trouble) = (None, 0, None);
         let mut throttle = Throttle::default();
@@ -76,9 +76,9 @@ impl Job<'_> {
                 continue;
             }
             let since = *trouble.get_or_insert_with(Instant::now);
-            // What came through a pipe is gone.
+            // Input from a pipe cannot be read again.
             let is_over = found.stamp.is_none() || since.elapsed() > PATIENCE;
-            // More or less of it is there than was thought.
+            // The control plane has more or fewer bytes than expected.
             let goes_on =
                 ["UPLOAD_OFFSET", "UPLOAD_BROKEN"].iter().any(|it| failure.is_refused_for(it));
             match failure.retry_after() {
@@ -90,7 +90,8 @@ impl Job<'_> {
         }
     }
 
-    /// One try; the first that gets so far says how the file is sent. There is no more trouble where more is there than ever before.
+    /// Makes one attempt, creating `source` if needed. Resets the retry timer if the upload is further along than ever
+    /// before.
     async fn once<'f>(
         &mut self,
         found: &'f Found,
@@ -127,9 +128,9 @@ impl Job<'_> {
         self.stream(source, head).await
     }
 
-    /// Sends a file from an offset on.
+    /// Streams a file from the offset in `head`.
     async fn stream(&mut self, source: &Source<'_>, head: UploadHead) -> Result<Sent, Failure> {
-        // Before the control plane waits for it.
+        // Open first, so that the control plane does not wait for it.
         let bytes = source.open(head.offset).await?;
         let (parts, taken) = mpsc::channel::<UploadFileRequest>(AHEAD);
         let taken = stream::unfold(taken, |mut taken| async move {
@@ -140,13 +141,13 @@ impl Job<'_> {
         let overdue = |waited| Failure::Overdue { what: WHAT, address: address.clone(), waited };
         let mut sent = pin!(self.client.send(WHAT, taken, rpc));
         let answer = tokio::select! {
-            // It may be refused before all of it is sent.
+            // The upload may be rejected before it is fully sent.
             answer = &mut sent => answer?,
             given = give(source, bytes, head, &parts, self.at) => {
                 if !given? {
                     return Err(overdue(STALL));
                 }
-                // The end of the file.
+                // Closing the stream marks the end of the file.
                 drop(parts);
                 timeout(ANSWER, sent).await.map_err(|_elapsed| overdue(ANSWER))??
             }
@@ -157,7 +158,7 @@ impl Job<'_> {
     }
 }
 
-/// How much the control plane has of what is sent under this token.
+/// Queries how much of the upload with this token the control plane has received.
 pub(super) async fn standing(client: &mut Client, token: &str) -> Result<Standing, Failure> {
     if token.is_empty() {
         return Ok(Standing::At(0));
@@ -174,7 +175,7 @@ pub(super) async fn standing(client: &mut Client, token: &str) -> Result<Standin
     }
 }
 
-/// Gives the head and what follows its offset; false if it is not taken in time.
+/// Sends the header, then the content from its offset. Returns `false` if a send times out.
 async fn give(
     source: &Source<'_>,
     mut bytes: Box<dyn Read + Send>,
@@ -186,7 +187,7 @@ async fn give(
         let sent = parts.send(UploadFileRequest { part: Some(part) });
         match timeout(STALL, sent).await {
             Ok(Ok(())) => true,
-            // There is an answer already, which tells why.
+            // The call has ended, and its response has the reason.
             Ok(Err(_closed)) => pending().await,
             Err(_elapsed) => false,
         }
@@ -208,7 +209,7 @@ async fn give(
         if is_short && size.is_some() {
             return Err(UploadError::Changed { path: source.found.path.clone() }.into());
         }
-        // The last piece is not given of a file that is another one by now.
+        // Do not send the last chunk of a file that has changed.
         source.may_send(size == Some(at))?;
         if !piece.is_empty() && !send(Part::Bytes(piece.into())).await {
             return Ok(false);
@@ -219,7 +220,7 @@ async fn give(
     }
 }
 
-/// The next bytes of a file, fewer only at its end. Disks and pipes may take their time.
+/// Reads up to `most` bytes on a blocking thread; fewer only at the end of the file.
 async fn next(
     mut source: Box<dyn Read + Send>,
     most: u64,

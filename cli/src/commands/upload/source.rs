@@ -1,4 +1,4 @@
-//! What is sent of a file: its own bytes, or an encrypted file that is made of them as they go.
+//! The bytes to upload for a file: its content, encrypted on the fly if the vault is encrypted.
 
 use std::{
     fmt,
@@ -18,44 +18,44 @@ use crate::{
     secrecy::{Identity, Recipients, Sealer, Seed, target},
 };
 
-/// What files are sealed to.
+/// The keys for encrypting uploads to a vault.
 pub(super) struct Target {
     to: Recipients,
-    /// What seeds follow from.
+    /// The secret from which per-file seeds are derived.
     root: [u8; 32],
 }
 
-/// A file, and how it is sent.
+/// A file with its upload token and encryption state.
 #[derive(Debug)]
 pub(super) struct Source<'a> {
     pub(super) found: &'a Found,
-    /// Under which it goes on after it broke off; empty if it begins anew.
+    /// Token for resuming the upload; empty if it restarts from the beginning.
     pub(super) token: String,
     sealing: Option<Sealing>,
 }
 
-/// How a file is sealed.
+/// Encryption state of one file.
 #[derive(Debug)]
 struct Sealing {
     sealer: Arc<Sealer>,
-    /// What the seed follows from; none of what comes through a pipe.
+    /// The content hash from which the seed was derived; `None` for standard input.
     content: Option<Hash>,
 }
 
-/// The bytes of a file as they are sealed. They must be those that its seed follows from to the last: what is written through shared
-/// memory changes neither the length of a file nor its time.
+/// A plaintext reader that fails at the end unless the bytes match the hash from which the seed was derived. Writes
+/// through shared memory change neither a file's length nor its timestamps.
 struct Checked {
     file: Box<dyn Read + Send>,
     path: PathBuf,
-    /// Of all that was read, and what it must be in the end.
+    /// The running hash, and its expected final value.
     check: Option<(Hasher, Hash)>,
 }
 
 impl Target {
-    /// None if the vault takes files as they are.
+    /// Loads the encryption keys; `None` if the vault is not encrypted.
     ///
     /// # Errors
-    /// [`SecrecyError::NotEncrypted`], if they must not be sent so.
+    /// [`SecrecyError::NotEncrypted`] if `--encrypt` was given for an unencrypted vault.
     pub(super) async fn of(
         client: &mut Client,
         args: &UploadArgs,
@@ -72,7 +72,7 @@ impl Target {
         args: &UploadArgs,
     ) -> Result<Option<Recipients>, Failure> {
         let to = match target(client, &args.vault).await {
-            // The upload tells of it, and sends nothing then.
+            // The upload itself reports the unknown vault, and sends nothing.
             Err(failure) if failure.is_unknown() && !args.encrypt && !args.dry_run => None,
             to => to?,
         };
@@ -84,10 +84,10 @@ impl Target {
         }
     }
 
-    /// The same with the keys that the vault has by now: somebody may have been taken away who has those of before.
+    /// Fetches the vault's current keys. A member who holds the previous ones may have been removed since.
     ///
     /// # Errors
-    /// [`SecrecyError::NotEncrypted`], if the control plane that is asked now is of a version before there were such vaults.
+    /// [`SecrecyError::NotEncrypted`] if the request reaches a control plane that predates encrypted vaults.
     async fn again(&self, client: &mut Client, vault: &str) -> Result<Self, Failure> {
         let to = target(client, vault).await?;
         let to = to.ok_or_else(|| SecrecyError::NotEncrypted { vault: vault.to_owned() })?;
@@ -102,7 +102,8 @@ impl fmt::Debug for Target {
 }
 
 impl<'a> Source<'a> {
-    /// One that is to be sealed is read to its end first: what stands for all that is random follows from its content.
+    /// Prepares a file for upload. A file to be encrypted is hashed first, because its seed is derived from its
+    /// content.
     pub(super) async fn new(
         client: &mut Client,
         found: &'a Found,
@@ -129,13 +130,13 @@ impl<'a> Source<'a> {
         Ok(Self { found, token, sealing: Some(Sealing { sealer, content }) })
     }
 
-    /// Of all that is sent; none of what comes through a pipe.
+    /// Returns the number of bytes to upload; `None` for standard input.
     pub(super) fn size(&self) -> Option<u64> {
         let plain = self.found.stamp?.size;
         Some(if self.sealing.is_some() { Sealer::length(plain) } else { plain })
     }
 
-    /// What is sent, from one of its bytes on. Of a file that is sealed, all before that is read again.
+    /// Opens the bytes to upload at offset `from`. For an encrypted file, the preceding plaintext is read again.
     pub(super) async fn open(&self, from: u64) -> Result<Box<dyn Read + Send>, UploadError> {
         let Some(Sealing { sealer, content }) = &self.sealing else { return self.found.open(from) };
         let (found, sealer, content) = (self.found.clone(), Arc::clone(sealer), *content);
@@ -149,8 +150,8 @@ impl<'a> Source<'a> {
         Ok(Box::new(sealed))
     }
 
-    /// Looks at the file after a piece of it was read, before that is sent. Of a plain one the last piece is soon enough; what is
-    /// sealed under one seed must never be of two contents.
+    /// Checks that the file is unchanged, after reading a chunk and before sending it. A plain file is checked only at
+    /// its last chunk; an encrypted one at every chunk, because one seed must never encrypt two different contents.
     ///
     /// # Errors
     /// [`UploadError::Changed`].
@@ -160,7 +161,7 @@ impl<'a> Source<'a> {
 }
 
 impl Checked {
-    /// A file from one of its bytes on; it is given from its first.
+    /// Wraps `file`, which must be at its start, and hashes the first `at` bytes to skip them.
     fn new(
         mut file: Box<dyn Read + Send>,
         path: &Path,

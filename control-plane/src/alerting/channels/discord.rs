@@ -1,22 +1,22 @@
-//! Discord: a webhook of a channel (discord.com/developers: webhook resource, allowed mentions).
+//! Discord notifications through a channel webhook (discord.com/developers: webhook resource, allowed mentions).
 
 use serde_json::{Value, json};
 
 use super::{Message, cut};
 use crate::model::webhook::Url;
 
-/// Characters of a message, and of what is told of one alert.
+/// Maximum characters per message, and per alert.
 const MAX_CONTENT: usize = 2_000;
 const MAX_EACH: usize = 600;
 
-/// The same URL so that a message which is not saved is an error: without that the answer is the same.
+/// Adds `wait=true` to the URL. Without it, Discord reports success even if it does not save the message.
 pub(super) fn confirmed(url: Url) -> Url {
     let join = if url.uri().query().is_some() { '&' } else { '?' };
     format!("{url}{join}wait=true").parse().unwrap_or(url)
 }
 
 pub(super) fn body(message: &Message) -> Value {
-    // Room for how many there are besides.
+    // Characters reserved for the "and N more" line.
     const ROOM: usize = 100;
     let (mut content, mut told) = (String::new(), 0);
     for item in &message.items {
@@ -33,7 +33,7 @@ pub(super) fn body(message: &Message) -> Value {
     json!({"content": content.trim_end(), "allowed_mentions": {"parse": []}})
 }
 
-/// With a backslash before whatever could be markup, a link or a mention.
+/// Backslash-escapes a character that could form markup, a link or a mention.
 fn escaped(c: char) -> String {
     let is_plain = !c.is_ascii_punctuation() || ".,;%'".contains(c);
     if is_plain { c.to_string() } else { format!("\\{c}") }

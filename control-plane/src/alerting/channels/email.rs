@@ -1,4 +1,4 @@
-//! E-mail, by a server that takes it (SMTP, RFC 6409), over TLS unless somebody says otherwise.
+//! E-mail notifications by SMTP submission (RFC 6409), over TLS by default.
 
 mod text;
 
@@ -24,14 +24,14 @@ use wcdn_walrus::{DnsOptions, Resolver, Unresolved, is_public};
 
 use super::{Failure, Message, settings::Read};
 
-/// How servers are reached.
+/// Address resolution for SMTP servers, with the policy on private addresses.
 #[derive(Debug, Clone)]
 pub(crate) struct Relay {
     resolver: Resolver,
     allow_private: bool,
 }
 
-/// Who sends mail, by which server, and to whom.
+/// An e-mail channel: SMTP server, sender and recipients.
 pub(crate) struct Mail {
     host: String,
     port: u16,
@@ -41,17 +41,17 @@ pub(crate) struct Mail {
     from: Address,
 }
 
-/// How a connection is encrypted.
+/// The TLS mode of an SMTP connection.
 enum Encryption {
-    /// After a word in the open.
+    /// Plaintext connection, upgraded with STARTTLS.
     StartTls(TlsParameters),
-    /// From its beginning.
+    /// Implicit TLS.
     Tls(TlsParameters),
-    /// Not at all.
+    /// No encryption.
     None,
 }
 
-/// Why mail did not leave.
+/// An error while sending e-mail.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum MailError {
     #[error(transparent)]
@@ -64,25 +64,25 @@ pub(crate) enum MailError {
     Silent { host: String },
     #[error("the mail server sent the unexpected reply code {code}")]
     UnexpectedReply { code: String },
-    /// It says no, or something else than it should.
+    /// The server rejected a command or violated the protocol.
     #[error(transparent)]
     Smtp(#[from] lettre::transport::smtp::Error),
 }
 
-/// All of it, and each connection.
+/// Timeouts for the whole transaction, and for each connection attempt.
 const PATIENCE: Duration = Duration::from_secs(30);
 const CONNECT: Duration = Duration::from_secs(5);
 
-/// Addresses of a server that are tried.
+/// Maximum number of a server's addresses to try.
 const ADDRESSES: usize = 4;
 
-/// Whom one channel writes to.
+/// Maximum recipients per channel.
 const MAX_RECIPIENTS: usize = 50;
 
 const MECHANISMS: [Mechanism; 2] = [Mechanism::Plain, Mechanism::Login];
 
 impl Relay {
-    /// One that goes to private addresses only if it may.
+    /// Creates a relay that connects to private addresses only if `allow_private` is set.
     pub(crate) fn new(allow_private: bool) -> Self {
         Self { resolver: Resolver::new(DnsOptions::default()), allow_private }
     }
@@ -147,7 +147,7 @@ impl Mail {
         relay: &Relay,
     ) -> Vec<Result<String, Failure>> {
         let mut rejected = HashMap::new();
-        // Apart, since several are under way at once.
+        // Boxed, because several sends run concurrently.
         let sending = Box::pin(async {
             let mut smtp = self.connect(relay).await?;
             let reply = self.transmit(&mut smtp, message, recipients, &mut rejected).await?;
@@ -238,7 +238,7 @@ fn expect_reply(reply: &Response, severity: Severity) -> Result<(), MailError> {
 }
 
 impl Encryption {
-    /// And the port that is usual for it.
+    /// Parses the TLS mode, and returns it with its default port.
     fn read(read: &mut Read<'_>, host: &str) -> Option<(Self, u16)> {
         let kind = read.text("tls").unwrap_or("starttls");
         if kind == "none" {
@@ -272,11 +272,11 @@ impl Encryption {
     }
 }
 
-/// With commas between; none if one of them is none.
+/// Parses comma-separated addresses. Returns an empty list if any is invalid.
 fn addresses(text: &str) -> Vec<Address> {
     let address = |text: &str| {
         let text = text.trim();
-        // Headers have them as they are.
+        // Addresses are written to headers without encoding.
         let is_plain = text.bytes().all(|byte| byte.is_ascii_graphic());
         text.parse::<Address>().ok().filter(|_| is_plain)
     };

@@ -1,4 +1,4 @@
-//! PagerDuty: an event for each alert, and another one when it is over (developer.pagerduty.com: Events API v2).
+//! PagerDuty notifications: a trigger and a resolve event for each alert (developer.pagerduty.com: Events API v2).
 
 use std::time::Duration;
 
@@ -8,22 +8,22 @@ use wcdn_proto::pb::admin::v1::Severity;
 use super::{Letter, settings::Read};
 use crate::{alerting::message::Item, model::webhook::Url};
 
-/// A service there.
+/// A PagerDuty service integration.
 pub(crate) struct Service {
     routing_key: String,
     url: Url,
 }
 
-/// Where events go, unless the service is in another region.
+/// Default events endpoint. A service in another region overrides it.
 const URL: &str = "https://events.pagerduty.com/v2/enqueue";
 
 /// Delay between events: 100 per minute, below the limit of about 120 per routing key.
 pub(super) const EVENT_INTERVAL: Duration = Duration::from_millis(600);
 
-/// Digits of a routing key.
+/// Length of a routing key.
 const KEY: usize = 32;
 
-/// Characters of a summary.
+/// Maximum characters in a summary.
 const MAX_SUMMARY: usize = 1_024;
 
 impl Service {
@@ -46,7 +46,7 @@ impl Service {
         Letter::json(&self.url, &self.event(item))
     }
 
-    /// An event that comes twice changes nothing: the alert's id is its key.
+    /// Builds the event for an alert. The alert ID is the deduplication key, so resending is harmless.
     fn event(&self, item: &Item) -> Value {
         let alert = &item.alert;
         if item.is_over() {

@@ -1,5 +1,5 @@
-//! What was said of a channel, by names. What is secret is never shown again: "…" stands for it, and leaves it as it is, as long as it
-//! goes where it went.
+//! Channel settings as name-value pairs. Secrets are shown as "…". Sending that mask back keeps the stored secret,
+//! unless its destination changes.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -8,27 +8,27 @@ use wcdn_proto::pb::admin::v1::ChannelKind;
 use super::Way;
 use crate::{model::webhook::Url, refusal::Violation};
 
-/// What was said, by names. `Debug` shows the names alone.
+/// A channel's settings by name. `Debug` shows only the names.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Settings(BTreeMap<String, String>);
 
-/// Settings as a kind of channel reads them.
+/// A reader of settings that collects validation failures.
 pub(super) struct Read<'a> {
     settings: &'a Settings,
     problems: Vec<Violation>,
 }
 
-/// What a kind of channel can be told: a name, and whether it is secret.
+/// The settings that a kind of channel accepts: each name, and whether it is secret.
 type Known = &'static [(&'static str, bool)];
 
-/// Stands for a secret.
+/// Mask shown in place of a secret.
 const HIDDEN: &str = "…";
 
-/// Where secrets go, and how: if that changes, they are to be said again. Whoever may change a channel could have them sent to
-/// himself otherwise.
+/// Settings that determine where and how secrets are sent. Changing one requires entering the secrets again; otherwise
+/// a caller who can edit the channel could redirect them to their own server.
 const WHITHER: [&str; 4] = ["url", "smtp", "tls", "ca"];
 
-/// Bytes of one setting.
+/// Maximum size of one setting, in bytes.
 const MAX_SETTING: usize = 16 << 10;
 
 fn known(kind: ChannelKind) -> Known {
@@ -51,10 +51,10 @@ fn known(kind: ChannelKind) -> Known {
 }
 
 impl Settings {
-    /// As they were sent. `before` is what is known of the channel, if it is of the same kind.
+    /// Builds settings from a request. `before` holds the stored settings if the channel's kind is unchanged.
     ///
     /// # Errors
-    /// What the kind does not know, and a secret that must be said again.
+    /// Unknown or invalid settings, and secrets that must be entered again.
     pub(crate) fn read(
         kind: ChannelKind,
         sent: HashMap<String, String>,
@@ -95,7 +95,7 @@ impl Settings {
         if problems.is_empty() { Ok(Self(all)) } else { Err(problems) }
     }
 
-    /// As they are shown: of a URL that is secret, where it leads.
+    /// Returns the settings with secrets masked. A secret URL keeps its origin.
     pub(crate) fn shown(&self, kind: ChannelKind) -> HashMap<String, String> {
         let shown = |(name, value): (&String, &String)| {
             let is_secret =
@@ -110,18 +110,18 @@ impl Settings {
         self.0.iter().map(shown).collect()
     }
 
-    /// As they are sealed.
+    /// Serializes the settings for encryption.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         serde_json::to_vec(&self.0).expect("texts are JSON")
     }
 
-    /// Reads what [`to_bytes`](Self::to_bytes) says.
+    /// Parses the output of [`to_bytes`](Self::to_bytes).
     pub(crate) fn of_bytes(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes).ok().map(Self)
     }
 }
 
-/// The scheme, the host and the port.
+/// Returns a URL's scheme, host and port.
 fn origin(url: &Url) -> String {
     let uri = url.uri();
     let authority = uri.authority().map_or("", |authority| authority.as_str());
@@ -146,12 +146,12 @@ impl<'a> Read<'a> {
         Self { settings, problems }
     }
 
-    /// One that may be left out.
+    /// Returns an optional setting, trimmed; `None` if it is missing or empty.
     pub(super) fn text(&self, name: &str) -> Option<&'a str> {
         self.settings.0.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
-    /// One that may not.
+    /// Returns a required setting, and records a violation if it is missing.
     pub(super) fn needed(&mut self, name: &str) -> Option<&'a str> {
         let value = self.text(name);
         if value.is_none() {
@@ -169,7 +169,7 @@ impl<'a> Read<'a> {
         self.problems.push(violation(name, problem));
     }
 
-    /// What was read, unless something is wrong.
+    /// Returns the parsed channel, or the recorded violations.
     pub(super) fn done(self, way: Option<Way>) -> Result<Way, Vec<Violation>> {
         way.filter(|_| self.problems.is_empty()).ok_or(self.problems)
     }

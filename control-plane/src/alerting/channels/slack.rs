@@ -1,17 +1,17 @@
-//! Slack: an incoming webhook, which is given blocks.
+//! Slack notifications, sent as blocks to an incoming webhook.
 //!
-//! All of it is `plain_text`, in which nothing is markup or a mention, and the three characters are escaped that Slack wants escaped in
-//! every text (docs.slack.dev: formatting message text, blocks).
+//! All text is `plain_text`, so it cannot contain markup or mentions. The three characters that Slack requires to be
+//! escaped in any text are escaped (docs.slack.dev: formatting message text, blocks).
 
 use serde_json::{Value, json};
 
 use super::{Message, cut};
 
-/// Characters of a header and of a section.
+/// Maximum characters in a header and in a section.
 const MAX_HEADER: usize = 150;
 const MAX_SECTION: usize = 3_000;
 
-/// Sections of a message: all of them fit into what Slack takes.
+/// Maximum sections per message and characters per alert, which keep a message within Slack's limits.
 const MAX_SECTIONS: usize = 20;
 const MAX_EACH: usize = 500;
 
@@ -35,7 +35,7 @@ pub(super) fn body(message: &Message) -> Value {
             }
         }
     }
-    // What notifications show.
+    // Slack shows `text` in notifications.
     json!({"text": cut(&title, MAX_EACH, escaped), "blocks": blocks})
 }
 

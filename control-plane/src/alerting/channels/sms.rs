@@ -1,7 +1,7 @@
-//! Text messages, by whatever gateway takes them over HTTP: its URL, the headers that it wants, and a body in which `{to}` and `{text}`
-//! are filled in.
+//! SMS notifications through any HTTP gateway, configured by URL, headers, and a body template with `{to}` and
+//! `{text}`.
 //!
-//! A body that begins with "{" or "[" is JSON, any other one a form; what is filled in is escaped for either.
+//! A template that starts with "{" or "[" is JSON; any other is form-encoded. Substituted values are escaped to match.
 
 use http::{
     HeaderMap, HeaderName, HeaderValue,
@@ -13,23 +13,23 @@ use serde_json::Value;
 use super::{Letter, Message, cut, settings::Read};
 use crate::model::webhook::Url;
 
-/// A gateway, and who gets messages by it.
+/// An SMS gateway and the phone numbers to notify.
 pub(crate) struct Gateway {
     url: Url,
     headers: HeaderMap,
-    /// With `{to}` and `{text}`.
+    /// Template with `{to}` and `{text}` placeholders.
     body: String,
     is_json: bool,
     to: Vec<String>,
 }
 
-/// Numbers that one channel tells.
+/// Maximum phone numbers per channel.
 const MAX_NUMBERS: usize = 10;
 
-/// Characters of a message: two parts of 153 at most, if all are plain.
+/// Maximum characters per message: at most two 153-character segments if the text is plain.
 const MAX_TEXT: usize = 300;
 
-/// The length of a body is that of what is sent.
+/// Headers that settings may not override, so that the framing matches the actual body.
 const OURS: [&str; 3] = ["content-length", "transfer-encoding", "connection"];
 
 impl Gateway {
@@ -94,7 +94,7 @@ fn numbers(text: &str) -> Vec<String> {
     if all_are { parts.into_iter().map(str::to_owned).collect() } else { Vec::new() }
 }
 
-/// One a line.
+/// Parses headers, one per line.
 fn headers(text: &str) -> Option<HeaderMap> {
     let mut headers = HeaderMap::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
@@ -110,7 +110,7 @@ fn headers(text: &str) -> Option<HeaderMap> {
     Some(headers)
 }
 
-/// What is filled in once is not looked at again: a text that says "{to}" says that.
+/// Fills in the template. Substituted text is not scanned again, so a literal "{to}" in it is preserved.
 fn filled(body: &str, is_json: bool, to: &str, text: &str) -> String {
     let written = |value: &str| match is_json {
         true => {

@@ -1,4 +1,4 @@
-//! A program of one's own, which is given plain JSON.
+//! Generic webhook notifications, sent as plain JSON.
 
 use http::{HeaderValue, header::AUTHORIZATION};
 use jiff::Timestamp;
@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 use super::{Letter, Message, settings::Read};
 use crate::{alerting::message::Item, model::webhook::Url};
 
-/// Who is posted to.
+/// The endpoint that receives the notifications.
 pub(crate) struct Receiver {
     url: Url,
-    /// What it wants to be shown.
+    /// Value of the `Authorization` header.
     authorization: Option<HeaderValue>,
 }
 

@@ -1,4 +1,4 @@
-//! Where alerts go.
+//! Operations on alert channels.
 
 use wcdn_proto::pb::admin::v1::{self as admin, ChannelKind, Severity};
 
@@ -45,7 +45,7 @@ pub(crate) async fn set(
     let before = known.as_ref().and_then(|known| alerting.settings(known));
     let invalid = |violations| Refusal::Invalid { violations };
     let settings = Settings::read(kind, settings, before.as_ref()).map_err(invalid)?;
-    // Whoever changes something else does not say where it leads.
+    // `created_by` records who set the destination, so other edits leave it unchanged.
     let created_by = match known {
         Some(known) if before.as_ref() == Some(&settings) => known.created_by,
         _ => caller.key.name.clone(),

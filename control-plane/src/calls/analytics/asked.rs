@@ -1,4 +1,4 @@
-//! Of when and of what somebody asks.
+//! The time range and filter of an analytics query.
 
 use std::collections::BTreeSet;
 
@@ -16,14 +16,14 @@ use crate::{
     store::traffic::{Asked, Step, Subject, kept_ms},
 };
 
-/// Stretches of one answer: as many as a chart shows if nobody says how long they are to be, and the most.
+/// Data points per response: the limit when no step is given, which suits a chart, and the absolute limit.
 const SHOWN: u64 = 800;
 const MOST: u64 = 1_500;
 
-/// How far back is looked if nobody says.
+/// Default length of the time range.
 const BACK_MS: u64 = 86_400_000;
 
-/// A time, from the beginning of a stretch to the end of another.
+/// A time range aligned to bucket boundaries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Range {
     pub(super) from_ms: u64,
@@ -31,19 +31,19 @@ pub(super) struct Range {
     pub(super) step: Step,
 }
 
-/// Of what.
+/// The validated filter of a query.
 #[derive(Debug, Clone)]
 pub(super) struct Of {
     pub(super) subject: Subject,
-    /// If it is one region, node or key.
+    /// The region, node or key, if the filter selects one.
     pub(super) name: Option<String>,
-    /// If it is a content: its bytes.
+    /// The binary content ID, if the filter selects one.
     pub(super) content: Option<Vec<u8>>,
-    /// If it is of vaults.
+    /// The vaults to include, if the subject is vaults.
     pub(super) reach: Reach,
 }
 
-/// What there is of the past.
+/// Retention settings and the current time, which determine how much history is available.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Past<'a> {
     pub(super) keeps: &'a config::Analytics,
@@ -51,7 +51,8 @@ pub(super) struct Past<'a> {
 }
 
 impl Range {
-    /// What was asked for: steps of this length at least, or longer ones where shorter ones are no longer kept or would be too many.
+    /// Validates the requested range. The step is at least `step_ms`, and longer if finer data has expired or would
+    /// give too many points.
     pub(super) fn read(
         (from_ms, until_ms): (u64, u64),
         step_ms: u64,
@@ -92,14 +93,14 @@ impl Range {
         Self { from_ms: step.begin(from_ms), until_ms, step }
     }
 
-    /// As long a time, just before.
+    /// Returns the preceding range of the same length.
     pub(super) fn before(self, subject: Subject, past: Past<'_>) -> Option<Self> {
         let from_ms =
             self.from_ms.checked_sub(self.until_ms - self.from_ms).filter(|it| *it > 0)?;
         Self::read((from_ms, self.from_ms), 0, subject, past).ok()
     }
 
-    /// When each of its stretches begins that has begun.
+    /// Returns the start time of each bucket, except those in the future.
     pub(super) fn stretches(self, now_ms: u64) -> impl Iterator<Item = u64> {
         let all = (self.from_ms..self.until_ms)
             .step_by(usize::try_from(self.step.millis()).unwrap_or(usize::MAX));
@@ -112,10 +113,10 @@ impl Of {
         Self { subject, name: None, content: None, reach: Reach::All }
     }
 
-    /// What a filter leaves, for a caller who may be bound to vaults.
+    /// Resolves a filter, limited to the vaults that the caller can access.
     ///
     /// # Errors
-    /// Filters that name several things, or nothing that there is, and what is beyond the caller.
+    /// More than one filter is set, the filtered item does not exist, or the caller may not see it.
     pub(super) async fn read(
         records: &Records,
         nodes: &Nodes,
@@ -167,8 +168,8 @@ impl Of {
         Ok(Self { reach, ..Self::all(subject) })
     }
 
-    /// A region or a node that is there, or was as long as there are figures of it. Of any other there would be zeros, as if nobody
-    /// had asked it for anything.
+    /// Selects a region or node that is present or has stored metrics. Any other name is rejected, because its zeros
+    /// would look like an absence of traffic.
     async fn of_nodes(
         records: &Records,
         nodes: &Nodes,
@@ -196,7 +197,7 @@ impl Of {
         Err(Refusal::invalid("filter.region", problem))
     }
 
-    /// The figures of it in a time.
+    /// Returns the database query for this filter over `range`.
     pub(super) fn within(&self, range: Range) -> Asked {
         Asked {
             name: self.name.clone(),

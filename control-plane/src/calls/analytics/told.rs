@@ -1,4 +1,4 @@
-//! What a node tells of its viewers: checked, and counted once.
+//! Validation and deduplicated ingestion of traffic reports from nodes.
 
 use wcdn_proto::{
     ContentId, KeyId, NodeId, Region,
@@ -16,27 +16,27 @@ use crate::{
     },
 };
 
-/// Records of one message, and what one of them may have: several times what nodes send.
+/// Limits on records per message and on entries per record. They are several times what nodes send.
 const MAX_RECORDS: usize = 64;
 const MAX_SOURCES: usize = 100;
 const MAX_CONTENTS: usize = 32_768;
 const MAX_KEYS: usize = 16_384;
 const MAX_NAMES: usize = 4_096;
 
-/// Of responses: 2xx, 3xx, 4xx, 5xx.
+/// Number of response status classes: 2xx, 3xx, 4xx and 5xx.
 const STATUS_CLASSES: usize = 4;
 
-/// Characters of a name in a sample.
+/// Maximum length of a name in a sample, in characters.
 const MAX_NAME: usize = 253;
 
-/// What no node counts between two reports, so that no sum runs over: requests, and a petabyte.
+/// Maximum request or byte count (a petabyte) in one record. No node reaches it, and it keeps sums from overflowing.
 const MAX_COUNT: u64 = 1 << 50;
 
-/// By how much a node may be ahead, and how long it may have been away.
+/// Limits on a record's timestamp: how far a node's clock may be ahead, and how long the node may have been offline.
 const AHEAD_MS: u64 = 60_000;
 const AWAY_MS: u64 = 31 * 86_400_000;
 
-/// Takes in what a node tells, as far as it is new.
+/// Stores the records of a traffic report that were not received before.
 pub(crate) async fn take(
     records: &Records,
     request: edge::ReportTrafficRequest,
@@ -176,7 +176,7 @@ fn tally(
             "memory" => tally.memory_hits += all,
             "redis" => tally.redis_hits += all,
             "peer" | "walrus" | "ipfs" => tally.misses += all,
-            // Nothing had to be looked up, or a later version knows what.
+            // No lookup was needed, or the source was added in a later version.
             _ => {}
         }
         let of = |class: usize| responses.get(class).copied().unwrap_or_default();
@@ -184,7 +184,7 @@ fn tally(
         tally.client_errors += of(2);
         tally.server_errors += of(3);
     }
-    // They come in the order of their classes; adding brings them there if they do not.
+    // Classes normally arrive sorted; `add` sorts them otherwise.
     tally.add(&Tally {
         head_classes: head_classes.clone(),
         heads: heads.clone(),
@@ -193,7 +193,7 @@ fn tally(
     Ok(tally)
 }
 
-/// From samples to all requests, roughly.
+/// Scales sampled counts up to estimates for all requests.
 fn samples(traffic: &edge::Traffic) -> Vec<Sample> {
     let each = u64::from(traffic.sampled.max(1));
     let kinds = [

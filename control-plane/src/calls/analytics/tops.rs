@@ -1,4 +1,4 @@
-//! What was asked for most.
+//! Top lists: the content, names, vaults and other subjects with the most traffic.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -21,17 +21,18 @@ use crate::{
     },
 };
 
-/// How many are told if nobody says, and the most.
+/// Default and maximum number of entries.
 const SHOWN: u32 = 20;
 const MOST: u32 = 1_000;
 
-/// Files that are looked at for their names: some may have been deleted, or have had the same one.
+/// Number of files whose names are looked up. It exceeds the limit because some may be deleted or share a name.
 const LOOKED_AT: usize = 2 * MOST as usize;
 
-/// Of a longer time whole days are looked at: hours have names and sketches, too, and would be hundreds of megabytes.
+/// Longest range read from hourly data. Longer ones use daily data: hourly rows include names and sketches, and would
+/// total hundreds of megabytes.
 const LONG_MS: u64 = 7 * 86_400_000;
 
-/// A name, and the requests and bytes of it.
+/// A name with its request and byte counts.
 type Sum = (String, (u64, u64));
 
 pub(crate) async fn list(
@@ -65,7 +66,7 @@ pub(crate) async fn list(
         taken.truncate(LOOKED_AT);
         by_name(records, taken, &of.reach).await?
     } else {
-        // Nodes of a region have it as their owner.
+        // A node's rows have its region as their owner.
         let asked = match (kind, asked.name) {
             (TopKind::Node, region) => Asked { name: None, owner: region, ..asked },
             (_, name) => Asked { name, ..asked },
@@ -80,7 +81,7 @@ pub(crate) async fn list(
     Ok(admin::ListTopResponse { top })
 }
 
-/// Whose figures tell it; a filter must leave some of them.
+/// Returns the subject whose metrics produce this kind of list, or an error if the filter does not apply to it.
 fn subject(kind: TopKind, of: &Of, caller: &Caller) -> Result<Subject, Refusal> {
     let subject = match (kind, of.subject) {
         (TopKind::Unspecified, _) => {
@@ -108,7 +109,7 @@ fn subject(kind: TopKind, of: &Of, caller: &Caller) -> Result<Subject, Refusal> 
     Ok(subject)
 }
 
-/// All kinds, as callers name them.
+/// Returns the API names of all list kinds, separated by commas.
 fn kinds() -> String {
     let kinds = (1_i32..).map_while(|number| TopKind::try_from(number).ok());
     let names = kinds.map(|kind| kind.as_str_name().replace("TOP_KIND_", "").to_ascii_lowercase());
@@ -119,7 +120,7 @@ fn is_sampled(kind: TopKind) -> bool {
     matches!(kind, TopKind::Referrer | TopKind::Country | TopKind::Status)
 }
 
-/// By names, or by what subjects are called besides. What control planes did has none.
+/// Sums rows by name, showing the label where there is one. Skips control-plane activity, which has no name.
 fn named(lines: Vec<Line<Tally>>) -> Vec<Sum> {
     let mut labels: BTreeMap<String, (String, u64, u64)> = BTreeMap::new();
     for Line { name, figures, .. } in lines.into_iter().filter(|line| !line.name.is_empty()) {
@@ -146,7 +147,8 @@ fn sampled(lines: Vec<Line<Tally>>, kind: TopKind) -> Vec<Sum> {
     sums.into_iter().collect()
 }
 
-/// With a file that has each, if the caller may see it. The file is from the vault that served the content most.
+/// Adds to each content ID a file that has it, if the caller may see the file. The file is from the vault that served
+/// the content most.
 async fn with_files(
     records: &Records,
     taken: Vec<Taken>,
@@ -169,13 +171,13 @@ async fn with_files(
     Ok(top)
 }
 
-/// Files by what they are called now, as far as the caller may see them. One that was deleted has no name any more.
+/// Sums traffic by current file name, for files that the caller may see. Deleted files have no name and are skipped.
 async fn by_name(records: &Records, taken: Vec<Taken>, reach: &Reach) -> Result<Vec<Sum>, Refusal> {
     let files: Vec<Vec<u8>> = taken.iter().map(|taken| taken.content.clone()).collect();
     let places = records.store.in_time(records.store.places_of(&files)).await?;
     let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
     for Taken { content, requests, bytes, .. } in taken {
-        // It may be in the vault of somebody else by now.
+        // The file may have moved to another tenant's vault.
         if let Some(name) = places.get(&content).and_then(|of| name_within(reach, of)) {
             let sum = sums.entry(name).or_default();
             *sum = (sum.0.saturating_add(requests), sum.1.saturating_add(bytes));
@@ -184,7 +186,7 @@ async fn by_name(records: &Records, taken: Vec<Taken>, reach: &Reach) -> Result<
     Ok(sums.into_iter().collect())
 }
 
-/// "vault/path", if that is within reach.
+/// Returns "vault/path" if `reach` includes the vault.
 fn name_within(reach: &Reach, of: &Owned) -> Option<String> {
     let is_within = match reach {
         Reach::All => true,

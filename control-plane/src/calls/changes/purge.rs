@@ -1,4 +1,4 @@
-//! Purges: of ids, of everything, and of files by what they have in common.
+//! Purges by ID, by file selector, or of the whole cache.
 
 use std::collections::BTreeMap;
 
@@ -77,11 +77,11 @@ async fn execute(
     Ok(admin::PurgeResponse { change: Some(change), matched: 0 })
 }
 
-/// Files, if anything is said of them: in JSON their fields stand beside `ids` and `all`.
+/// Builds the file selector, if any of its fields is set. In JSON they are siblings of `ids` and `all`.
 ///
 /// # Errors
-/// What is there and empty would stand for all: a program whose variable is not set would remove more than it meant. Beside `ids`
-/// or `all` it says nothing.
+/// A field is present but empty. It would match everything, so a script with an unset variable would purge too much. An
+/// empty field is ignored if `ids` or `all` is set.
 pub(crate) fn named(
     ids: &[String],
     all: bool,
@@ -98,7 +98,7 @@ pub(crate) fn named(
     Ok(Some(files).filter(|files| *files != admin::FileSelector::default()))
 }
 
-/// Whether a caller may purge what is everybody's.
+/// Checks that the caller may purge the whole cache.
 fn everything(caller: &Caller) -> Result<(), Refusal> {
     caller.needs(Scope::CachePurgeAll)?;
     match caller.key.settings.is_bound() {

@@ -1,4 +1,4 @@
-//! Files as callers see them: with where they are served from, and until when.
+//! Conversion of files to their API form, with URLs and expiry times.
 
 use std::{collections::BTreeMap, iter, sync::Arc};
 
@@ -15,7 +15,7 @@ use crate::{
     storing::Price,
 };
 
-/// What is known of regions and epochs.
+/// Region and epoch information needed to present files in the API.
 #[derive(Debug)]
 pub(crate) struct View {
     nodes: Arc<Nodes>,
@@ -26,10 +26,10 @@ pub(crate) struct View {
     quilt_bytes: u64,
 }
 
-/// One edge of each region that is alive, by its URL.
+/// The URL of one live edge per region.
 type Regions = BTreeMap<String, String>;
 
-/// What is encoded in a part of a path: all but letters, digits and these, which every URL carries as they are.
+/// Characters to percent-encode in a path segment: all except the unreserved ones.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 impl View {
@@ -103,7 +103,7 @@ impl View {
             changed_at_ms: file.changed_at_ms,
             trashed_at_ms: file.trashed_at_ms,
             revision: file.revision,
-            // From the trash no name leads anywhere.
+            // The name of a trashed file does not resolve.
             urls: regions.iter().filter(|_| file.trashed_at_ms == 0).map(url).collect(),
         }
     }
@@ -114,7 +114,7 @@ impl View {
         let url = |(region, base): (&String, &String)| {
             (region.clone(), format!("{base}/cdn/{content_id}"))
         };
-        // While it is not known where it will be, it is nowhere.
+        // There are no URLs until the content ID is known.
         let urls = regions.iter().filter(|_| !content_id.is_empty()).map(url).collect();
         admin::Version {
             number: version.number,
@@ -140,7 +140,7 @@ impl View {
         }
     }
 
-    /// Whether nothing more is to be expected of a file's current version.
+    /// Returns whether the file's current version has reached a final state.
     pub(crate) fn is_settled(&self, file: &admin::File) -> bool {
         let Some(current) = &file.current else { return true };
         match current.state() {
@@ -152,7 +152,7 @@ impl View {
         }
     }
 
-    /// They are found by looking at all nodes: once for each answer.
+    /// Returns one edge URL per region. This scans all nodes, so call it once per response.
     pub(crate) fn regions(&self) -> Regions {
         let nodes = self.nodes.tracker.lock().nodes(Instant::now());
         let is_there = |state: State| !matches!(state, State::Lost);
@@ -166,7 +166,7 @@ impl View {
     }
 }
 
-/// A vault and what is in it, as a path of a URL. Each part is encoded by itself: "/" stands between them, and for nothing else.
+/// Builds the URL path for a name in a vault, percent-encoding each segment separately.
 pub(crate) fn encoded(vault: &str, name: &str) -> String {
     let mut path = String::new();
     for part in iter::once(vault).chain(name.split('/').filter(|part| !part.is_empty())) {
@@ -176,10 +176,10 @@ pub(crate) fn encoded(vault: &str, name: &str) -> String {
     path
 }
 
-/// Where the name of a file leads to it, on any edge.
+/// Returns the path of the file's named URL, which is the same on every edge.
 fn address(file: &File) -> String {
     let vault = match file.vault_name.as_str() {
-        // URLs leave them out, encoded or not.
+        // URL normalization removes these segments, even when encoded.
         "." | ".." => file.vault.as_str(),
         name => name,
     };

@@ -1,4 +1,4 @@
-//! After how long keys are to be given another text, as requests say it.
+//! Parsing of an API key's rotation schedule.
 
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -8,13 +8,13 @@ use crate::{
     store::now_ms,
 };
 
-/// Ten years: longer and nobody wants it rotated.
+/// Maximum rotation interval: ten years.
 const MAX_DAYS: u32 = 3_650;
 
-/// The same settings with what a request says of this. What it leaves out, since the caller has never heard of it, is as it was before.
+/// Applies the request's rotation schedule to `settings`. Fields that an older client omits keep their previous values.
 ///
 /// # Errors
-/// What makes no sense.
+/// The interval is too long, or expiry is requested without an interval.
 pub(super) fn applied(
     settings: Settings,
     given: &admin::KeySettings,
@@ -34,7 +34,7 @@ pub(super) fn applied(
     let rotation = Rotation { every_days, ends };
     let settings = Settings { rotation, ..settings };
     Ok(match before {
-        // Its end is that of its schedule, which goes on.
+        // The schedule is unchanged, so keep the expiry that it set.
         Some(before) if ends && former == rotation => {
             Settings { expires_at_ms: before.expires_at_ms, ..settings }
         }

@@ -1,4 +1,4 @@
-//! What a key may do, as requests say it.
+//! Parsing of API key permissions and limits.
 
 use std::{collections::BTreeSet, net::IpAddr};
 
@@ -13,14 +13,14 @@ use crate::{
     store::now_ms,
 };
 
-/// Vaults, owners and networks of one key.
+/// Maximum number of vaults, owners and networks per key.
 const MAX_NAMES: usize = 100;
 const MAX_NETWORKS: usize = 100;
 
-/// The most that a key may be given.
+/// Highest rate limit that a key can have.
 const MAX_PER_MINUTE: u32 = 10_000_000;
 
-/// What a key may do, of a request.
+/// Validates the key settings of a request.
 pub(super) fn parse(given: Option<admin::KeySettings>) -> Result<Settings, Refusal> {
     let given = given.ok_or_else(|| Refusal::invalid("settings", "is missing"))?;
     let mut scopes = Scopes::NONE;
@@ -55,7 +55,7 @@ pub(super) fn parse(given: Option<admin::KeySettings>) -> Result<Settings, Refus
     })
 }
 
-/// Names of vaults or owners, each once.
+/// Validates and deduplicates vault or owner names.
 fn names(list: &str, one: &str, names: Vec<String>) -> Result<Vec<String>, Refusal> {
     at_most(list, names.len(), MAX_NAMES)?;
     let mut once = BTreeSet::new();
@@ -76,7 +76,7 @@ fn networks(texts: &[String]) -> Result<Vec<IpNet>, Refusal> {
     texts.map(|(n, text)| network(&format!("networks[{n}]"), text)).collect()
 }
 
-/// A network. An address alone stands for itself.
+/// Parses a CIDR range or a single IP address.
 pub(in crate::calls) fn network(field: &str, text: &str) -> Result<IpNet, Refusal> {
     let text = text.trim();
     let shown: String = text.chars().take(60).collect();
@@ -85,7 +85,7 @@ pub(in crate::calls) fn network(field: &str, text: &str) -> Result<IpNet, Refusa
     );
     let parsed = text.parse::<IpNet>().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
     let network = parsed.map_err(|_| Refusal::invalid(field, problem))?;
-    // Callers have their plain address.
+    // Client addresses are never IPv4-mapped, so convert mapped ranges to IPv4.
     Ok(proxy::plain(&network).map_or(network, IpNet::V4).trunc())
 }
 

@@ -1,4 +1,4 @@
-//! Vaults that keys are bound to: kept by their ids, since a name may be another's tomorrow, and shown by their names.
+//! The vaults that a key is restricted to. They are stored by ID, because names can be reused, and shown by name.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -6,16 +6,17 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::{model::key::Settings, records::Records, refusal::Refusal, store::vaults::composed};
 
-/// The same settings with an id for each vault that they name. What the key `has` already stays, though it may be gone.
+/// Replaces each vault name in `settings` with the vault's ID. Entries that the key already `has` are kept, even if the
+/// vault was deleted.
 ///
 /// # Errors
-/// Which of them is not there.
+/// A vault does not exist.
 pub(super) async fn by_id(
     records: &Records,
     settings: Settings,
     has: &[String],
 ) -> Result<Settings, Refusal> {
-    // Letters of a name may be written in two ways.
+    // A name may be in either Unicode normalization form.
     let called = settings.vaults.iter().flat_map(|text| [text.clone(), composed(text)]);
     let called: Vec<String> = called.collect();
     let there = records.store.in_time(records.store.vaults_called(&called)).await?;
@@ -38,7 +39,7 @@ pub(super) async fn by_id(
     Ok(Settings { vaults: ids.into_iter().collect(), ..settings })
 }
 
-/// Tells keys what their vaults are called now. If that is not to be had, they are called by their ids, which do as well.
+/// Replaces vault IDs in `keys` with current names. If the lookup fails the IDs stay, and they work equally well.
 pub(super) async fn name(records: &Records, keys: &mut [admin::ApiKey]) {
     let ids: BTreeSet<&String> = keys.iter().flat_map(|key| &key.vault_names).collect();
     let ids: Vec<String> = ids.into_iter().cloned().collect();

@@ -1,4 +1,4 @@
-//! Keys of encrypted vaults. Private halves come and go sealed: nothing here can open them.
+//! Keys of encrypted vaults. Private keys are sent and returned sealed; the control plane cannot decrypt them.
 
 use wcdn_proto::{Scope, pb::admin::v1 as admin};
 
@@ -14,13 +14,14 @@ use crate::{
     store::now_ms,
 };
 
-/// Copies of one request: for every member of a vault, and the recovery key; or of all secrets for some.
+/// Maximum sealed copies per request: enough for every member and the recovery key, or for all secrets of a few
+/// members.
 const MAX_COPIES: usize = 2_000;
 
-/// Bytes of one.
+/// Maximum size of a sealed copy, in bytes.
 const MAX_SEALED: usize = 4 << 10;
 
-/// Characters of a public key of age's kind X25519.
+/// Length of an age X25519 public key, in characters.
 const RECIPIENT: usize = 62;
 
 pub(crate) async fn secrets(
@@ -34,11 +35,11 @@ pub(crate) async fn secrets(
     let reading = records.store.secrets(&vault.id, &recipient);
     let mut found = records.store.in_time(reading).await?;
     if caller.needs(Scope::FilesRead).is_err() {
-        // Whoever opens a page has the key that is in it: it encrypts with this, and opens nothing.
+        // An upload-only key may be embedded in a web page, so return only what it needs to encrypt.
         let latest = found.all.into_iter().take(1).map(|(secret, _)| secret.to_uploaders());
         return Ok(admin::ListVaultSecretsResponse { secrets: latest.collect(), encrypted });
     }
-    // Of the first in the list, and of no other.
+    // Only the first secret in the list reports its recipients.
     let mut sealed_to = Some(std::mem::take(&mut found.sealed_to));
     let told = |(secret, sealed): (VaultSecret, Option<Vec<u8>>)| {
         secret.to_wire(sealed_to.take().unwrap_or_default(), sealed.unwrap_or_default())
@@ -63,7 +64,7 @@ pub(crate) async fn add_secret(
     let copies = copies(request.copies)?;
     let copies: Vec<SealedCopy> =
         copies.into_iter().map(|copy| SealedCopy { number: secret.number, ..copy }).collect();
-    // Without it, whoever loses their own key loses every file.
+    // Without a recovery copy, losing a private key would lose every file.
     if !copies.iter().any(|copy| copy.recipient == secret.recovery) {
         return Err(Refusal::invalid("copies", "must include a copy for the recovery key"));
     }
@@ -82,7 +83,7 @@ pub(crate) async fn seal_secrets(
     let vault = encrypted(records, caller, &request.vault).await?;
     let copies = copies(request.copies)?;
     let is_owner = caller.is_owner(&records.store, &vault).await?;
-    // What it replaces may be all that opens the vault, and what it brings may open nothing.
+    // Replacing needs an owner: the old copy may be the only way to decrypt the vault, and the new one may be invalid.
     let may_replace = is_owner && caller.needs(Scope::FilesWrite).is_ok();
     if !may_replace {
         let shared = caller.membership(&records.store, &vault).await?;
@@ -109,18 +110,18 @@ async fn encrypted(records: &Records, caller: &Caller, vault: &str) -> Result<Va
     }
 }
 
-/// A public key, as age writes it.
+/// Validates the format of an age public key.
 fn recipient(field: &str, text: String) -> Result<String, Refusal> {
     let is_digit = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
     if text.len() == RECIPIENT && text.starts_with("age1") && text.bytes().all(is_digit) {
         return Ok(text);
     }
-    // A private key that was given by mistake is told to nobody.
+    // Do not echo the value: it may be a private key sent by mistake.
     let problem = "is not an age public key (62 letters and digits, starting with age1); `wcdn identity` shows yours";
     Err(Refusal::invalid(field, problem))
 }
 
-/// That of a member or of an invitation, if one is given.
+/// Validates the optional public key of a member or invitation.
 pub(super) fn recipient_or_none(text: String) -> Result<String, Refusal> {
     if text.is_empty() { Ok(text) } else { recipient("recipient", text) }
 }

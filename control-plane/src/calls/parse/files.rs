@@ -1,4 +1,4 @@
-//! What requests say of files and vaults.
+//! Validation of request fields that describe files and vaults.
 
 use std::collections::BTreeMap;
 
@@ -16,18 +16,18 @@ use crate::{
     store::vaults::composed,
 };
 
-/// Characters of a tag.
+/// Maximum length of a tag, in characters.
 const MAX_TAG: usize = 100;
 
-/// Characters of the name and of the value of a metadata field.
+/// Maximum lengths of a metadata field's name and value, in characters.
 const MAX_FIELD: usize = 100;
 const MAX_VALUE: usize = 1_000;
 
-/// Bytes of what is searched for, as many as the longest name has. Databases refuse patterns that are much longer, and whatever
-/// else is written with them.
+/// Maximum size of a search term in bytes, equal to the longest file name. A database rejects a much longer pattern,
+/// which also fails any writes batched with it.
 const MAX_SEARCHED: usize = 1_024;
 
-/// Epochs that Walrus takes files for.
+/// Maximum number of epochs for which Walrus stores a file.
 pub(crate) const MAX_EPOCHS: u32 = 53;
 
 /// Checks the number of tags. A file that already has more than the limit (`existing`) may keep that many.
@@ -39,7 +39,7 @@ pub(crate) fn tag_count(count: usize, existing: usize) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Tags, each once, in the order in which they were given.
+/// Validates and deduplicates tags, keeping their order.
 pub(crate) fn tags(given: Vec<String>) -> Result<Vec<String>, Refusal> {
     replaced_tags(given, 0)
 }
@@ -63,7 +63,7 @@ pub(crate) fn replaced_tags(given: Vec<String>, existing: usize) -> Result<Vec<S
     Ok(tags)
 }
 
-/// What uploaders say of a file.
+/// Validates a file's user-defined metadata.
 pub(crate) fn metadata(
     given: impl IntoIterator<Item = (String, String)>,
 ) -> Result<BTreeMap<String, String>, Refusal> {
@@ -95,7 +95,7 @@ pub(crate) fn replaced_metadata(
     Ok(metadata)
 }
 
-/// For how many epochs something is stored; 0 for as many as others are.
+/// Validates a storage term in epochs; 0 selects the default.
 pub(crate) fn epochs(count: u32) -> Result<u32, Refusal> {
     if count <= MAX_EPOCHS {
         return Ok(count);
@@ -106,12 +106,12 @@ pub(crate) fn epochs(count: u32) -> Result<u32, Refusal> {
     ))
 }
 
-/// The name of a file.
+/// Parses a file name.
 pub(crate) fn file_name(text: &str) -> Result<FileName, Refusal> {
     FileName::parse(text).map_err(|error| Refusal::invalid("name", format!("is invalid: {error}")))
 }
 
-/// A name of somebody.
+/// Validates a display name, such as an owner's.
 pub(crate) fn named(field: &str, name: String) -> Result<String, Refusal> {
     if is_legible(&name) {
         return Ok(name);
@@ -120,7 +120,7 @@ pub(crate) fn named(field: &str, name: String) -> Result<String, Refusal> {
     Err(Refusal::invalid(field, format!("is {shown:?}; use 1 to {MAX_NAME} printable characters")))
 }
 
-/// What is searched for.
+/// Validates search terms, given as pairs of field name and value.
 pub(crate) fn searched<'a>(
     words: impl IntoIterator<Item = (&'a str, &'a String)>,
 ) -> Result<(), Refusal> {
@@ -136,7 +136,7 @@ pub(crate) fn searched<'a>(
     Ok(())
 }
 
-/// What files are searched for that are it; nothing stands for all.
+/// Parses the content ID filter of a file list. An empty string means no filter.
 pub(crate) fn sought(text: &str) -> Result<Option<ContentId>, Refusal> {
     if text.is_empty() {
         return Ok(None);
@@ -146,7 +146,7 @@ pub(crate) fn sought(text: &str) -> Result<Option<ContentId>, Refusal> {
         .map_err(|error| Refusal::invalid("content_id", unreadable(text, &error)))
 }
 
-/// Files by what they have in common.
+/// Validates a file selector and limits it to `reach`.
 pub(crate) fn selector(given: admin::FileSelector, reach: Reach) -> Result<Selector, Refusal> {
     let admin::FileSelector { vault, owner, tag, prefix, pattern } = &given;
     let said = [

@@ -1,4 +1,4 @@
-//! What is said of a file before its bytes, as domain types.
+//! Validation of the description that precedes an upload's bytes.
 
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -11,10 +11,10 @@ use crate::{
     refusal::Refusal,
 };
 
-/// Reads it, and finds the vault.
+/// Validates the description and looks up the vault.
 ///
 /// # Errors
-/// What is wrong with it, by the name of its field.
+/// A refusal that names the invalid field.
 pub(crate) async fn read(
     records: &Records,
     caller: &Caller,
@@ -39,7 +39,7 @@ pub(crate) async fn read(
     })
 }
 
-/// Whether a vault could hold a file of this length if it were empty: else nobody need send that.
+/// Rejects a file that would exceed the quota even in an empty vault, before its bytes are sent.
 ///
 /// # Errors
 /// [`Refusal::VaultFull`].

@@ -1,4 +1,4 @@
-//! Uploads that go on over several requests.
+//! Resumable uploads, which span several requests.
 
 use std::pin::pin;
 
@@ -17,21 +17,21 @@ use crate::{
     store::uploads::{Became, Kind, Upload},
 };
 
-/// What is said when an upload begins.
+/// Parameters for creating a resumable upload.
 #[derive(Debug, Default)]
 pub(crate) struct Begun {
     pub(crate) head: admin::UploadHead,
-    /// The same as a header had it.
+    /// The metadata as it appeared in the request header.
     pub(crate) metadata: String,
     pub(crate) length: Option<u64>,
-    /// Whether it is one of those that others are made of.
+    /// Whether this is a partial upload, to be concatenated with others.
     pub(crate) is_part: bool,
 }
 
-/// Begins an upload under an id that nobody guesses.
+/// Creates an upload with an unguessable ID.
 ///
 /// # Errors
-/// If it could not become a file.
+/// The upload could never be accepted as a file.
 pub(crate) async fn begin(
     records: &Records,
     intake: &Intake,
@@ -40,7 +40,7 @@ pub(crate) async fn begin(
 ) -> Result<Writing, Refusal> {
     let Begun { head: said, metadata, length, is_part } = begun;
     if !is_part {
-        // Before anybody sends a gigabyte for nothing.
+        // Fail early, before the client sends any data.
         let vault = head::read(records, caller, said.clone()).await?.vault;
         head::could_be_held(&vault, length)?;
         intake.check_share(&vault, length.unwrap_or(0)).await?;
@@ -52,10 +52,10 @@ pub(crate) async fn begin(
     intake.begin(new).await?.ok_or(Refusal::UploadBusy)
 }
 
-/// Takes a part in, and makes a file of the upload if that was the last: how the upload stands, and that file.
+/// Appends a part, and creates the file if it was the last. Returns the upload's state and the new file.
 ///
 /// # Errors
-/// Why not. As much as came is kept, unless the whole cannot be a file.
+/// The reason for the failure. Received bytes are kept unless the whole upload is rejected.
 pub(crate) async fn go_on(
     records: &Records,
     caller: &Caller,
@@ -73,11 +73,11 @@ pub(crate) async fn go_on(
     Box::pin(finish(records, caller, writing)).await
 }
 
-/// How an upload stands that the caller began. One that is whole, and of which nothing became yet, since the control
-/// plane was killed or the scanner was away, becomes a file now.
+/// Returns the state of the caller's upload. A complete upload that has no file yet, because the control plane crashed
+/// or the scanner was down, is finished now.
 ///
 /// # Errors
-/// [`Refusal::NoUpload`], whether there is none or it is another's.
+/// [`Refusal::NoUpload`], both for a missing upload and for another key's.
 pub(crate) async fn find(
     records: &Records,
     intake: &Intake,
@@ -97,10 +97,10 @@ pub(crate) async fn find(
     intake.to_its_end(work).await
 }
 
-/// Makes a file of others' bytes, one behind the other, and forgets those.
+/// Concatenates partial uploads into a file, then deletes them.
 ///
 /// # Errors
-/// Which of them is not there, or not whole; or why it is none.
+/// A part is missing or incomplete, or the file is rejected.
 pub(crate) async fn join(
     records: &Records,
     intake: &Intake,
@@ -137,13 +137,13 @@ pub(crate) async fn join(
     };
     let joined = intake.note_joined(joined).await?;
     for part in &parts {
-        // The file is there whatever becomes of this: what stays expires.
+        // The file exists even if this fails, and leftover parts expire.
         drop(intake.forget(&part.id).await);
     }
     Ok(joined)
 }
 
-/// Forgets an upload. The file that it became stays.
+/// Deletes an upload. A file created from it is kept.
 ///
 /// # Errors
 /// [`Refusal::NoUpload`].
@@ -164,7 +164,7 @@ async fn finish(
         return Ok((writing.leave().await?, None));
     }
     let said = upload.head.clone();
-    // Its vault may be another's by now, or gone.
+    // The vault may have changed owner or been deleted since the upload began.
     match head::read(records, caller, said).await {
         Ok(head) => {
             let finished = writing.finish(&head).await.map(|(upload, file)| (upload, Some(file)));
@@ -179,7 +179,7 @@ async fn finish(
     }
 }
 
-/// The bytes of uploads, one behind the other.
+/// Streams the bytes of `parts` in order.
 fn bytes_of<'a>(
     intake: &'a Intake,
     parts: &'a [Upload],

@@ -1,4 +1,4 @@
-//! What webhooks were sent: listed, sent again, and tried.
+//! Webhook deliveries: list, resend and test.
 
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ use crate::{
     store::now_ms,
 };
 
-/// How long a receiver may take while somebody waits.
+/// Timeout of a test delivery, for which the caller waits.
 const PATIENCE: Duration = Duration::from_secs(8);
 
-/// Sends a message past the queue, also to a webhook that is disabled.
+/// Sends a test message immediately, bypassing the queue. Works for disabled webhooks too.
 pub(crate) async fn test(
     records: &Records,
     sending: &Sending,
@@ -48,7 +48,7 @@ pub(crate) async fn test(
         false => DeliveryState::Failed,
     };
     let delivery = Delivery { state, tries: 1, last, ..delivery };
-    // It was sent: that this is noted is not worth an error.
+    // The message was sent, so failing to record it is not an error.
     if let Err(error) = records.store.in_time(records.store.note_delivery(&delivery)).await {
         tracing::warn!(
             error = &error as &dyn std::error::Error,
@@ -85,7 +85,7 @@ pub(crate) async fn list(
     Ok(admin::ListDeliveriesResponse { deliveries, next_page_token })
 }
 
-/// Whoever has the job sends it, so that it is tried once more, and noted, as all others are.
+/// Queues a delivery again. The control plane that runs the delivery job sends and records it like any other.
 pub(crate) async fn resend(
     records: &Records,
     caller: &Caller,

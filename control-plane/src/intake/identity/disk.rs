@@ -1,14 +1,14 @@
-//! Room for the temporary files of large uploads whose ids are being computed.
+//! Disk budget for the temporary files used to compute the IDs of large uploads.
 
 use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Files of the largest size that have room at once; each takes half as much again as it has bytes, at most. The chart's
-/// `/tmp` is as large as follows from this.
+/// Number of maximum-size files that fit the budget. Each needs up to 1.5 times its size. The Helm chart sizes `/tmp`
+/// from this.
 const FILES: u64 = 4;
 
-/// Counts the MiB of files.
+/// A semaphore that counts file sizes in MiB.
 #[derive(Debug, Clone)]
 pub(super) struct Disk {
     free: Arc<Semaphore>,
@@ -18,18 +18,18 @@ pub(super) struct Disk {
 impl Disk {
     pub(super) fn new(max_file: u64) -> Self {
         let all = mebibytes(max_file).saturating_mul(FILES);
-        // More than that is no limit to any disk, and fits a semaphore everywhere.
+        // The cap is effectively unlimited, and fits a semaphore on every platform.
         let all = u32::try_from(all).unwrap_or(u32::MAX).clamp(1, 1 << 28);
         Self { free: Arc::new(Semaphore::new(all as usize)), all }
     }
 
-    /// Waits for room. One that is larger than all of it, as a key may bring them, has it alone.
+    /// Waits for space. A file larger than the whole budget, which a key's own limit may allow, takes all of it.
     pub(super) async fn take(&self, length: u64) -> OwnedSemaphorePermit {
         let share = u32::try_from(mebibytes(length)).unwrap_or(u32::MAX).min(self.all);
         Arc::clone(&self.free).acquire_many_owned(share).await.expect("nobody closes it")
     }
 
-    /// Room, if there is enough now.
+    /// Reserves space if enough is free now.
     pub(super) fn try_take(&self, length: u64) -> Option<OwnedSemaphorePermit> {
         let share = u32::try_from(mebibytes(length)).ok().filter(|share| *share <= self.all)?;
         Arc::clone(&self.free).try_acquire_many_owned(share).ok()

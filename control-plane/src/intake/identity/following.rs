@@ -1,7 +1,7 @@
-//! An identity that is computed while the bytes arrive.
+//! Computation of a file's identity while its bytes arrive.
 //!
-//! A task reads what the spool has got, as far as it is told. Nobody waits for it before the last byte, and nobody needs
-//! it: where it gives up, or there was no room for it, all is computed at the end.
+//! A background task reads the spool up to the reported offset. Nothing waits for it before the last byte, and it is
+//! optional: if it gives up or gets no disk space, everything is computed at the end.
 
 use std::time::Duration;
 
@@ -10,29 +10,29 @@ use tokio::{sync::watch, task::JoinHandle, time::timeout};
 use super::{HELD, Identifier, progress::Progress};
 use crate::{lifecycle::Lifecycle, spool::Spool};
 
-/// How long nothing may come before its room is another's.
+/// Idle time after which the task gives up and releases its disk space.
 const SILENCE: Duration = Duration::from_secs(60);
 
-/// Follows the bytes of one file. It is right only as long as none that it was told of is replaced: else drop it.
+/// Handle to the task that hashes an arriving file. Drop it if any bytes already reported to it are replaced.
 #[derive(Debug)]
 pub(in crate::intake) struct Following {
     arrived: watch::Sender<Arrived>,
     task: JoinHandle<Option<Progress>>,
 }
 
-/// How a file stands that arrives.
+/// Progress of an arriving file.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::intake) struct Arrived {
-    /// Bytes that the spool has.
+    /// Bytes written to the spool.
     pub(in crate::intake) there: u64,
-    /// Of the whole, if that is known.
+    /// Total length, if known.
     pub(in crate::intake) length: Option<u64>,
-    /// The most that it may have.
+    /// Maximum allowed length.
     pub(in crate::intake) largest: u64,
 }
 
 impl Identifier {
-    /// Begins to follow what is kept under this name, if it is large, and there is room for that now.
+    /// Starts hashing the spooled file `name` if it is large and disk space is available now.
     pub(in crate::intake) fn follow(
         &self,
         spool: &Spool,
@@ -56,7 +56,8 @@ impl Identifier {
         Some(Following { arrived, task: lifecycle.tasks.spawn(Box::pin(task)) })
     }
 
-    /// Until nobody tells it more. What fails here fails again at the end, where somebody hears of it.
+    /// Hashes new bytes until the sender is dropped. Errors are ignored here, because they recur and are reported at
+    /// the end.
     async fn keep_up(
         &self,
         mut progress: Progress,
@@ -70,7 +71,7 @@ impl Identifier {
             };
             let _thread = self.thread(length.unwrap_or(0)).await;
             if told.has_changed().is_err() {
-                // The rest is done sooner by all threads.
+                // The upload is complete; all threads together finish the rest faster.
                 return Some(progress);
             }
             progress = progress.advance(there, length).await.ok()?;
@@ -79,22 +80,22 @@ impl Identifier {
 }
 
 impl Following {
-    /// Tells it that more is there.
+    /// Notifies the task that more bytes have arrived.
     pub(in crate::intake) fn tell(&self, arrived: Arrived) {
         self.arrived.send_replace(arrived);
     }
 
-    /// Bytes that it was told of.
+    /// Returns the number of bytes reported to the task.
     pub(in crate::intake) fn there(&self) -> u64 {
         self.arrived.borrow().there
     }
 
-    /// Whether it has given up.
+    /// Returns whether the task has given up.
     pub(in crate::intake) fn is_over(&self) -> bool {
         self.task.is_finished()
     }
 
-    /// How far it has come, once the step is taken that it is at.
+    /// Stops the task after its current step and returns its progress.
     pub(super) async fn end(self) -> Option<Progress> {
         drop(self.arrived);
         self.task.await.ok().flatten()

@@ -1,4 +1,4 @@
-//! A file that is not held while its id is computed, and room beside it for what extends its rows.
+//! File-backed storage for computing the blob ID of a file that is too large for memory.
 
 use std::{
     fs::File,
@@ -9,12 +9,12 @@ use std::{
 
 use wcdn_walrus::Place;
 
-/// Both files.
+/// The source file, and a temporary file for its erasure-coded rows.
 #[derive(Debug)]
 pub(super) struct Kept {
     pub(super) bytes: Arc<File>,
     pub(super) room: File,
-    /// Whatever could not be read or written first.
+    /// The first read or write error.
     pub(super) failed: Arc<OnceLock<io::Error>>,
 }
 
@@ -40,7 +40,7 @@ impl Place for Kept {
     }
 }
 
-/// Reads from `offset` on, with zeros behind the end.
+/// Reads at `offset`, padding with zeros past the end of the file.
 fn fill(file: &File, mut offset: u64, to: &mut [u8]) -> io::Result<()> {
     let mut filled = 0;
     while filled < to.len() {

@@ -1,4 +1,4 @@
-//! What is computed of bytes in their order: their digest, and their CID.
+//! The hashes that are computed sequentially: the digest and the CID.
 
 use std::{fs::File, io, os::unix::fs::FileExt as _};
 
@@ -7,10 +7,10 @@ use wcdn_proto::BlobId;
 
 use super::Identity;
 
-/// Bytes that are read at once: they are still in the processor's cache for the second hash.
+/// Read size, small enough for the bytes to stay in the CPU cache for the second hash.
 const PIECE: usize = 256 << 10;
 
-/// From the first byte on.
+/// Digest and CID hashers, fed in order from the first byte.
 #[derive(Debug, Default)]
 pub(super) struct Pass {
     digest: blake3::Hasher,
@@ -19,7 +19,7 @@ pub(super) struct Pass {
 }
 
 impl Pass {
-    /// Bytes that it has seen.
+    /// Returns the number of bytes hashed.
     pub(super) fn at(&self) -> u64 {
         self.at
     }
@@ -30,7 +30,7 @@ impl Pass {
         self.at += bytes.len() as u64;
     }
 
-    /// Goes on in a file, up to a place.
+    /// Hashes `file` from the current offset up to `until`.
     pub(super) fn read(&mut self, file: &File, until: u64) -> io::Result<()> {
         let mut bytes = vec![0; PIECE];
         while self.at < until {
@@ -41,7 +41,7 @@ impl Pass {
         Ok(())
     }
 
-    /// What the bytes are that it has seen, which have this id.
+    /// Finalizes the hashes and combines them with the blob ID.
     pub(super) fn finish(self, id: BlobId) -> Identity {
         Identity { id, digest: *self.digest.finalize().as_bytes(), cid: self.cid.finish() }
     }

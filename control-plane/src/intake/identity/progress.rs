@@ -1,4 +1,4 @@
-//! How far the identity of a large file is.
+//! Incremental computation of a large file's identity.
 
 use std::{
     fs::File,
@@ -15,26 +15,26 @@ use crate::{
     spool::{Spool, SpoolError, blocking},
 };
 
-/// The most bytes that one step ahead has the digest see: whoever waits for its end waits for milliseconds.
+/// Maximum bytes hashed per incremental step, so that waiting for a step takes only milliseconds.
 const STRIDE: u64 = 4 << 20;
 
-/// What is known of the first bytes of a file.
+/// Hash state for the part of a file that has been processed.
 #[derive(Debug)]
 pub(super) struct Progress {
     spool: Spool,
     name: String,
     encoding: Encoding,
     bytes: Arc<File>,
-    /// Boxed: hashers are some kilobytes, and it is handed from thread to thread.
+    /// Boxed, because the hashers take a few kilobytes and move between threads.
     pass: Box<Pass>,
-    /// With the length that it is for, once one is known: that decides where rows end.
+    /// Blob ID state and the file length that it is for, once known. The length determines the row boundaries.
     hashing: Option<(u64, Arc<Hashing>)>,
     failed: Arc<OnceLock<io::Error>>,
     _disk: OwnedSemaphorePermit,
 }
 
 impl Progress {
-    /// Of what is kept under this name, with room on the disk for it.
+    /// Starts on the spooled file `name`, holding the `disk` reservation.
     pub(super) async fn begin(
         spool: &Spool,
         name: &str,
@@ -53,12 +53,12 @@ impl Progress {
         })
     }
 
-    /// Bytes that it has seen.
+    /// Returns the number of bytes hashed.
     pub(super) fn at(&self) -> u64 {
         self.pass.at()
     }
 
-    /// Takes a step with the bytes that are `there` of a file whose length may be known, on one thread.
+    /// Runs one step, on one thread, over the `there` bytes that have arrived.
     pub(super) async fn advance(
         mut self,
         there: u64,
@@ -78,12 +78,13 @@ impl Progress {
         Ok(advancing.await?)
     }
 
-    /// Sees to it that the bytes up to a place are at hand, which takes no processor.
+    /// Makes the bytes up to `until` available in a local file. This is not CPU-bound.
     pub(super) async fn fill(&self, until: u64) -> Result<(), SpoolError> {
         self.spool.fill(&self.name, &self.bytes, self.at()..until).await
     }
 
-    /// Does the rest of a file of so many bytes, which are [at hand](Self::fill), with so many threads for its id.
+    /// Finishes a file of `length` bytes, which must be [available locally](Self::fill), using `threads` threads for
+    /// the blob ID.
     pub(super) async fn finish(mut self, length: u64, threads: usize) -> Result<Identity, Refusal> {
         let hashing = self.hashing(length).await?;
         let Self { bytes, mut pass, failed, .. } = self;
@@ -93,7 +94,7 @@ impl Progress {
         Ok(pass.finish(hashes.blob_id()))
     }
 
-    /// That of a file of this length: what is begun already, unless it was for another.
+    /// Returns the blob ID state for `length`, reusing the current one unless it is for another length.
     async fn hashing(&mut self, length: u64) -> Result<Arc<Hashing>, Refusal> {
         if let Some((_, hashing)) = self.hashing.as_ref().filter(|(of, _)| *of == length) {
             return Ok(Arc::clone(hashing));
@@ -108,7 +109,7 @@ impl Progress {
     }
 }
 
-/// No hashes are believed of a file that could not be read, or beside which nothing could be written.
+/// Returns the recorded read or write error, if any. The hashes are invalid after one.
 fn failure(failed: &OnceLock<io::Error>) -> Result<(), SpoolError> {
     failed.get().map_or(Ok(()), |error| Err(io::Error::from(error.kind()).into()))
 }

@@ -1,12 +1,12 @@
-//! The name of a file, as people write names, and as URLs can carry them.
+//! Validated file names that are safe to use in URLs.
 
 use std::fmt;
 
-/// A file's name: parts with "/" between, none of them "." or "..".
+/// A file name: segments separated by "/", none of which is "." or "..".
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct FileName(String);
 
-/// A text that cannot name a file.
+/// The reason why a string is not a valid file name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum InvalidFileName {
     #[error("the file name must not be empty")]
@@ -25,15 +25,15 @@ pub(crate) enum InvalidFileName {
     Control { character: char },
 }
 
-/// Bytes of a name, and of a part of it.
+/// Maximum length in bytes of a name, and of one segment.
 const MAX_LEN: usize = 1_024;
 const MAX_PART: usize = 255;
 
 impl FileName {
-    /// Reads a name. Letters that are written in two ways, as macOS and others do, are one.
+    /// Parses a name and normalizes it to NFC, so that the decomposed form used by macOS names the same file.
     ///
     /// # Errors
-    /// [`InvalidFileName`] says what no URL could carry.
+    /// [`InvalidFileName`] if the name cannot be used in a URL.
     pub(crate) fn parse(text: &str) -> Result<Self, InvalidFileName> {
         use unicode_normalization::UnicodeNormalization as _;
 
@@ -64,7 +64,7 @@ impl FileName {
         &self.0
     }
 
-    /// As it is searched for.
+    /// Returns the lowercase form used for searching.
     pub(crate) fn folded(&self) -> String {
         self.0.to_lowercase()
     }

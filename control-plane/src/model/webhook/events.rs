@@ -1,10 +1,10 @@
-//! Which events there are, and what of the audit log each of them is.
+//! Webhook event types, and how audit log actions map to them.
 
 use std::{fmt, str::FromStr};
 
 use wcdn_proto::Scope;
 
-/// What is written down, and the events that it may be. What is not here stays in the audit log.
+/// The event types that each audit action can produce. Unlisted actions produce no events.
 const TOLD: [(&str, &[&str]); 40] = [
     ("alert.begin", &["system.alert_began"]),
     ("alert.end", &["system.alert_ended"]),
@@ -15,7 +15,7 @@ const TOLD: [(&str, &[&str]); 40] = [
     ("file.delay", &["file.delayed"]),
     ("file.delete", &["file.deleted"]),
     ("file.fail", &["file.failed"]),
-    // Walrus may have the same bytes already.
+    // The same bytes may already be on Walrus.
     ("file.import", &["file.uploaded", "file.certified"]),
     ("file.restore", &["file.updated"]),
     ("file.serve", &["file.served"]),
@@ -49,35 +49,36 @@ const TOLD: [(&str, &[&str]); 40] = [
     ("webhook.disable", &["webhook.disabled"]),
 ];
 
-/// Told only to those who name it: receivers of all that happens to files rely on `file.certified` as what follows an upload.
+/// An event that wildcards do not match: subscribers to all file events rely on `file.certified` directly following an
+/// upload.
 const STORING: &str = "file.storing";
 
-/// What somebody sends by a call begins so.
+/// Prefix of the event types that callers send through the API.
 const CUSTOM: &str = "custom.";
 
-/// Of the call that tries a webhook.
+/// The event type of a test delivery.
 pub(crate) const TEST: &str = "test";
 
-/// Characters of the name of a custom event.
+/// Maximum length of a custom event's name.
 const MAX_NAME: usize = 60;
 
-/// Events that a webhook wants: of one type, of a class, or all.
+/// A subscription filter: one event type, one class of events, or all events.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Pattern(String);
 
-/// A text that is no [`Pattern`].
+/// The error for a string that is not a valid [`Pattern`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not an event type; valid types are {}, and custom.NAME", known().join(", "))]
 pub(crate) struct InvalidPattern {
     text: String,
 }
 
-/// The events that something which is written down may be.
+/// Returns the event types that an audit action can produce.
 pub(crate) fn of_action(action: &str) -> &'static [&'static str] {
     TOLD.iter().find(|(told, _)| *told == action).map_or(&[], |(_, kinds)| *kinds)
 }
 
-/// Each type once, in order.
+/// Returns all built-in event types, sorted and deduplicated.
 pub(crate) fn known() -> Vec<&'static str> {
     let mut known: Vec<&str> = TOLD.iter().flat_map(|(_, kinds)| *kinds).copied().collect();
     known.sort_unstable();
@@ -85,14 +86,14 @@ pub(crate) fn known() -> Vec<&'static str> {
     known
 }
 
-/// The type of an event of somebody's own; none if that cannot be its name.
+/// Returns the event type for a custom event name, or `None` if the name is invalid.
 pub(crate) fn custom(name: &str) -> Option<String> {
     let is_usual = |c: u8| c.is_ascii_lowercase() || c.is_ascii_digit() || b"_.".contains(&c);
     let is_name = (1..=MAX_NAME).contains(&name.len()) && name.bytes().all(is_usual);
     is_name.then(|| format!("{CUSTOM}{name}"))
 }
 
-/// What a key must be able to see to hear of an event, or of a class of them.
+/// Returns the scope that an API key needs to receive an event type or class.
 pub(crate) fn needed(kind: &str) -> Option<Scope> {
     match kind.split('.').next().unwrap_or_default() {
         "file" | "vault" => Some(Scope::FilesRead),
@@ -105,17 +106,17 @@ pub(crate) fn needed(kind: &str) -> Option<Scope> {
 }
 
 impl Pattern {
-    /// Whatever there is.
+    /// Returns the `*` wildcard.
     pub(crate) fn all() -> Self {
         Self("*".to_owned())
     }
 
-    /// Whether an event of this type is told to those who want all, or all of its class.
+    /// Whether wildcard patterns match this event type.
     pub(crate) fn is_of_all(kind: &str) -> bool {
         kind != STORING
     }
 
-    /// Whether an event of this type is one of them.
+    /// Whether the pattern matches this event type.
     pub(crate) fn matches(&self, kind: &str) -> bool {
         match self.0.strip_suffix('*') {
             Some(class) => kind.starts_with(class) && Self::is_of_all(kind),
@@ -123,12 +124,12 @@ impl Pattern {
         }
     }
 
-    /// The same, but for names of custom events: of those there is no end.
+    /// Replaces a custom event name with `custom.*`, because the set of such names is unbounded.
     pub(crate) fn widened(self) -> Self {
         if self.0.starts_with(CUSTOM) { Self(format!("{CUSTOM}*")) } else { self }
     }
 
-    /// What a key must be able to see to hear of them.
+    /// Returns the scope that an API key needs to receive matching events.
     pub(crate) fn needed(&self) -> Option<Scope> {
         needed(&self.0)
     }

@@ -1,4 +1,4 @@
-//! Alerts, rules, channels and silences.
+//! JSON types for alerts, rules, channels and silences.
 
 use std::collections::BTreeMap;
 
@@ -46,18 +46,18 @@ macro_rules! words {
 }
 
 words! {
-    /// How bad it is.
-    Weight, Severity, Notice, Warning, Critical
+    /// The severity of an alert.
+    AlertSeverity, Severity, Notice, Warning, Critical
 }
 
 words! {
-    /// How a rule looks at its figure.
-    Look, RuleKind, Threshold, Anomaly, Trend, Pattern
+    /// The way in which a rule evaluates its metric.
+    RuleType, RuleKind, Threshold, Anomaly, Trend, Pattern
 }
 
 words! {
-    /// By what people are told.
-    Way, admin::ChannelKind, Slack, Discord, Email, Sms, Pagerduty, Webhook
+    /// The type of a notification channel.
+    ChannelType, admin::ChannelKind, Slack, Discord, Email, Sms, Pagerduty, Webhook
 }
 
 /// A firing or resolved alert.
@@ -72,7 +72,7 @@ pub(in crate::rest) struct Alert {
     subject: Option<String>,
     /// Alert severity: "notice", "warning" or "critical".
     #[schema(value_type = String, example = "warning")]
-    severity: Weight,
+    severity: AlertSeverity,
     summary: String,
     value: f64,
     #[schema(format = DateTime)]
@@ -98,7 +98,7 @@ pub(in crate::rest) struct AlertRule {
     /// - `trend`: the metric is projected to cross a threshold.
     /// - `pattern`: an action appears in the audit log too often.
     #[schema(value_type = String, example = "threshold")]
-    kind: Look,
+    kind: RuleType,
     /// Name of the metric to watch. `GET /alert-rules` lists the available metrics. If `kind` is "pattern", set
     /// `figure` to the audit log action to count, such as "purge".
     #[schema(example = "error_rate")]
@@ -122,7 +122,7 @@ pub(in crate::rest) struct AlertRule {
     /// Severity of the rule's alerts: "notice", "warning" or "critical".
     #[serde(default = "warning")]
     #[schema(value_type = String, example = "warning")]
-    severity: Weight,
+    severity: AlertSeverity,
     /// Names of the channels to notify. Empty for all channels.
     #[serde(default)]
     #[schema(example = json!([]))]
@@ -165,7 +165,7 @@ pub(in crate::rest) struct AlertChannel {
     name: String,
     /// Channel type: "slack", "discord", "email", "sms", "pagerduty" or "webhook".
     #[schema(value_type = String, example = "slack")]
-    kind: Way,
+    kind: ChannelType,
     /// Settings for the channel type (see `/docs/alerts`). Responses show secret settings as the placeholder "…". To
     /// keep a secret setting unchanged in an update, send the placeholder "…" as its value.
     #[schema(example = json!({"url": "https://hooks.example.com/services/T0/B0/x"}))]
@@ -173,7 +173,7 @@ pub(in crate::rest) struct AlertChannel {
     /// Minimum severity of the alerts that the channel receives.
     #[serde(default)]
     #[schema(value_type = String, example = "notice")]
-    least: Weight,
+    least: AlertSeverity,
     #[serde(default = "yes")]
     #[schema(example = true)]
     enabled: bool,
@@ -242,14 +242,14 @@ fn yes() -> bool {
     true
 }
 
-fn warning() -> Weight {
-    Weight::Warning
+fn warning() -> AlertSeverity {
+    AlertSeverity::Warning
 }
 
 impl From<admin::Alert> for Alert {
     fn from(alert: admin::Alert) -> Self {
         Self {
-            severity: Weight::of(alert.severity()),
+            severity: AlertSeverity::of(alert.severity()),
             id: alert.id,
             rule: alert.rule,
             subject: some(alert.subject),
@@ -266,8 +266,8 @@ impl From<admin::Alert> for Alert {
 impl From<admin::AlertRule> for AlertRule {
     fn from(rule: admin::AlertRule) -> Self {
         Self {
-            kind: Look::of(rule.kind()),
-            severity: Weight::of(rule.severity()),
+            kind: RuleType::of(rule.kind()),
+            severity: AlertSeverity::of(rule.severity()),
             name: rule.name,
             figure: rule.figure,
             by: rule.by,
@@ -284,7 +284,7 @@ impl From<admin::AlertRule> for AlertRule {
 
 impl AlertRule {
     /// # Errors
-    /// What is no span.
+    /// If `for` is not a valid duration.
     pub(in crate::rest) fn request(self) -> Result<admin::SetRuleRequest, Problem> {
         let rule = admin::AlertRule {
             name: self.name,
@@ -320,8 +320,8 @@ impl From<admin::ListRulesResponse> for AlertRules {
 impl From<admin::AlertChannel> for AlertChannel {
     fn from(channel: admin::AlertChannel) -> Self {
         Self {
-            kind: Way::of(channel.kind()),
-            least: Weight::of(channel.least()),
+            kind: ChannelType::of(channel.kind()),
+            least: AlertSeverity::of(channel.least()),
             name: channel.name,
             settings: channel.settings.into_iter().collect(),
             enabled: channel.enabled,
@@ -361,7 +361,7 @@ impl From<admin::Silence> for Silence {
 
 impl NewSilence {
     /// # Errors
-    /// What is no time, and two ends.
+    /// If a time or duration is invalid, or both `for` and `until` are set.
     pub(in crate::rest) fn request(self) -> Result<admin::CreateSilenceRequest, Problem> {
         let until_ms = match (self.time, self.until) {
             (None, until) => moment("until", until)?,

@@ -1,4 +1,4 @@
-//! What viewers took, as JSON and as tables.
+//! JSON types and CSV rendering for traffic analytics.
 
 use std::fmt::Write as _;
 
@@ -17,7 +17,7 @@ macro_rules! figures {
         #[serde(rename_all = "camelCase")]
         pub(in crate::rest) struct Figures { $($(#[$doc])* $name: u64,)* }
 
-        /// What the columns of a table of them are called.
+        /// CSV column names of the metrics, each preceded by a comma.
         const FIGURES: &str = concat!($(",", stringify!($name)),*);
 
         impl Figures {
@@ -186,16 +186,16 @@ pub(in crate::rest) struct NodeLoad {
 }
 
 impl Traffic {
-    /// The figures without the points.
+    /// Returns the totals of this period and of the previous one.
     pub(in crate::rest) fn into_totals(self) -> (Figures, Figures) {
         (self.total, self.before)
     }
 
-    /// A line for each point.
+    /// Renders CSV with one row per data point.
     pub(in crate::rest) fn table(&self) -> String {
         let mut lines = format!("at{FIGURES}\r\n");
         for point in &self.points {
-            // As spreadsheets know times, in UTC.
+            // UTC, in a format that spreadsheets parse.
             let at =
                 i64::try_from(point.at_ms).ok().and_then(|at| Timestamp::from_millisecond(at).ok());
             let at = at.map(|at| at.strftime("%Y-%m-%d %H:%M:%S").to_string());
@@ -208,7 +208,7 @@ impl Traffic {
 }
 
 impl Top {
-    /// A line for each.
+    /// Renders CSV with one row per entry.
     pub(in crate::rest) fn table(tops: &[Self]) -> String {
         let mut lines = "name,requests,bytes,file\r\n".to_owned();
         for Self { name, requests, bytes, file } in tops {
@@ -222,7 +222,7 @@ impl Top {
 }
 
 impl MonthlyUsage {
-    /// A line for each vault.
+    /// Renders CSV with one row per vault.
     pub(in crate::rest) fn table(&self) -> String {
         let mut lines =
             "month,owner,vault,requests,bytes,uploads,upload_bytes,cost_frost,stored_bytes\r\n"

@@ -1,4 +1,4 @@
-//! Files and their versions.
+//! JSON types for files and their versions.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ pub(in crate::rest) struct File {
     /// Time when the file was moved to the trash.
     #[schema(format = DateTime)]
     trashed_at: Option<String>,
-    /// Grows with every change to it; it is the ETag.
+    /// Incremented on every update, and used as the ETag.
     #[serde(skip)]
     pub(in crate::rest) revision: u64,
 }
@@ -270,7 +270,7 @@ impl From<admin::FileResult> for FileResult {
 }
 
 impl ChangedFile {
-    /// A file as it is now, and what tells edges.
+    /// Combines the updated file with the change sent to edges.
     pub(in crate::rest) fn new(file: admin::File, change: Option<admin::Change>) -> Self {
         Self { file: file.into(), change: change.map(Change::from) }
     }
@@ -304,7 +304,7 @@ fn results(of: Vec<admin::FileResult>) -> Vec<FileResult> {
 }
 
 impl FilePatch {
-    /// What is asked of a file as it was before.
+    /// Builds the update request by applying the patch to `before`.
     pub(in crate::rest) fn request(self, before: &admin::File) -> admin::UpdateFileRequest {
         let tags = |tags: Option<Vec<String>>| admin::Tags { tags: tags.unwrap_or_default() };
         let merged = |fields: Option<BTreeMap<String, Option<String>>>| {

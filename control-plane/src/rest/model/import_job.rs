@@ -1,4 +1,4 @@
-//! Imports: of accounts, and of what lists name.
+//! JSON types for importing accounts and lists of Walrus IDs.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -1,4 +1,4 @@
-//! Links to files and folders.
+//! JSON types for signed URLs.
 
 use std::collections::BTreeMap;
 
@@ -85,10 +85,10 @@ pub(in crate::rest) struct RotatedLinks {
 }
 
 impl NewLink {
-    /// What is asked for.
+    /// Converts to the gRPC request.
     ///
     /// # Errors
-    /// What is no time, and two ends.
+    /// If a time or duration is invalid, or both `expiresIn` and `until` are set.
     pub(in crate::rest) fn request(self) -> Result<admin::CreateLinkRequest, Problem> {
         let until_ms = match (self.expires_in, self.until) {
             (None, until) => moment("until", until)?,
@@ -109,10 +109,10 @@ impl NewLink {
 }
 
 impl LinkRotation {
-    /// What is asked of a vault.
+    /// Converts to the gRPC request for `vault`.
     ///
     /// # Errors
-    /// What is no span.
+    /// If `grace` is not a valid duration.
     pub(in crate::rest) fn request(
         self,
         vault: String,

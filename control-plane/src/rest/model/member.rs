@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, MemberRole};
 use super::{key::moment, some, time};
 use crate::{refusal::Refusal, rest::error::Problem};
 
-/// What a member may do: see files; change them, too; or everything.
+/// A member's permissions: read, read and write, or full access.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Role {
@@ -268,7 +268,7 @@ impl From<admin::VaultSecret> for Secret {
 
 impl NewMember {
     /// # Errors
-    /// What is no time.
+    /// If `until` is not a valid time.
     pub(in crate::rest) fn request(
         self,
         vault: String,
@@ -285,7 +285,7 @@ impl NewMember {
 
 impl NewInvitation {
     /// # Errors
-    /// What is no time.
+    /// If `until` or `expiresAt` is not a valid time.
     pub(in crate::rest) fn request(
         self,
         vault: String,
@@ -302,7 +302,7 @@ impl NewInvitation {
 }
 
 impl Acceptance {
-    /// Of the invitation with this code.
+    /// Converts to the gRPC request for the invitation with this code.
     pub(in crate::rest) fn request(self, code: String) -> admin::AcceptInvitationRequest {
         admin::AcceptInvitationRequest { code, recipient: self.recipient.unwrap_or_default() }
     }
@@ -310,7 +310,7 @@ impl Acceptance {
 
 impl NewSecret {
     /// # Errors
-    /// What is no base64.
+    /// If a key copy is not valid base64.
     pub(in crate::rest) fn request(
         self,
         vault: String,
@@ -323,7 +323,7 @@ impl NewSecret {
 
 impl Copies {
     /// # Errors
-    /// What is no base64.
+    /// If a key copy is not valid base64.
     pub(in crate::rest) fn request(
         self,
         vault: String,

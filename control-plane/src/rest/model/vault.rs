@@ -1,4 +1,4 @@
-//! Vaults.
+//! JSON types for vaults.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -6,7 +6,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, VaultAccess};
 
 use super::{change::Change, key::given, some, time, word};
 
-/// Who gets files by their names.
+/// Access policy for named URLs.
 #[derive(Debug, Clone, Copy, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Access {
@@ -61,7 +61,7 @@ pub(in crate::rest) struct Vault {
     #[schema(format = DateTime)]
     created_at: Option<String>,
     created_by: String,
-    /// Grows with every change to it; it is the ETag.
+    /// Incremented on every update, and used as the ETag.
     #[serde(skip)]
     pub(in crate::rest) revision: u64,
 }
@@ -246,7 +246,7 @@ impl From<NewVault> for admin::CreateVaultRequest {
 }
 
 impl VaultPatch {
-    /// What is asked of a vault that has this revision.
+    /// Converts to the gRPC request, conditional on `revision`.
     pub(in crate::rest) fn request(
         self,
         vault: String,
@@ -272,7 +272,7 @@ impl VaultPatch {
 }
 
 impl Emptied {
-    /// What was done, by how many files there were and what became of them.
+    /// Builds the result from the number of deleted files and their purges.
     pub(in crate::rest) fn new(files: u64, changes: Vec<admin::Change>) -> Self {
         let running = changes.iter().any(crate::calls::changes::bulk::is_running);
         Self { files, running, changes: changes.into_iter().map(Change::from).collect() }

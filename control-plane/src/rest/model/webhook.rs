@@ -1,4 +1,4 @@
-//! Webhooks, and what they were sent.
+//! JSON types for webhooks and their deliveries.
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -222,7 +222,7 @@ impl From<NewWebhook> for admin::CreateWebhookRequest {
 }
 
 impl WebhookPatch {
-    /// What is asked of a webhook.
+    /// Converts to the gRPC request for `webhook`.
     pub(in crate::rest) fn request(self, webhook: String) -> admin::UpdateWebhookRequest {
         let list =
             |items: Option<Vec<String>>| admin::WebhookEvents { items: items.unwrap_or_default() };
@@ -238,10 +238,10 @@ impl WebhookPatch {
 }
 
 impl SecretRotation {
-    /// What is asked of a webhook.
+    /// Converts to the gRPC request for `webhook`.
     ///
     /// # Errors
-    /// What is no span.
+    /// If `grace` is not a valid duration.
     pub(in crate::rest) fn request(
         self,
         webhook: String,

@@ -1,9 +1,9 @@
-//! Names of fields and files in forms, as clients write them.
+//! Parser for the field and file names in a part's `Content-Disposition` header.
 //!
-//! Browsers write `"` as `%22` and line breaks as `%0D%0A` (WHATWG HTML, "multipart form data"), and so does curl; others put
-//! `\` before `"` and `\`, or send a second name in the form of RFC 8187, `filename*=UTF-8''…`, which then counts.
+//! Browsers and curl encode `"` as `%22` and line breaks as `%0D%0A` (WHATWG HTML, "multipart form data"). Other
+//! clients escape `"` and `\` with `\`, or add an RFC 8187 name, `filename*=UTF-8''…`, which takes precedence.
 
-/// What a part is called.
+/// The field name and file name of a part.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Disposition {
     pub(super) name: Option<String>,
@@ -11,7 +11,7 @@ pub(super) struct Disposition {
 }
 
 impl Disposition {
-    /// Reads `form-data; name="file"; filename="a.txt"`.
+    /// Parses `form-data; name="file"; filename="a.txt"`.
     pub(super) fn read(text: &str) -> Self {
         let (mut said, mut extended) = (Self::default(), None);
         let mut rest = text.split_once(';').map_or("", |(_, rest)| rest);
@@ -38,14 +38,14 @@ impl Disposition {
     }
 }
 
-/// A text up to its quote, and what is behind that.
+/// Unescapes a string up to its closing quote. Returns it and the remaining input.
 fn unquoted(text: &str) -> (String, &str) {
     let (mut value, mut characters) = (String::new(), text.chars());
     while let Some(character) = characters.next() {
         let mut after = characters.clone();
         match (character, after.next()) {
             ('"', _) => return (value, characters.as_str()),
-            // Before anything else it is itself: paths of Windows have it.
+            // Any other backslash is literal, as in Windows paths.
             ('\\', Some(escaped @ ('"' | '\\'))) => {
                 value.push(escaped);
                 characters = after;
@@ -56,13 +56,13 @@ fn unquoted(text: &str) -> (String, &str) {
     (value, "")
 }
 
-/// A name as browsers write it.
+/// Decodes the percent escapes that browsers use in names.
 fn plain(value: &str) -> String {
     let pairs = [("%22", "\""), ("%0D", "\r"), ("%0d", "\r"), ("%0A", "\n"), ("%0a", "\n")];
     pairs.into_iter().fold(value.to_owned(), |value, (written, is)| value.replace(written, is))
 }
 
-/// A name in the form of RFC 8187, in UTF-8.
+/// Decodes an RFC 8187 value. Only UTF-8 is supported.
 fn decoded(value: &str) -> Option<String> {
     let (charset, rest) = value.split_once('\'')?;
     let (_language, text) = rest.split_once('\'')?;

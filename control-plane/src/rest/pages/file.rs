@@ -1,4 +1,4 @@
-//! A file of the dashboard, packed or not, as whoever asks has it already.
+//! Embedded dashboard files, served with gzip negotiation and conditional requests.
 
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
@@ -9,23 +9,23 @@ use http::{
 
 use crate::rest::tags::unless_known;
 
-/// Its name, its bytes, and the same packed by gzip: none where that saves nothing.
+/// A file's name, its bytes and its gzipped bytes. The last is empty if compression saves nothing.
 pub(super) type Built = (&'static str, &'static [u8], &'static [u8]);
 
-/// What there was in `dashboard/dist` when the program was built.
+/// The contents of `dashboard/dist` at build time.
 pub(super) static BUILT: &[Built] = &include!(concat!(env!("OUT_DIR"), "/dashboard.rs"));
 
-/// A file as it is sent.
+/// A static file that is ready to serve.
 #[derive(Debug)]
 pub(super) struct File {
-    /// Its path, without the "/" at the beginning.
+    /// The path, without a leading "/".
     pub(super) name: &'static str,
     kind: String,
     plain: Coded,
     packed: Option<Coded>,
 }
 
-/// The bytes of a response, with what their tag is made of.
+/// One encoding of a file, and the hash used as its ETag.
 #[derive(Debug)]
 struct Coded {
     bytes: Bytes,
@@ -43,7 +43,7 @@ impl File {
         Self { name, kind, plain: Coded::of(plain), packed }
     }
 
-    /// The file, or 304 for whoever has it.
+    /// Returns the file, or 304 if the client's copy is current.
     pub(super) fn answer(&self, asked: &HeaderMap) -> Response {
         let packed = self.packed.as_ref().filter(|_| takes_gzip(asked));
         let Coded { bytes, revision } = packed.unwrap_or(&self.plain);
@@ -54,7 +54,7 @@ impl File {
             headers.insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
         }
         headers.insert(VARY, HeaderValue::from_static("accept-encoding"));
-        // Names of these change with what is in them.
+        // Asset names contain a content hash.
         let kept = match self.name.starts_with("assets/") {
             true => "public, max-age=31536000, immutable",
             false => "no-cache",
@@ -72,7 +72,7 @@ impl Coded {
     }
 }
 
-/// Whether whoever asks says so (RFC 9110 §12.5.3).
+/// Whether the client accepts gzip (RFC 9110 §12.5.3).
 fn takes_gzip(asked: &HeaderMap) -> bool {
     let lines = asked.get_all(ACCEPT_ENCODING).iter().filter_map(|line| line.to_str().ok());
     lines.flat_map(|line| line.split(',')).any(|coding| {

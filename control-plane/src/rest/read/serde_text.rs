@@ -13,7 +13,7 @@ pub(super) fn of_query(text: &str) -> Problem {
     wrong(text.strip_prefix("Failed to deserialize query string: ").unwrap_or(text), "query")
 }
 
-/// What a parser says of types, for people who do not know those of this program.
+/// Replaces Rust type names in a parser error with plain words.
 pub(super) fn in_words(cause: &str) -> String {
     let mut told = cause.to_owned();
     for (of_program, word) in [
@@ -26,14 +26,14 @@ pub(super) fn in_words(cause: &str) -> String {
     told
 }
 
-/// What a parser says, with the field that it names, or that of all.
+/// Converts a parser error to a validation error for the field that it names, or else for `whole`.
 pub(super) fn wrong(text: &str, whole: &str) -> Problem {
     let named = |mark: &str| {
         let (_, rest) = text.split_once(mark)?;
         rest.split_once('`').map(|(field, _)| field.to_owned())
     };
     let field = named("unknown field `").or_else(|| named("missing field `"));
-    // "ids: invalid type …", as queries tell it.
+    // Query errors have the form "ids: invalid type …".
     let is_name =
         |field: &str| field.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
     let (prefix, text) = match text.split_once(": ") {

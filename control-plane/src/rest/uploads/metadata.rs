@@ -1,4 +1,4 @@
-//! What `Upload-Metadata` of tus says of a file: pairs of a name and a value in base 64, with commas between them.
+//! Parser for the tus `Upload-Metadata` header: comma-separated pairs of a name and a base64 value.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +12,14 @@ use crate::refusal::Refusal;
 
 const HEADER: &str = "Upload-Metadata";
 
-/// Some clients leave the padding out.
+/// Some clients omit the padding.
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &alphabet::STANDARD,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-/// Names that clients have for the same, the first that says something counts; of tags all do. What is called otherwise is
-/// metadata of the file.
+/// Aliases that clients use for each field. The first non-empty one wins, except that all tags are merged. Other names
+/// become file metadata.
 const VAULT: [&str; 2] = ["vault", "vaultId"];
 const NAME: [&str; 2] = ["filename", "name"];
 const FOLDER: [&str; 1] = ["relativePath"];
@@ -27,13 +27,13 @@ const MEDIA: [&str; 3] = ["filetype", "contentType", "type"];
 const TAGS: [&str; 2] = ["tags", "tag"];
 const EPOCHS: [&str; 1] = ["epochs"];
 
-/// What the header says.
+/// Parses the header.
 ///
 /// # Errors
-/// What is wrong with it.
+/// If the header is malformed.
 pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
     let mut said = pairs(header)?;
-    // Uppy says "null" of what there is not.
+    // Uppy sends "null" for missing values.
     let is_said = |value: &String| !["", "null", "undefined"].contains(&value.as_str());
     let tags = TAGS.iter().filter_map(|name| said.remove(*name)).filter(is_said);
     let tags = tags.collect::<Vec<_>>().join(",");
@@ -66,7 +66,7 @@ pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
     })
 }
 
-/// A file's name with its folders, which stand in a path that has its name, too, maybe a former one.
+/// Prefixes `name` with the folders of `path`. The last segment of `path` is the file's name, which may be outdated.
 fn within(path: Option<&str>, name: String) -> String {
     let Some(path) = path.map(|path| path.trim_start_matches('/')) else { return name };
     match path.rsplit_once('/') {

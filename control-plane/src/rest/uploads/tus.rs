@@ -1,12 +1,12 @@
-//! tus 1.0, by which browsers and programs upload files that go on where they broke off.
+//! The tus 1.0 protocol for resumable uploads.
 //!
 //! ```text
-//! POST /uploads                 begins one: Upload-Length, Upload-Metadata; maybe with its first bytes   → 201, Location
-//! PATCH Location                brings more: Upload-Offset                                               → 204, Upload-Offset
-//! HEAD Location                 tells where to go on
+//! POST /uploads                 creates: Upload-Length, Upload-Metadata; optionally the first bytes      → 201, Location
+//! PATCH Location                appends: Upload-Offset                                                   → 204, Upload-Offset
+//! HEAD Location                 returns the offset at which to resume
 //! ```
 //!
-//! What was acknowledged is there for good, so a client asks where to go on, and nobody is asked twice for a byte.
+//! Acknowledged bytes are durable, so a client that resumes at the returned offset never sends them twice.
 
 mod headers;
 
@@ -41,10 +41,10 @@ use crate::{
 const EXTENSIONS: &str = "creation,creation-with-upload,creation-defer-length,expiration,checksum,\
     termination,concatenation";
 
-/// What may be done with an upload.
+/// The methods allowed on an upload's URL.
 const METHODS: HeaderValue = HeaderValue::from_static("GET,HEAD,PATCH,DELETE,OPTIONS");
 
-/// What there is.
+/// Handles `OPTIONS`: lists the supported version, extensions and limits.
 pub(in crate::rest) async fn options(call: ApiCall) -> Response {
     let told = async {
         call.anybody().await?;
@@ -60,27 +60,27 @@ pub(in crate::rest) async fn options(call: ApiCall) -> Response {
     answered(told.await)
 }
 
-/// Begins an upload.
+/// Handles `POST`: creates an upload.
 pub(in crate::rest) async fn create(call: ApiCall, body: Body) -> Response {
     answered(created(&call, body).await)
 }
 
-/// Tells where to go on.
+/// Handles `HEAD`: returns the offset at which to resume.
 pub(in crate::rest) async fn head(call: ApiCall, upload: Id) -> Response {
     answered(told(&call, upload).await)
 }
 
-/// Takes more in.
+/// Handles `PATCH`: appends bytes to an upload.
 pub(in crate::rest) async fn patch(call: ApiCall, upload: Id, body: Body) -> Response {
     answered(patched(&call, upload, body).await)
 }
 
-/// Forgets an upload.
+/// Handles `DELETE`: terminates an upload.
 pub(in crate::rest) async fn delete(call: ApiCall, upload: Id) -> Response {
     answered(deleted(&call, upload).await)
 }
 
-/// Does what a client means that can send no other method.
+/// Dispatches on `X-HTTP-Method-Override`, for clients that can only send `POST`.
 pub(in crate::rest) async fn instead(call: ApiCall, upload: Id, body: Body) -> Response {
     let meant = call.head.headers.get("x-http-method-override").map(HeaderValue::as_bytes);
     let done = match meant.unwrap_or_default().to_ascii_uppercase().as_slice() {
@@ -96,7 +96,7 @@ pub(in crate::rest) async fn instead(call: ApiCall, upload: Id, body: Body) -> R
     answered(done)
 }
 
-/// Every answer says of which version it is, refusals too.
+/// Adds the tus version headers to a response, including an error response.
 fn answered(done: Result<Response, Problem>) -> Response {
     let mut response = done.into_response();
     let is_of_another = response.status() == StatusCode::PRECONDITION_FAILED;
@@ -126,7 +126,7 @@ async fn created(call: &ApiCall, body: Body) -> Result<Response, Problem> {
     } else {
         begun.length = headers::length(headers)?;
         let checksum = headers::checksum(headers)?;
-        // An empty file is whole at once.
+        // An empty file is complete immediately.
         let brings_some = headers::brings_bytes(headers)? || begun.length == Some(0);
         let part = brings_some.then(|| Part { checksum, ..Part::default() });
         let work = async move { begin(&services, &caller, begun, part, body).await };
@@ -175,7 +175,7 @@ async fn told(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
         uploads::check_current(records, &caller, &upload).await.map(|()| upload)
     };
     let found = Box::pin(finding).await;
-    // Clients begin anew where they hear anything else than that somebody is at it.
+    // Clients restart the upload after any error other than "busy", so report retryable errors as that.
     let is_passing = |refusal: &Refusal| refusal.retry_after().is_some();
     let upload = found.map_err(|it| if is_passing(&it) { Refusal::UploadBusy } else { it })?;
     let mut response = StatusCode::OK.into_response();
@@ -237,7 +237,7 @@ async fn deleted(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Says how far an upload is, and until when it can go on.
+/// Sets the headers for an upload's offset and expiry.
 fn tell_progress(upload: &Upload, headers: &mut HeaderMap) {
     headers.insert(UPLOAD_OFFSET, upload.received.into());
     let is_whole = upload.length == Some(upload.received);

@@ -1,4 +1,4 @@
-//! Channels: where alerts go. What is secret of them comes sealed.
+//! Storage of alert channels. Callers encrypt the settings before storing them.
 
 use serde_json::json;
 use wcdn_proto::pb::admin::v1::{ChannelKind, Severity};
@@ -9,25 +9,25 @@ use crate::{
     store::{Store, StoreError, number, row::from_row, sql},
 };
 
-/// Channels there may be: each may take its time.
+/// Maximum number of channels. Each can be slow to deliver to.
 const MAX_CHANNELS: i64 = 50;
 
-/// A channel as it is stored.
+/// A stored alert channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Channel {
     /// Unique.
     pub(crate) name: String,
     pub(crate) kind: ChannelKind,
-    /// Sealed.
+    /// Encrypted settings.
     pub(crate) settings: Vec<u8>,
-    /// It hears of alerts as severe as this.
+    /// Minimum severity of the alerts that the channel receives.
     pub(crate) least: Severity,
     pub(crate) enabled: bool,
-    /// Since when nothing arrives there: Unix time in milliseconds; 0 if it does.
+    /// Start of the current delivery failures, as Unix time in milliseconds; 0 if healthy.
     pub(crate) failing_since_ms: u64,
-    /// Why, for people.
+    /// Human-readable reason for the failures.
     pub(crate) problem: String,
-    /// The name of the key that said where it leads; empty if nobody knows.
+    /// Name of the API key that set the destination; empty if unknown.
     pub(crate) created_by: String,
 }
 
@@ -62,7 +62,7 @@ impl Row {
 }
 
 impl Store {
-    /// Every channel, by name.
+    /// Lists all channels, sorted by name.
     pub(crate) async fn channels(&self) -> Result<Vec<Channel>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT name, kind, settings, least, enabled, failing_since_ms, problem, created_by \
@@ -73,7 +73,7 @@ impl Store {
         rows.into_iter().map(Row::channel).collect()
     }
 
-    /// Makes a channel, or replaces the one of its name: nothing is known then of how it does.
+    /// Creates a channel, or replaces the one with the same name and resets its health.
     pub(crate) async fn set_channel(
         &self,
         channel: &Channel,
@@ -115,7 +115,7 @@ impl Store {
         Ok(Ok(()))
     }
 
-    /// Seals the settings of a channel anew, unless they are others by now.
+    /// Stores re-encrypted settings, unless the channel's settings have changed since `before` was read.
     pub(crate) async fn reseal_channel(
         &self,
         before: &Channel,
@@ -131,7 +131,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Forgets a channel, and what waits for it. False if there is none of this name.
+    /// Deletes a channel and its queued notifications. Returns false if the name is unknown.
     pub(crate) async fn remove_channel(&self, name: &str, by: &Author) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         let removed = sqlx::query("DELETE FROM alert_channels WHERE name = $1")
@@ -150,7 +150,7 @@ impl Store {
         Ok(true)
     }
 
-    /// Notes how a channel does: since when nothing arrives there, and why; 0 if it does.
+    /// Records since when and why a channel is failing. A time of 0 marks it healthy.
     pub(crate) async fn channel_did(
         &self,
         name: &str,

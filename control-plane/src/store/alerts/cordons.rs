@@ -1,4 +1,4 @@
-//! Nodes that are to take no more viewers.
+//! Storage of cordons, which take nodes out of traffic.
 
 use serde_json::json;
 use wcdn_proto::NodeId;
@@ -36,7 +36,7 @@ impl Row {
 }
 
 impl Store {
-    /// Every node that is to take no more viewers.
+    /// Lists all cordons.
     pub(crate) async fn cordons(&self) -> Result<Vec<Cordon>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT node, cause, reason, created_by, created_at_ms FROM cordons ORDER BY node",
@@ -46,8 +46,8 @@ impl Store {
         rows.into_iter().map(Row::cordon).collect()
     }
 
-    /// Has a node take no more viewers. By hand it is so whatever was before; whoever has a turn does not replace what somebody
-    /// said, and neither does who says it again without a reason.
+    /// Cordons a node. An existing manual cordon is replaced only by another manual cordon that gives a reason; an
+    /// automatic cordon is always replaced.
     pub(crate) async fn cordon(
         &self,
         cordon: &Cordon,
@@ -79,7 +79,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Has a node take viewers again. Whoever has a turn leaves it as it is if somebody said so.
+    /// Lifts a node's cordon. An automatic job, which passes a fence, cannot lift a manual cordon.
     pub(crate) async fn uncordon(
         &self,
         node: &NodeId,

@@ -1,21 +1,21 @@
-//! Figures that only the store knows.
+//! Alert metrics that are computed from the database.
 
 use std::time::Duration;
 
 use crate::store::{Store, StoreError, number, sql};
 
-/// What the store knows of how things go.
+/// A snapshot of the metrics computed from the database.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Stored {
-    /// What is yet to be stored on Walrus.
+    /// Uploads that are not on Walrus yet.
     pub(crate) uploads_waiting: u64,
-    /// What was given up within the last day.
+    /// Uploads from the last day that failed permanently.
     pub(crate) uploads_failed: u64,
     /// Failed uploads whose bytes wait in the spool.
     pub(crate) uploads_retained: u64,
-    /// What storing cost within the last day, or may have.
+    /// Storage cost in the last day, including estimates.
     pub(crate) spent_frost: u64,
-    /// Channels and webhooks, by name, and whether nothing arrives there.
+    /// Names of channels and webhooks, each with whether it is failing.
     pub(crate) channels: Vec<(String, bool)>,
     pub(crate) webhooks: Vec<(String, bool)>,
 }
@@ -55,7 +55,7 @@ impl Store {
         })
     }
 
-    /// How many entries of this action the audit log has of so long a time, and what the latest was done to.
+    /// Counts the audit entries of `action` within a time window, and returns the target of the latest.
     pub(crate) async fn count_entries(
         &self,
         action: &str,
@@ -63,7 +63,7 @@ impl Store {
         now_ms: u64,
     ) -> Result<(u64, String), StoreError> {
         let from_ms = now_ms.saturating_sub(u64::try_from(within.as_millis()).unwrap_or(u64::MAX));
-        // Times never decrease, so a number stands for one: that of an action is found by an index.
+        // Times never decrease, so convert the start time to a sequence number, which the action index can search.
         let first: Option<i64> =
             sqlx::query_scalar("SELECT MIN(seq) FROM audit WHERE at_ms = (SELECT MIN(at_ms) FROM audit WHERE at_ms >= $1)")
                 .bind(sql(from_ms))

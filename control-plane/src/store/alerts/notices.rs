@@ -1,7 +1,7 @@
-//! What follows from a look at all rules, and who hears of it.
+//! Storage of rule evaluation results and queued notifications.
 //!
-//! How rules stand, which alerts there are and who is yet to be told changes in one transaction: whoever takes over tells nothing twice that
-//! arrived, and forgets no end.
+//! Rule states, alerts and the notification queue change in one transaction. After a failover, no delivered
+//! notification is repeated and no resolution is lost.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::{
     store::{Store, StoreError, Tx, audit, jobs::Fence, number, row::from_row, sql},
 };
 
-/// Notices that are read at once; those of one channel become one message.
+/// Maximum number of notifications loaded at once. Those for one channel are merged into one message.
 const MOST: i64 = 5_000;
 
 from_row! {
@@ -32,7 +32,7 @@ from_row! {
 }
 
 impl Store {
-    /// How rules stand, as it was written down.
+    /// Loads the saved evaluation state of each rule and subject.
     pub(crate) async fn alert_standings(&self) -> Result<Vec<(Watched, String)>, StoreError> {
         let rows: Vec<(String, String, String)> =
             sqlx::query_as("SELECT rule, subject, standing FROM alert_standings")
@@ -42,7 +42,7 @@ impl Store {
         Ok(rows.into_iter().map(read).collect())
     }
 
-    /// Writes down what a look changed.
+    /// Saves the changes from one evaluation.
     pub(crate) async fn note_alerts(
         &self,
         changes: &AlertChanges,
@@ -90,7 +90,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// What channels are to hear now: all that waits for one, once some of it is due.
+    /// Returns all queued notifications of each channel that has at least one due.
     pub(crate) async fn due_notices(
         &self,
         now_ms: u64,
@@ -117,7 +117,7 @@ impl Store {
         Ok(due)
     }
 
-    /// Notes what became of notices of a channel.
+    /// Deletes or reschedules a channel's notifications after a delivery attempt.
     pub(crate) async fn settle_notices(
         &self,
         channel: &str,
@@ -144,7 +144,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Forgets alerts that ended before this time.
+    /// Deletes alerts that resolved before `before_ms`.
     pub(crate) async fn prune_alerts(
         &self,
         before_ms: u64,

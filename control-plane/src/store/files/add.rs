@@ -1,4 +1,4 @@
-//! A new version of a file.
+//! Adding a version to a file.
 
 use std::collections::BTreeMap;
 
@@ -27,31 +27,31 @@ use crate::{
     },
 };
 
-/// What became of an upload.
+/// The result of adding a version.
 #[derive(Debug)]
 pub(crate) struct Added {
     pub(crate) file: File,
-    /// Whether the bytes are needed where they are kept: others may have brought the same before.
+    /// Whether the spooled bytes are still needed. They are not if the same content was uploaded before.
     pub(crate) is_kept: bool,
 }
 
-/// How the bytes of a version came.
+/// The source of a version's bytes.
 #[derive(Clone, Copy)]
 enum Way<'a> {
     AtOnce,
-    /// As an upload, which is that version from then on.
+    /// A resumable upload, which is linked to the new version.
     InParts(&'a Turn),
-    /// Not at all: Walrus has them.
+    /// Content that is already on Walrus.
     Linked(&'a Link),
 }
 
-/// A file that a version is added to.
+/// The existing file that a version is added to.
 struct Known {
     id: FileId,
-    /// What it is now.
+    /// The blob of the current version.
     blob: BlobKey,
     latest: i64,
-    /// Whether it is its latest version.
+    /// Whether the current version is the latest.
     is_latest: bool,
     tags: Vec<String>,
     metadata: BTreeMap<String, String>,
@@ -74,8 +74,8 @@ impl Known {
 }
 
 impl Store {
-    /// Adds a version to the file of its name, or makes that file. The bytes that the file has already are no
-    /// new version.
+    /// Adds a version to the file with this name, creating the file if needed. Bytes identical to the current version
+    /// add no version.
     pub(crate) async fn add_version(
         &self,
         new: &NewVersion,
@@ -83,7 +83,7 @@ impl Store {
         self.add(new, Way::AtOnce, None).await
     }
 
-    /// The same by a job that only one control plane does.
+    /// Adds a version on behalf of a singleton job, checking its fence.
     pub(crate) async fn add_version_in(
         &self,
         new: &NewVersion,
@@ -92,7 +92,7 @@ impl Store {
         self.add(new, Way::AtOnce, Some(fence)).await
     }
 
-    /// The same of an upload that came in parts: either it is that version from then on, or none is added.
+    /// Adds a version from a resumable upload, and marks the upload as complete in the same transaction.
     pub(crate) async fn add_version_of(
         &self,
         new: &NewVersion,
@@ -101,7 +101,7 @@ impl Store {
         self.add(new, Way::InParts(turn), None).await
     }
 
-    /// The same of what Walrus has, and of which no byte was here; with the fence of such a job, if one does it.
+    /// Adds a version whose content is already on Walrus. A singleton job passes its fence.
     pub(crate) async fn add_link(
         &self,
         new: &NewVersion,
@@ -161,7 +161,7 @@ impl Store {
                 uploaded::receive(&mut tx, key, &vault, of_blob).await?
             }
         };
-        // Nobody fetches links unasked, so nobody waits for that.
+        // Linked content is not preloaded, so nothing waits for it to be served.
         let served_at_ms = if matches!(way, Way::Linked(_)) { -1 } else { 0 };
         let (is_first, was_latest) =
             (known.is_none(), known.as_ref().is_none_or(|it| it.is_latest));
@@ -182,7 +182,8 @@ impl Store {
         {
             return Ok(Err(FileRefused::KeyFull { most }));
         }
-        // Until Walrus has it, the name leads to the latest version before it: one that was put aside may be that.
+        // Until this version is certified, the name resolves to the latest earlier one, which may have been rolled
+        // back.
         let is_there = file.current.stored.state == VersionState::Certified;
         if is_retyped || !is_same && (is_there || !was_latest) {
             names::moved(&mut tx, vault.id.as_str(), file.name.as_str().as_bytes()).await?;
@@ -196,7 +197,7 @@ impl Store {
     }
 }
 
-/// Notes what Walrus has. Other files are the same bytes, too, and may have led nowhere since it had lost them.
+/// Records content that is on Walrus. If it had been lost, republishes the names of other files with the same bytes.
 async fn linked(tx: &mut Tx, key: BlobKey, link: &Link) -> Result<(), StoreError> {
     let was_lost = certify::is_lost(tx, key).await?;
     imports::link(tx, key, link).await?;

@@ -1,4 +1,4 @@
-//! What becomes of files without their content being touched.
+//! File updates that leave the content unchanged.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ use crate::{
     },
 };
 
-/// What a file is to be; what is not named stays.
+/// Fields to update on a file. `None` leaves a field unchanged.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FileChange {
     pub(crate) name: Option<FileName>,
@@ -32,7 +32,7 @@ pub(crate) struct FileChange {
 }
 
 impl Store {
-    /// Changes a file, if it is of this revision; 0 stands for any.
+    /// Updates a file if its revision is `revision`; 0 matches any.
     pub(crate) async fn update_file(
         &self,
         id: &FileId,
@@ -101,7 +101,7 @@ impl Store {
         Ok(Ok(after))
     }
 
-    /// Makes a version the one that a file is.
+    /// Sets a file's current version.
     pub(crate) async fn use_version(
         &self,
         id: &FileId,
@@ -147,7 +147,7 @@ impl Store {
         Ok(Ok(after))
     }
 
-    /// Puts a file into the trash, or takes it out.
+    /// Moves a file to the trash, or restores it.
     pub(crate) async fn set_trashed(
         &self,
         id: &FileId,
@@ -168,7 +168,7 @@ impl Store {
             return Ok(Err(FileRefused::Unknown));
         };
         if is_trashed == (file.trashed_at_ms > 0) {
-            // It is as it should be: once more changes nothing.
+            // Already in the requested state.
             return Ok(Ok(()));
         }
         if !is_trashed && is_taken(&mut tx, id, &file.vault, &file.name).await? {
@@ -211,7 +211,7 @@ async fn locked(
     super::by_id(&mut *tx, id.as_str()).await
 }
 
-/// The name of a file leads elsewhere, unless the file is in the trash: then it has none.
+/// Queues a name change for the edges, unless the file is in the trash, where its name does not resolve.
 async fn moved(tx: &mut Tx, file: &File) -> Result<(), StoreError> {
     match file.trashed_at_ms {
         0 => names::moved(tx, file.vault.as_str(), file.name.as_str().as_bytes()).await,
@@ -236,7 +236,7 @@ async fn is_taken(
     Ok(other.is_some())
 }
 
-/// Counts a file for another vault, if it has room there.
+/// Transfers a file's usage to another vault, if that vault's quota allows it.
 async fn move_bytes(
     tx: &mut Tx,
     id: &FileId,

@@ -180,7 +180,7 @@ async fn delete(
     delete.list(ids.iter().map(ToString::to_string));
     delete.push(" RETURNING id, vault, name, trashed_at_ms");
     let gone: Vec<(String, String, Vec<u8>, i64)> = delete.build_as().fetch_all(&mut **tx).await?;
-    // Nothing led to those in the trash, and others may have their names.
+    // Names of trashed files did not resolve, and may now belong to other files.
     let led = gone.iter().filter(|(.., trashed_at_ms)| *trashed_at_ms == 0);
     let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
     let names = led.map(|(_, vault, name, _)| (vault.clone(), text(name))).collect();
@@ -205,7 +205,8 @@ async fn release(
     let (keys, mut released) = (Vec::from_iter(owners.keys()), Vec::new());
     for keys in keys.chunks(ROWS) {
         let keys = || keys.iter().map(|key| (*key).clone());
-        // Whoever uploads the same bytes now waits, and is seen by the next statement if they came first.
+        // A concurrent upload of the same bytes waits for this lock, or, if it came first, is visible to the next
+        // statement.
         if sharing::is_postgres(tx) {
             let mut lock = Statement::new(tx, "SELECT 1 FROM blobs WHERE id IN ");
             lock.list(keys()).push(" ORDER BY id FOR UPDATE");

@@ -1,4 +1,4 @@
-//! Pages of files.
+//! Paginated file lists.
 
 mod folders;
 mod scan;
@@ -16,26 +16,26 @@ use crate::{
     store::{Store, StoreError, Tx, statement::Statement},
 };
 
-/// Which files are listed.
+/// Filters for a file list.
 #[derive(Debug, Clone)]
 pub(crate) struct FileQuery {
-    /// All vaults that the caller may touch, or this one.
+    /// One vault, or `None` for all vaults that the caller can access.
     pub(crate) vault: Option<VaultId>,
     pub(crate) reach: Reach,
-    /// What names begin with.
+    /// File name prefix.
     pub(crate) prefix: String,
-    /// What names have in them, in lower case.
+    /// Lowercase substring of the file name.
     pub(crate) text: String,
     pub(crate) tag: String,
-    /// What one of their versions is; of a quilt, what is in it.
+    /// Content of any version. The ID of a quilt matches all files in it.
     pub(crate) content: Option<ContentId>,
-    /// Those in the trash instead.
+    /// Whether to list trashed files instead of active ones.
     pub(crate) trashed: bool,
     /// Only these files, unless it is empty.
     pub(crate) ids: Vec<FileId>,
 }
 
-/// The last file of a page: its vault, its name and its id.
+/// A list position: the vault, name and ID of the last file on a page.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Last {
     pub(crate) vault: String,
@@ -63,7 +63,7 @@ impl Last {
         [self.vault.as_bytes(), b"\n", self.id.as_bytes(), b"\n", &self.name].concat()
     }
 
-    /// The other way round; nothing comes before all.
+    /// Parses a page token. An empty token is the position before all files.
     pub(crate) fn decode(token: &[u8]) -> Option<Self> {
         if token.is_empty() {
             return Some(Self::default());
@@ -76,7 +76,7 @@ impl Last {
     }
 }
 
-/// What follows all that begins with these bytes; none if nothing does.
+/// Returns the exclusive upper bound of all byte strings with this prefix, or `None` if there is none.
 pub(in crate::store) fn end_of(prefix: &[u8]) -> Option<Vec<u8>> {
     let last = prefix.iter().rposition(|byte| *byte < u8::MAX)?;
     let mut end = prefix[..=last].to_vec();
@@ -85,7 +85,7 @@ pub(in crate::store) fn end_of(prefix: &[u8]) -> Option<Vec<u8>> {
 }
 
 impl Store {
-    /// Files in the order of vaults and names, after this one.
+    /// Lists the files after `after`, sorted by vault and name.
     pub(crate) async fn list_files(
         &self,
         query: &FileQuery,
@@ -126,7 +126,7 @@ async fn load(tx: &mut Tx, ids: &[String]) -> Result<Vec<File>, StoreError> {
     rows.into_iter().map(Row::file).collect()
 }
 
-/// In one vault, names are in the order of an index; in the trash there may be several of one.
+/// Returns an `ORDER BY` clause that matches the index. Trashed files can share a name, so the ID breaks ties.
 fn order(query: &FileQuery) -> &'static str {
     match (&query.vault, query.trashed) {
         (Some(_), false) => " ORDER BY f.name",

@@ -65,7 +65,7 @@ impl Store {
         Ok(claims)
     }
 
-    /// How many blobs a purge of these files would remove.
+    /// Counts the blobs that a purge of these files would remove.
     pub(crate) async fn count_selected(&self, selector: &Selector) -> Result<u64, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let mut count = Statement::new(
@@ -220,7 +220,7 @@ fn file_matches(select: &mut Statement, selector: &Selector) {
 fn vault_matches(select: &mut Statement, selector: &Selector) {
     if let Some(vault) = &selector.vault {
         select.push(" AND (v.id = ").bind(vault.clone());
-        // Its letters may be written in two ways.
+        // The name may be in composed or decomposed Unicode form.
         select.push(" OR v.name IN ").list([vault.clone(), composed(vault)]).push(")");
     }
     if let Some(owner) = &selector.owner {
@@ -242,15 +242,15 @@ fn name_matches(select: &mut Statement, selector: &Selector) {
     }
 }
 
-/// Leaves out content of which no byte was here, unless a caller may touch everything: anybody can have a file that is a
-/// part of somebody else's quilt, and edges remove that as a whole.
+/// Excludes content that was linked rather than uploaded, unless the caller is unrestricted. Anyone can link a patch of
+/// another tenant's quilt, and edges purge a quilt as a whole.
 fn brought(select: &mut Statement, reach: &Reach) {
     if *reach != Reach::All {
         select.push(" AND LENGTH(b.digest) > 0");
     }
 }
 
-/// What names look like, as LIKE has it.
+/// Converts a glob to a `LIKE` pattern.
 fn like(pattern: &str) -> String {
     escaped(&pattern.to_lowercase()).replace('*', "%").replace('?', "_")
 }

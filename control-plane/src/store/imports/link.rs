@@ -1,4 +1,4 @@
-//! Content that Walrus has, and of which no byte was here.
+//! Linking content that is already on Walrus, without copying its bytes.
 
 use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
@@ -13,8 +13,8 @@ use crate::{
     store::{Store, StoreError, Tx, now_ms, sql},
 };
 
-/// Notes that Walrus has it, in the transaction that adds the version. The digest stays unknown: whoever needs it reads the
-/// bytes, and proves them by the id. What is known of the same bytes stays, unless they were lost.
+/// Marks a blob as certified, in the transaction that adds the version. The digest stays unknown: code that needs it
+/// reads the bytes and verifies them against the ID. An existing row for the same bytes is kept, unless they were lost.
 pub(in crate::store) async fn link(
     tx: &mut Tx,
     key: BlobKey,
@@ -24,7 +24,7 @@ pub(in crate::store) async fn link(
         "UPDATE blobs SET state = $1, content = $2, end_epoch = $3, problem = '', \
          certified_at_ms = $4 WHERE id = $5 AND state > $1",
     )
-    // What is beyond it has failed, or has expired.
+    // The states after this one are failed and expired.
     .bind(i64::from(VersionState::Certified as i32))
     .bind(link.content.to_vec())
     .bind(i64::from(link.end_epoch))
@@ -36,7 +36,7 @@ pub(in crate::store) async fn link(
 }
 
 impl Store {
-    /// The file of this name, if one of its versions is this content.
+    /// Returns the file with this name, if one of its versions has this content.
     pub(crate) async fn file_that_was(
         &self,
         vault: &VaultId,

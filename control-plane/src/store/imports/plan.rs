@@ -1,7 +1,7 @@
-//! What an account has, and what becomes of each file of it.
+//! The plan of an import: the account's files, and the outcome for each.
 //!
-//! All of it is noted first. So an import knows how much there is, versions of one name come in their order, and after a
-//! crash the next one goes on with what is left.
+//! All files are recorded first. That gives the import its total, keeps the versions of a name in order, and lets it
+//! resume after a crash.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,11 +18,11 @@ use crate::{
     store::{Store, StoreError, Tx, jobs::Fence, number, row::from_row, sql, statement::Statement},
 };
 
-/// What is told of a file whose name somebody else has taken.
+/// Error message for a file whose name is already in use.
 const TAKEN: &str =
     "a file with this name already exists; rename it, or import with --vault-prefix";
 
-/// What is stored of a file that is under way: it is still to come.
+/// Stored outcome of a file that is in progress. It is reported as remaining.
 const UNDER_WAY: i64 = 0;
 
 from_row! {
@@ -78,7 +78,7 @@ impl Row {
     }
 }
 
-/// As it was stored.
+/// Decodes a stored outcome.
 pub(super) fn outcome(stored: i64) -> Result<ImportOutcome, StoreError> {
     if stored == UNDER_WAY {
         return Ok(ImportOutcome::Left);
@@ -91,7 +91,8 @@ fn stored(outcome: ImportOutcome) -> i64 {
     i64::from(outcome as i32)
 }
 
-/// What was under way. By this order an index has it; by that of ids, SQLite looks through all of an import.
+/// Selects the files that are in progress. The order matches an index; ordered by ID, SQLite would scan the whole
+/// import.
 fn under_way(on: &AnyConnection, import: &Import) -> Statement {
     let mut select = Statement::new(on, select!(""));
     select.bind(import.id.to_string());
@@ -99,7 +100,7 @@ fn under_way(on: &AnyConnection, import: &Import) -> Statement {
     select
 }
 
-/// What is still to come: ids there, with the names of vaults and files here.
+/// Selects the remaining files: remote ID, local vault name and local file name.
 fn left(on: &AnyConnection, import: &Import, most: u32) -> Statement {
     let mut select =
         Statement::new(on, "SELECT remote, vault, name FROM import_files WHERE import = ");
@@ -108,7 +109,7 @@ fn left(on: &AnyConnection, import: &Import, most: u32) -> Statement {
     select
 }
 
-/// Those of these ids that are files here already.
+/// Selects those of these remote IDs that have already been imported.
 fn known(on: &AnyConnection, publisher: &str, remotes: impl Iterator<Item = String>) -> Statement {
     let mut select = Statement::new(
         on,
@@ -118,7 +119,8 @@ fn known(on: &AnyConnection, publisher: &str, remotes: impl Iterator<Item = Stri
     select
 }
 
-/// Those of these names that files in a vault have which did not come from the account: what is here stays as it is.
+/// Selects those of these names that belong to files that did not come from the account. An import never changes such
+/// files.
 fn taken(
     on: &AnyConnection,
     publisher: &str,
@@ -135,7 +137,7 @@ fn taken(
     select
 }
 
-/// Notes what becomes of a file. One at a time: for several, SQLite would look through all of an import.
+/// Sets the outcome of one file. For several at once, SQLite would scan the whole import.
 fn settle(
     on: &AnyConnection,
     import: &Import,
@@ -150,7 +152,7 @@ fn settle(
     update
 }
 
-/// Notes as which file here something of an account came, or went there.
+/// Records the local file that a remote file was imported as, or exported from.
 pub(in crate::store) async fn came(
     tx: &mut Tx,
     publisher: &str,
@@ -170,7 +172,7 @@ pub(in crate::store) async fn came(
 }
 
 impl Store {
-    /// Notes what an account has, and what of it came before. What was noted already stays as it is.
+    /// Adds files to the plan, and marks those that were imported before. Existing rows are not changed.
     pub(crate) async fn plan_import(
         &self,
         fence: Fence,
@@ -226,8 +228,8 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// What is to come next, each under a name of its own: those that were under way before, if there are any. None once all
-    /// was dealt with.
+    /// Returns the next files to import, all with distinct names. Files that were already in progress come first. The
+    /// result is empty once all files are done.
     pub(crate) async fn next_import_files(
         &self,
         fence: Fence,
@@ -248,11 +250,12 @@ impl Store {
             }
             let mut names = BTreeSet::new();
             for (remote, vault, name) in next {
-                // The next version of a file comes once the one before is there.
+                // The next version of a file waits for the previous one.
                 if !names.insert((vault.clone(), name.clone())) {
                     continue;
                 }
-                // What is under way may be here already when it is begun once more, and has taken its own name then.
+                // Only checked here: a file that is resumed may already be stored, and would conflict with its own
+                // name.
                 let taken = taken(&tx, &import.publisher, &vault, [name].into_iter());
                 let taken: Option<Vec<u8>> = taken.build_scalar().fetch_optional(&mut *tx).await?;
                 let (outcome, problem) = match taken {
@@ -265,7 +268,7 @@ impl Store {
         }
     }
 
-    /// Notes what became of files, by their ids in the account.
+    /// Records the outcomes of files, identified by their remote IDs.
     pub(crate) async fn note_import_files(
         &self,
         fence: Fence,
@@ -289,7 +292,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Files of an import in the order of their ids there, after this one; those of one outcome, or all.
+    /// Lists an import's files after the remote ID `after`, in ID order, optionally filtered by outcome.
     pub(crate) async fn import_files(
         &self,
         id: &ImportId,
@@ -311,7 +314,7 @@ impl Store {
     }
 }
 
-/// Each statement of an import, and what SQLite is to look by.
+/// Returns each import statement with the index that SQLite must use for it.
 #[cfg(test)]
 pub(super) fn steps(on: &AnyConnection, import: &Import) -> [(Statement, &'static str); 5] {
     let one = || ["a".to_owned()].into_iter();

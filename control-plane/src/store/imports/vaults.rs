@@ -1,4 +1,4 @@
-//! The vaults to which the files of an account go.
+//! Destination vaults of an import.
 
 use crate::{
     model::{import::Import, vault::Vault},
@@ -6,8 +6,8 @@ use crate::{
 };
 
 impl Store {
-    /// Makes a vault for files of an account, unless there is one of its name, or it is a dry run. Whether files of the
-    /// account may go there: a vault that was there before is that of whoever imports, or has some of them already.
+    /// Creates a destination vault, unless it exists or this is a dry run. Returns whether the import may write to it:
+    /// an existing vault must belong to the caller, or already hold files from the account.
     pub(crate) async fn open_import_vault(
         &self,
         fence: Fence,

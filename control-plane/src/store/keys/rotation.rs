@@ -1,8 +1,9 @@
-//! When keys are to be given another text, and who is told before that, and before their end.
+//! Rotation schedules of API keys, and warnings before a key is due or expires.
 //!
-//! Nothing rotates a key by itself: a new text would have to reach its owner, and every way there is one on which others may read it.
-//! So a key is due some days after it was made or rotated last, the audit log and webhooks are told, and `wcdn keys rotate` prints the
-//! new text. A key that is to end otherwise expires at that moment, as any other does, and a rotation moves its end.
+//! Keys are never rotated automatically, because the new secret would have to reach its owner over a channel that
+//! others might read. Instead, a key is due some days after its creation or last rotation, the audit log and webhooks
+//! are notified, and `wcdn keys rotate` prints the new secret. A key that is set to expire unless rotated expires when
+//! it is due, and a rotation extends its expiry.
 
 use serde_json::json;
 use wcdn_proto::KeyId;
@@ -14,10 +15,11 @@ use crate::{
 
 const DAY_MS: i64 = 86_400_000;
 
-/// So many days before, somebody is told; the last word first, so that whoever was away hears no older one.
+/// Days before the deadline on which a warning is sent. The final warning comes first, so that older ones are skipped
+/// after downtime.
 const DAYS: [i64; 3] = [0, 1, 14];
 
-/// Notes when a key is due whose settings were just written. The time begins anew where it is another one.
+/// Updates a key's rotation deadline after its settings were written. A changed interval restarts the period.
 pub(super) async fn set(
     tx: &mut Tx,
     id: &KeyId,
@@ -41,7 +43,7 @@ pub(super) async fn set(
     Ok(())
 }
 
-/// The time of a key begins anew, since it has another text.
+/// Restarts a key's rotation period after its secret was replaced.
 pub(super) async fn begin_anew(tx: &mut Tx, id: &KeyId, now: i64) -> Result<(), StoreError> {
     sqlx::query(
         "UPDATE api_keys SET rotate_at_ms = $1 + rotate_days * $2, expires_at_ms = CASE \
@@ -57,7 +59,7 @@ pub(super) async fn begin_anew(tx: &mut Tx, id: &KeyId, now: i64) -> Result<(), 
 }
 
 impl Store {
-    /// Writes down which keys end soon, or are due, once for each of some days before; and of those that do now.
+    /// Writes an audit entry for each key that is due or expires now or soon, once per warning threshold.
     pub(crate) async fn tell_ends_of_keys(
         &self,
         now_ms: u64,
@@ -70,7 +72,8 @@ impl Store {
     }
 
     async fn tell_ends(&self, days: i64, now: i64, fence: Fence) -> Result<(), StoreError> {
-        // Of what was to be told more than a day ago nobody hears any more, so that a store of before is not told of as a whole.
+        // Warnings that are more than a day overdue are skipped, so that an old database does not cause a flood of
+        // them.
         let found: Vec<(String, String, i64, i64)> = sqlx::query_as(
             "SELECT id, name, end_ms, expires_at_ms FROM (SELECT id, name, expires_at_ms, told_ms, \
              CASE WHEN rotated_at_ms > created_at_ms THEN rotated_at_ms ELSE created_at_ms END \
@@ -98,7 +101,7 @@ impl Store {
                 .bind(&id)
                 .execute(&mut *tx)
                 .await?;
-            // Whether it is good no longer then, or only to be rotated.
+            // Whether the key expires at that time, or is only due for rotation.
             let ends = end == expires;
             let detail = json!({"name": name, "atMs": number(end), "days": days, "ends": ends});
             drafts.push(Draft::system("key.expiring", id, detail));

@@ -1,12 +1,12 @@
-//! How many bytes each key has uploaded: those of all its versions that are there.
+//! Storage usage per API key: the total size of the existing versions that it uploaded.
 //!
-//! Versions name keys, as the audit log does, so that is what they are counted by. A key has two rows: what came, which uploads
-//! write, and what is gone, below zero, which only the log's transaction writes. So neither waits for the other, and no upload
-//! adds up all versions.
+//! Usage is counted by key name, because versions refer to keys by name, as the audit log does. Each key has two rows:
+//! added bytes, which uploads write, and deleted bytes (negative), which only the log's transaction writes. Neither
+//! waits for the other, and no upload has to sum all versions.
 
 use crate::store::{StoreError, Tx, number, sql};
 
-/// Counts what a key uploads. The most that it may have, if this is too much: then nothing of the transaction may stay.
+/// Adds an upload to a key's usage. Returns the quota if it is now exceeded; the transaction must then be rolled back.
 pub(in crate::store) async fn add(
     tx: &mut Tx,
     key: &str,
@@ -23,12 +23,12 @@ pub(in crate::store) async fn add(
     Ok(exceeded.map(number))
 }
 
-/// Counts versions of a key that are deleted.
+/// Subtracts deleted versions from a key's usage.
 pub(in crate::store) async fn remove(tx: &mut Tx, key: &str, bytes: i64) -> Result<(), StoreError> {
     count(tx, key, true, -bytes).await
 }
 
-/// Uploads of one key wait here for each other, so that they cannot pass its limit together.
+/// Updates a usage row. Its lock serializes the uploads of one key, so that they cannot exceed the quota together.
 async fn count(tx: &mut Tx, key: &str, is_gone: bool, bytes: i64) -> Result<(), StoreError> {
     sqlx::query(
         "INSERT INTO api_key_bytes (name, is_gone, bytes) VALUES ($1, $2, $3) \

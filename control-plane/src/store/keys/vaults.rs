@@ -1,9 +1,9 @@
-//! Vaults as settings of keys name them.
+//! Resolving the vaults that key settings refer to.
 
 use crate::store::{ROWS, Store, StoreError, statement::Statement};
 
 impl Store {
-    /// Ids and names of the vaults that have one of these texts for either.
+    /// Returns the ID and name of each vault whose ID or name is in `texts`.
     pub(crate) async fn vaults_called(
         &self,
         texts: &[String],

@@ -1,4 +1,4 @@
-//! What a change does to what is true at the head, in the transaction that writes it down.
+//! The effect of a change on the current state, applied in the transaction that appends it to the log.
 
 use std::{borrow::Cow, collections::BTreeSet};
 
@@ -28,25 +28,25 @@ use crate::{
 /// Maximum number of names published with a certification. The rest follow in the background.
 const MOST_CERTIFIED_NAMES: u32 = 2_000;
 
-/// What a change became, beyond what was asked for.
+/// The consequences of a change, beyond what its request names.
 #[derive(Debug, Default)]
 pub(super) struct Effect {
-    /// What nodes are to know of a key.
+    /// The key state to send to nodes.
     pub(super) key: Option<KeyState>,
-    /// What is withheld since the same bytes are, by another name.
+    /// Content that is blocked because the same bytes are blocked under another ID.
     pub(super) withheld: Vec<ContentId>,
-    /// What nobody refers to any more.
+    /// Blobs that are no longer referenced.
     pub(super) removed: Vec<BlobId>,
     /// Number of blobs of the deleted files, including those that stay cached for other files.
     pub(super) released: usize,
-    /// Names that lead elsewhere by now.
+    /// Names whose target has changed.
     pub(super) names: Vec<Name>,
-    /// Files that are gone, or that Walrus has by now.
+    /// Files that were deleted or certified.
     pub(super) files: Vec<Involved>,
 }
 
 impl Effect {
-    /// How many ids the change names.
+    /// Returns the number of IDs that the change covers.
     pub(super) fn ids(&self, action: &Action) -> usize {
         match action {
             Action::MoveNames => self.names.len(),
@@ -58,8 +58,8 @@ impl Effect {
         }
     }
 
-    /// As events. Edges hear that a blob is withheld before they hear that Walrus has it, that before a name leads to it, and that a
-    /// name leads elsewhere before its blob is removed.
+    /// Converts the effect to events. Edges receive a block before the blob's certification, the certification before a
+    /// name points to the blob, and a name's new target before its old blob is purged.
     pub(super) fn changes(self, action: &Action) -> Vec<Change> {
         let Self { key, withheld, removed, names, .. } = self;
         let mut changes = frame::split(Change::Block(withheld));
@@ -69,7 +69,7 @@ impl Effect {
         changes.extend(frame::split(Change::Names(names)));
         changes.extend(frame::split(Change::Purge(Purge::Ids(removed))));
         if changes.is_empty() {
-            // There is a receipt all the same.
+            // The caller still gets a receipt.
             changes.push(Change::Barrier);
         }
         changes
@@ -77,8 +77,8 @@ impl Effect {
 }
 
 impl Batch {
-    /// A request to replace the pool, of the one that is there, and to withhold bytes
-    /// or no longer to, by every name that they are known to have; any other as it is.
+    /// Completes a request from the current state. A pool replacement gets the current revision, and a block or unblock
+    /// is extended to every known ID of the same bytes. Other requests are unchanged.
     pub(super) async fn resolved<'a>(
         &mut self,
         request: &'a Request,
@@ -113,7 +113,7 @@ impl Batch {
         Ok(Cow::Owned(Request { action, ..request.clone() }))
     }
 
-    /// Why a request cannot be done, if it cannot. What can has its room from now on.
+    /// Returns the reason to reject an action, if any. Otherwise reserves the capacity that it needs.
     pub(super) async fn refused(&mut self, action: &Action) -> Result<Option<Refused>, StoreError> {
         Ok(match action {
             Action::Origins { pool: OriginPool { revision, .. }, replaces } => {
@@ -151,7 +151,7 @@ impl Batch {
         })
     }
 
-    /// What is pinned of what a purge removes.
+    /// Returns the pinned blobs among those that a purge covers.
     pub(super) async fn spared(&mut self, purge: &Purge) -> Result<Option<Spared>, StoreError> {
         let spared = match (self.pins.present(&mut self.tx).await?, purge) {
             (0, _) => return Ok(None),
@@ -161,7 +161,7 @@ impl Batch {
         Ok(Some(spared).filter(|spared| spared.count > 0))
     }
 
-    /// What a change does to the tables that say what is true at the head, and what became of it.
+    /// Applies a change to the tables that hold the current state, and returns its consequences.
     pub(super) async fn effect(
         &mut self,
         request: &Request,
@@ -199,9 +199,9 @@ impl Batch {
                 effect.removed.clone_from(&batch.blobs);
             }
             Action::Certify(certified) => match certify::blobs(tx, certified, at).await {
-                // Whoever else is in the transaction need not suffer.
+                // The other requests in this transaction need not fail.
                 Err(StoreError::Superseded { .. }) => return Ok(Err(Refused::Superseded)),
-                // Of their kind the latest are taken first, so that these are among them.
+                // The newest pending names of a kind are taken first, so these are included.
                 noted => {
                     let (moved, blobs) = noted?;
                     effect.files = blobs.into_iter().map(Involved::Of).collect();
@@ -225,7 +225,7 @@ impl Batch {
                 }
             }
             Action::MoveNames => {
-                // Whoever asks had moved names before this transaction: those are told once for all.
+                // Callers changed their names before this transaction, so publishing once covers them all.
                 if !std::mem::replace(&mut self.has_told_names, true) {
                     effect.names = names::take(tx, Moved::ByCallers).await?;
                 }
@@ -242,7 +242,7 @@ impl Batch {
         Ok(Ok(effect))
     }
 
-    /// What is true before a change, as far as the audit log tells of it.
+    /// Returns the state before a change, as far as the audit log records it.
     pub(super) async fn before(&mut self, action: &Action) -> Result<Before, StoreError> {
         Ok(match action {
             Action::Origins { .. } => {

@@ -1,4 +1,4 @@
-//! Invitations: codes that keys become members by. Of each there is its hash.
+//! Invitations: codes that let an API key join a vault. Only the hash of a code is stored.
 
 use serde_json::json;
 use wcdn_proto::KeyId;
@@ -13,7 +13,7 @@ use crate::{
     store::{Store, StoreError, Tx, audit, now_ms, number, row::from_row, sql, vaults::locked},
 };
 
-/// Invitations to one vault that can be accepted.
+/// Maximum number of open invitations per vault.
 const MAX_INVITATIONS: i64 = 100;
 
 from_row! {
@@ -57,7 +57,8 @@ impl Row {
     }
 }
 
-/// Takes back the invitations that a key made or accepted, to one vault or to all: whoever has the key may know their codes.
+/// Revokes the invitations that a key created or accepted, for one vault or for all. The key's holder may know their
+/// codes.
 pub(in crate::store) async fn withdraw(
     tx: &mut Tx,
     vault: Option<&VaultId>,
@@ -84,7 +85,7 @@ pub(in crate::store) async fn withdraw(
 }
 
 impl Store {
-    /// Adds an invitation; those that have ended go.
+    /// Adds an invitation, and deletes the vault's expired ones.
     pub(crate) async fn add_invitation(
         &self,
         new: &Invitation,
@@ -136,7 +137,7 @@ impl Store {
         Ok(Ok(()))
     }
 
-    /// Invitations to a vault that can be accepted, the latest last.
+    /// Returns a vault's open invitations, newest last.
     pub(crate) async fn invitations(&self, vault: &VaultId) -> Result<Vec<Invitation>, StoreError> {
         let rows: Vec<Row> =
             sqlx::query_as(select!("vault = $1 AND uses > 0 AND expires_at_ms > $2 ORDER BY id"))
@@ -147,7 +148,7 @@ impl Store {
         rows.into_iter().map(Row::invitation).collect()
     }
 
-    /// Removes an invitation to this vault, with what was sealed to whoever has its code. False if there is none.
+    /// Deletes an invitation and the secrets sealed to its code. Returns false if there is no such invitation.
     pub(crate) async fn remove_invitation(
         &self,
         vault: &VaultId,
@@ -173,8 +174,11 @@ impl Store {
         Ok(true)
     }
 
-    /// Makes a key a member by the code of this hash. Who may as much already stays what they are, and uses nothing up; so does who
-    /// accepts it again, since the answer may have been lost. It brings nobody back whose membership has ended since.
+    /// Adds a key as a member, through the invitation with this code hash.
+    ///
+    /// A member that already has this role or a higher one keeps it and consumes no use. The same holds for a repeated
+    /// request, since the response may have been lost. A repeated request does not restore a membership that has ended
+    /// since.
     pub(crate) async fn accept_invitation(
         &self,
         hash: &[u8; 32],
@@ -202,7 +206,7 @@ impl Store {
             return Ok(Err(MemberRefused::NoInvitation));
         }
         if !is_again {
-            // Others may have accepted it meanwhile, or somebody has taken it back.
+            // The invitation may have been used up or revoked in the meantime.
             let noted = sqlx::query(
                 "UPDATE invitations SET uses = uses - $1, accepted_by = accepted_by || $2 \
                  WHERE id = $3 AND uses >= $1",

@@ -1,4 +1,4 @@
-//! Keys of encrypted vaults: public halves, and private ones as they are sealed to each who may have them.
+//! Key pairs of encrypted vaults: the public keys, and a sealed copy of each private key per recipient.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -17,15 +17,15 @@ use crate::{
     },
 };
 
-/// Secrets of one vault.
+/// Maximum number of secrets per vault.
 const MAX_SECRETS: i64 = 1_000;
 
-/// The secrets of a vault as somebody sees them.
+/// A vault's secrets, as seen by one recipient.
 #[derive(Debug, Default)]
 pub(crate) struct Secrets {
-    /// The latest first, each with the copy that is sealed to the one who asks.
+    /// All secrets, newest first, each with the copy sealed to the caller.
     pub(crate) all: Vec<(VaultSecret, Option<Vec<u8>>)>,
-    /// Whom the latest is sealed to.
+    /// The recipients that the latest secret is sealed to.
     pub(crate) sealed_to: Vec<String>,
 }
 
@@ -51,7 +51,7 @@ impl Row {
     }
 }
 
-/// The number of the latest secret of a vault; 0 if there is none.
+/// Returns the number of a vault's latest secret, or 0 if it has none.
 async fn latest(tx: &mut Tx, vault: &VaultId) -> Result<u32, StoreError> {
     let latest: i64 =
         sqlx::query_scalar("SELECT COALESCE(MAX(number), 0) FROM vault_secrets WHERE vault = $1")
@@ -61,14 +61,14 @@ async fn latest(tx: &mut Tx, vault: &VaultId) -> Result<u32, StoreError> {
     u32::try_from(latest).map_err(|_| DAMAGED)
 }
 
-/// Keeps sealed copies. Those that there are for the same public keys stay, unless these may replace them.
+/// Stores sealed copies. Existing copies for the same public keys are kept unless `may_replace` is set.
 async fn keep(
     tx: &mut Tx,
     vault: &VaultId,
     copies: &[SealedCopy],
     may_replace: bool,
 ) -> Result<(), StoreError> {
-    // No statement may name a row twice.
+    // An upsert must not contain the same row twice.
     let once: HashMap<(u32, &str), &SealedCopy> =
         copies.iter().map(|copy| ((copy.number, copy.recipient.as_str()), copy)).collect();
     let once: Vec<&SealedCopy> = once.into_values().collect();
@@ -88,8 +88,8 @@ async fn keep(
     Ok(())
 }
 
-/// Forgets what was sealed to a public key that a member or an invitation had, unless it is also that of another one, or of the
-/// recovery code.
+/// Deletes the copies sealed to the public key of a former member or invitation, unless another member, another
+/// invitation or the recovery code uses that key.
 pub(super) async fn unseal(tx: &mut Tx, vault: &str, recipient: &str) -> Result<(), StoreError> {
     sqlx::query(
         "DELETE FROM sealed_copies WHERE vault = $1 AND recipient = $2 \
@@ -105,7 +105,7 @@ pub(super) async fn unseal(tx: &mut Tx, vault: &str, recipient: &str) -> Result<
 }
 
 impl Store {
-    /// The secrets of a vault, with the copies for this public key. That of an invitation gets none once it has ended.
+    /// Returns a vault's secrets with the copies sealed to `recipient`. An expired invitation gets no copies.
     pub(crate) async fn secrets(
         &self,
         vault: &VaultId,
@@ -148,7 +148,7 @@ impl Store {
         Ok(Secrets { all: all?, sealed_to })
     }
 
-    /// Adds the secret that follows the one of this number, with its copies.
+    /// Adds a secret and its sealed copies. Its number must follow that of the latest secret.
     pub(crate) async fn add_secret(
         &self,
         vault: &VaultId,
@@ -186,7 +186,7 @@ impl Store {
         Ok(Ok(()))
     }
 
-    /// Adds sealed copies of secrets that there are, if they may in the place of those for the same public keys.
+    /// Adds sealed copies of existing secrets. With `may_replace`, they overwrite copies for the same public keys.
     pub(crate) async fn seal_secrets(
         &self,
         vault: &VaultId,

@@ -1,8 +1,8 @@
-//! What was asked for most. While an hour is young, each of its contents has a row; then the first of them are packed together. So it is
-//! with files that were asked for by their names, which have a table of their own.
+//! The most requested content. In a recent hour each content has its own row; later the top entries are compacted into
+//! one. Requests by file name work the same way, in a separate table.
 //!
-//! Rows are of a batch: that of their hour, or, if it gets nothing more, the one that is open. Once a batch is closed, nobody changes
-//! its rows; they are read at leisure, packed in one short transaction, and deleted a few at a time.
+//! Each row belongs to a batch: that of its hour or, if that is closed, the open one. A closed batch is immutable, so
+//! its rows are read without a lock, compacted in one short transaction, and deleted in small steps.
 
 mod packing;
 
@@ -17,17 +17,17 @@ use super::{
 };
 use crate::store::{ROWS, Store, StoreError, Tx, number, sql, statement::Statement};
 
-/// Rows of a region that are added at once: the first so many by requests, and as many by bytes.
+/// Limit on a region's rows per write: this many by requests, plus this many by bytes.
 const OF_REGION: usize = 1_000;
 
-/// Contents of young hours that are looked at for an answer.
+/// Maximum number of uncompacted contents that a query reads.
 const LOOKED_AT: i64 = 2_000;
 
-/// What nodes tell of contents, and of names: by hours and regions.
+/// Reported traffic per content and per name, grouped by hour and region.
 #[derive(Debug, Default)]
 pub(super) struct Young(BTreeMap<(Table, u64, String), Hour>);
 
-/// Requests and bytes of an hour, by content and vault.
+/// Requests and bytes of one hour, by content and vault.
 type Hour = BTreeMap<(Vec<u8>, String), (u64, u64)>;
 
 impl Young {
@@ -45,7 +45,7 @@ impl Young {
     }
 }
 
-/// Adds to the rows of young hours.
+/// Adds reported traffic to the uncompacted rows.
 pub(super) async fn add(tx: &mut Tx, Young(hours): Young, open_ms: u64) -> Result<(), StoreError> {
     for ((table, hour, region), rows) in hours {
         let taken =
@@ -80,7 +80,7 @@ pub(super) async fn add(tx: &mut Tx, Young(hours): Young, open_ms: u64) -> Resul
 }
 
 impl Store {
-    /// What was taken of the contents that were asked for most, or of the files by their names, in no order.
+    /// Returns the traffic of the most requested contents or file names, unordered.
     pub(crate) async fn contents(
         &self,
         asked: &Asked,
@@ -109,7 +109,7 @@ impl Store {
         Ok(all.contents)
     }
 
-    /// What was taken of one content in each stretch of time, as far as it was among the first.
+    /// Returns one content's traffic per time bucket, for the buckets in which it was among the top entries.
     pub(crate) async fn content_by_time(
         &self,
         asked: &Asked,
@@ -142,7 +142,8 @@ impl Store {
     }
 }
 
-/// Appends a subquery for the rows that are not packed yet. Its column `named` is the vault in the URL, if there was one.
+/// Appends a subquery for the rows that are not compacted yet. Its column `named` is the vault in the URL, if there was
+/// one.
 fn young(select: &mut Statement, asked: &Asked) {
     for (n, table) in asked.subject.young().iter().enumerate() {
         select.push(if n == 0 { "(" } else { " UNION ALL " });

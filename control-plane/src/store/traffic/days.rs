@@ -1,4 +1,4 @@
-//! What ends with a day: it is told of, and what is old is forgotten.
+//! Daily reports, and deletion of analytics that are past their retention.
 
 use serde_json::Value;
 
@@ -12,19 +12,19 @@ use crate::{
     store::{Store, StoreError, audit, jobs::Fence, number, sql},
 };
 
-/// Rows that are forgotten in one transaction; more if so many are of one moment.
+/// Number of rows deleted per transaction. Rows with the same timestamp are deleted together, even beyond this.
 const FORGOTTEN: i64 = 1_000;
 
-/// How long a node may be away, and go on with the numbers of its records.
+/// Maximum time that a node can be offline and still continue its sequence of record numbers.
 const SERIES_MS: u64 = 90 * 86_400_000;
 
-/// How long figures are kept, in milliseconds; none for as long as the store is.
+/// Returns the retention of analytics rows in milliseconds, or `None` if they are kept forever.
 pub(crate) fn kept_ms(keeps: &config::Analytics, step: Step, subject: Subject) -> Option<u64> {
     let span = match (step, subject) {
         (Step::Month, _) => return None,
         (Step::Minute, _) => keeps.minutes,
         (Step::Hour, Subject::Region | Subject::Node) => keeps.hours,
-        // There are as many as there are vaults, or each is large.
+        // These rows are either numerous (one per vault) or large.
         (Step::Hour, _) => keeps.minutes,
         (Step::Day, Subject::VaultContents | Subject::VaultNames) => keeps.hours,
         (Step::Day, _) => keeps.days,
@@ -33,7 +33,7 @@ pub(crate) fn kept_ms(keeps: &config::Analytics, step: Step, subject: Subject) -
 }
 
 impl Store {
-    /// The last day that was told of: when it began, or 0.
+    /// Returns the start time of the last reported day, or 0.
     pub(crate) async fn reported_day(&self) -> Result<u64, StoreError> {
         let day: Option<i64> = sqlx::query_scalar("SELECT day_ms FROM traffic_head")
             .fetch_optional(&self.readers)
@@ -41,7 +41,7 @@ impl Store {
         Ok(day.map_or(0, number))
     }
 
-    /// Writes down once what happened on a day that is over.
+    /// Writes the report for a finished day to the audit log, unless it is already there.
     pub(crate) async fn report_day(
         &self,
         day_ms: u64,
@@ -67,7 +67,7 @@ impl Store {
         .await
     }
 
-    /// Forgets some of what is old. Says whether there may be more.
+    /// Deletes one batch of analytics rows that are past their retention. Returns whether more may remain.
     pub(crate) async fn prune_figures(
         &self,
         keeps: &config::Analytics,
@@ -80,7 +80,7 @@ impl Store {
         for subject in Subject::ALL {
             for step in subject.steps().iter().copied() {
                 let Some(kept_ms) = kept_ms(keeps, step, subject) else { continue };
-                // A stretch of which a part is young stays.
+                // A bucket that is partly within the retention period is kept.
                 let before_ms = now_ms.saturating_sub(kept_ms).saturating_sub(step.millis());
                 let done = sqlx::query(
                     "DELETE FROM traffic WHERE step = $1 AND subject = $2 AND at_ms < $3 \

@@ -1,7 +1,7 @@
-//! What control planes did themselves: told in the transaction that did it, and added to the figures a moment later.
+//! Control plane activity: queued in the transaction that performs it, and added to the analytics shortly afterwards.
 //!
-//! To tell is to add a row, which waits for nobody: uploads, and whoever writes the log, would else wait for the figures, and for
-//! each other.
+//! Queueing only inserts a row, which never blocks. Otherwise uploads and the log writer would wait for the analytics
+//! lock, and for each other.
 
 use prost::Message as _;
 use wcdn_proto::KeyId;
@@ -16,12 +16,12 @@ use crate::{
     },
 };
 
-/// What is added to the figures in one transaction.
+/// Number of queued rows aggregated per transaction.
 const TAKEN: i64 = 1_000;
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "analytics update" };
 
-/// What somebody did.
+/// Activity of one subject that is yet to be added to the analytics.
 struct News {
     subject: Subject,
     name: String,
@@ -39,7 +39,7 @@ from_row! {
     }
 }
 
-/// Somebody uploaded a file.
+/// Records the upload of a file.
 pub(in crate::store) async fn uploaded(
     tx: &mut Tx,
     vault: &Vault,
@@ -80,7 +80,7 @@ pub(in crate::store) async fn paid(
     tell(tx, vec![News { subject: Subject::Vault, name: vault.to_owned(), owner, tally }]).await
 }
 
-/// Keys were used for calls.
+/// Records the API calls made with each key.
 pub(in crate::store) async fn called(
     tx: &mut Tx,
     uses: &[(&KeyId, &Use)],
@@ -113,7 +113,7 @@ async fn tell(tx: &mut Tx, news: Vec<News>) -> Result<(), StoreError> {
 }
 
 impl Store {
-    /// Adds to the figures what was told, or some of it. Says whether there may be more.
+    /// Adds one batch of queued activity to the analytics. Returns whether more may remain.
     pub(crate) async fn take_news(&self, fence: Fence) -> Result<bool, StoreError> {
         let any: Option<String> = sqlx::query_scalar("SELECT id FROM traffic_news LIMIT 1")
             .fetch_optional(&self.readers)

@@ -1,4 +1,5 @@
-//! Whose contents are: of a vault with a file that has them, and rather of one whose owner brought them first. And where files are.
+//! Attribution of content and files to vaults. Content belongs to a vault that has a file with it, preferably one whose
+//! owner uploaded it first.
 
 use std::{cmp::Reverse, collections::HashMap};
 
@@ -6,14 +7,14 @@ use wcdn_proto::BlobId;
 
 use crate::store::{ROWS, Store, StoreError, row::from_row, statement::Statement};
 
-/// Where a content is, or one of the places where it is.
+/// The vault and file that some content is attributed to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Owned {
-    /// The id of the vault, its name, and whose it is.
+    /// The vault's ID.
     pub(crate) vault: String,
     pub(crate) vault_name: String,
     pub(crate) owner: String,
-    /// The name of the file.
+    /// The file name.
     pub(crate) file: String,
 }
 
@@ -49,7 +50,7 @@ const SELECT: &str = "SELECT b.content AS id, f.name AS file, v.id AS vault, v.n
     JOIN vaults v ON v.id = f.vault WHERE b.content IN ";
 
 impl Store {
-    /// Whose these are; those of nobody are missing.
+    /// Returns the vault and file of each content. Content that no vault holds is omitted.
     pub(crate) async fn whose(
         &self,
         contents: &[Vec<u8>],
@@ -68,7 +69,7 @@ impl Store {
         Ok(found)
     }
 
-    /// Where files are and what they are called now, by their ids; those that were deleted are missing.
+    /// Returns the current vault and name of each file, by file ID. Deleted files are omitted.
     pub(crate) async fn places_of(
         &self,
         files: &[Vec<u8>],

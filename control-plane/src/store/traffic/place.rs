@@ -1,10 +1,10 @@
-//! Where figures stand: of which stretch of time, and of whom.
+//! Keys of analytics rows: the time bucket and the subject.
 
 use jiff::{Timestamp, tz::TimeZone};
 
 use crate::store::{sql, statement::Row};
 
-/// How long a stretch of time is. Each begins when one does in UTC.
+/// The length of a time bucket. Buckets are aligned to UTC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i32)]
 pub(crate) enum Step {
@@ -14,25 +14,25 @@ pub(crate) enum Step {
     Month = 4,
 }
 
-/// Of what figures are.
+/// The kind of entity that an analytics row describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i32)]
 pub(crate) enum Subject {
-    /// What control planes did is of a region without a name.
+    /// A region. Control plane activity is recorded under the region with an empty name.
     Region = 1,
-    /// Its owner is its region.
+    /// A node. The row's owner is the node's region.
     Node = 2,
     /// An API key.
     Key = 3,
-    /// Its owner is whose it was then.
+    /// A vault. The row's owner is the vault's owner at that time.
     Vault = 4,
-    /// What a region was asked for most.
+    /// A region's most requested contents.
     RegionContents = 5,
-    /// The same of a vault.
+    /// A vault's most requested contents.
     VaultContents = 6,
-    /// Files that a region was asked for most by their names.
+    /// The files most requested by name in a region.
     RegionNames = 7,
-    /// The same of a vault.
+    /// The files most requested by name in a vault.
     VaultNames = 8,
 }
 
@@ -58,7 +58,7 @@ impl Table {
         }
     }
 
-    /// The subject into which its rows are packed.
+    /// Returns the subject that the table's rows are compacted into.
     pub(super) fn subject(self) -> Subject {
         match self {
             Self::Contents | Self::VaultContents => Subject::RegionContents,
@@ -67,19 +67,19 @@ impl Table {
     }
 }
 
-/// Where figures stand.
+/// The primary key of an analytics row.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
     pub(crate) step: Step,
     pub(crate) subject: Subject,
-    /// When the stretch begins: Unix time in milliseconds, as all times here.
+    /// The start of the bucket, in Unix milliseconds like all times here.
     pub(crate) at_ms: u64,
     pub(crate) name: String,
     pub(crate) owner: String,
 }
 
 impl Step {
-    /// Its length; of a month, that of the longest.
+    /// Returns the bucket length in milliseconds. A month counts as 31 days.
     pub(crate) fn millis(self) -> u64 {
         match self {
             Self::Minute => 60_000,
@@ -89,7 +89,7 @@ impl Step {
         }
     }
 
-    /// When the stretch begins that a moment lies in.
+    /// Returns the start of the bucket that contains `at_ms`.
     pub(crate) fn begin(self, at_ms: u64) -> u64 {
         match self {
             Self::Month => month(at_ms),
@@ -114,15 +114,15 @@ impl Subject {
         Self::VaultNames,
     ];
 
-    /// What is counted one by one while an hour is young, as regions are asked for it.
+    /// The per-region top lists. In a recent hour, each of their entries has its own row.
     pub(super) const ONE_BY_ONE: [Self; 2] = [Self::RegionContents, Self::RegionNames];
 
-    /// The one that is stored so.
+    /// Decodes a stored subject code.
     pub(super) fn of(code: i64) -> Option<Self> {
         Self::ALL.into_iter().find(|subject| subject.code() == code)
     }
 
-    /// The stretches that it has figures of.
+    /// Returns the bucket sizes that are stored for this subject.
     pub(crate) fn steps(self) -> &'static [Step] {
         match self {
             Self::Region | Self::Node => &[Step::Minute, Step::Hour, Step::Day],
@@ -132,7 +132,7 @@ impl Subject {
         }
     }
 
-    /// The same of a vault, where this is what a region was asked for most.
+    /// Maps a region's top list to the matching top list of a vault. Other subjects are unchanged.
     pub(super) fn of_vault(self) -> Self {
         match self {
             Self::RegionContents => Self::VaultContents,
@@ -141,12 +141,12 @@ impl Subject {
         }
     }
 
-    /// Whether it is what a vault was asked for most.
+    /// Returns whether this is a top list of a vault.
     pub(super) fn is_first_of_vault(self) -> bool {
         matches!(self, Self::VaultContents | Self::VaultNames)
     }
 
-    /// The tables of what is counted one by one.
+    /// Returns the tables that hold this top list's uncompacted rows.
     pub(super) fn young(self) -> &'static [Table] {
         match self {
             Self::RegionNames | Self::VaultNames => &[Table::Names],

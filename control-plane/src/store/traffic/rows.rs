@@ -1,4 +1,4 @@
-//! Rows of figures: added to, and asked for.
+//! Updating and querying analytics rows.
 
 use std::collections::BTreeMap;
 
@@ -20,27 +20,27 @@ use crate::{
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "analytics" };
 
-/// What is to be added, each where it belongs.
+/// Pending increments, by row.
 #[derive(Debug, Default)]
 pub(super) struct Sums(BTreeMap<Place, Tally>);
 
-/// Which figures are wanted.
+/// A filter for analytics rows.
 #[derive(Debug, Clone)]
 pub(crate) struct Asked {
     pub(crate) subject: Subject,
     pub(crate) step: Step,
-    /// Of stretches that begin from then on, and before then.
+    /// Selects the buckets that start in `from_ms..until_ms`.
     pub(crate) from_ms: u64,
     pub(crate) until_ms: u64,
-    /// Of the one subject of this name; of all if there is none.
+    /// Selects only the subject with this name, if set.
     pub(crate) name: Option<String>,
-    /// The same of owners.
+    /// Selects only rows with this owner, if set.
     pub(crate) owner: Option<String>,
-    /// Of vaults, those that are within it.
+    /// Selects only the vaults that the caller may access.
     pub(crate) reach: Reach,
 }
 
-/// Figures of a subject in one stretch of time.
+/// The counters of one subject in one time bucket.
 #[derive(Debug)]
 pub(crate) struct Line<T> {
     pub(crate) at_ms: u64,
@@ -59,7 +59,7 @@ from_row! {
 }
 
 impl Sums {
-    /// Counts what happened at a moment, in every stretch of time that the subject has figures of.
+    /// Adds activity at `at_ms` to every bucket size that is stored for the subject.
     pub(super) fn count(
         &mut self,
         subject: Subject,
@@ -74,7 +74,7 @@ impl Sums {
         }
     }
 
-    /// Adds all of it to what is there. Nobody else writes figures until the transaction ends.
+    /// Adds the increments to the stored rows. The transaction must hold the traffic write lock.
     pub(super) async fn add(self, tx: &mut Tx) -> Result<(), StoreError> {
         let (places, more): (Vec<Place>, Vec<Tally>) = self.0.into_iter().unzip();
         let mut sums: Vec<Tally> = read(tx, &places).await?;
@@ -84,7 +84,7 @@ impl Sums {
 }
 
 impl Asked {
-    /// All figures of a kind in a stretch of time.
+    /// Selects all rows of one subject kind and bucket size in a time range.
     pub(crate) fn all(subject: Subject, step: Step, from_ms: u64, until_ms: u64) -> Self {
         let (name, owner, reach) = (None, None, Reach::All);
         Self { subject, step, from_ms, until_ms, name, owner, reach }
@@ -92,7 +92,7 @@ impl Asked {
 }
 
 impl Store {
-    /// Figures in the order of time.
+    /// Returns the matching rows in time order.
     pub(crate) async fn figures<T: Message + Default>(
         &self,
         asked: &Asked,
@@ -100,7 +100,8 @@ impl Store {
         range(&mut *self.readers.acquire().await?, asked).await
     }
 
-    /// Whether there are figures of a subject of this name: days are kept longest, and begin with the first record.
+    /// Returns whether a subject has any analytics. Checks the daily rows, which are kept longest and start with the
+    /// first record.
     pub(crate) async fn has_figures(
         &self,
         subject: Subject,
@@ -117,7 +118,7 @@ impl Store {
         Ok(day.is_some())
     }
 
-    /// What happened in each hour that begins in a stretch of time: everywhere, in a region or at a node.
+    /// Returns the totals of each hour that starts in a time range, for the whole network, one region or one node.
     pub(crate) async fn hourly(
         &self,
         from_ms: u64,
@@ -134,7 +135,7 @@ impl Store {
     }
 }
 
-/// What all of them did together in each stretch of time.
+/// Sums the rows of all subjects per time bucket.
 pub(crate) fn by_time(lines: Vec<Line<Tally>>) -> BTreeMap<u64, Tally> {
     let mut sums: BTreeMap<u64, Tally> = BTreeMap::new();
     for line in lines {
@@ -143,7 +144,7 @@ pub(crate) fn by_time(lines: Vec<Line<Tally>>) -> BTreeMap<u64, Tally> {
     sums
 }
 
-/// What stands at these places, in their order; where nothing does, nothing happened.
+/// Reads the rows with these keys, in the same order. A missing row yields the default value.
 pub(super) async fn read<T: Message + Default>(
     on: &mut AnyConnection,
     places: &[Place],
@@ -170,7 +171,7 @@ pub(super) async fn read<T: Message + Default>(
     Ok(found)
 }
 
-/// Has these stand at their places, whatever stood there.
+/// Inserts or replaces the rows with these keys.
 pub(super) async fn write<T: Message>(
     tx: &mut Tx,
     places: &[Place],
@@ -193,7 +194,7 @@ pub(super) async fn write<T: Message>(
     Ok(())
 }
 
-/// What was asked for.
+/// Returns the rows that match a query, in time order.
 pub(super) async fn range<T: Message + Default>(
     on: &mut AnyConnection,
     asked: &Asked,
@@ -211,7 +212,7 @@ pub(super) async fn range<T: Message + Default>(
     }
     match &asked.reach {
         Reach::All => {}
-        // They are of whoever has the vault now.
+        // Top lists belong to the vault's current owner.
         reach if asked.subject.is_first_of_vault() => of_vaults(&mut select, "name", reach),
         Reach::Only { owners, vaults } => {
             select.push(" AND (1 = 0");
@@ -232,7 +233,7 @@ pub(super) async fn range<T: Message + Default>(
     rows.into_iter().map(line).collect()
 }
 
-/// Leaves those rows whose column has the id of a vault within reach.
+/// Appends a condition that `column` is the ID of a vault within `reach`.
 pub(super) fn of_vaults(select: &mut Statement, column: &'static str, reach: &Reach) {
     select.push(" AND ").push(column).push(" IN (SELECT v.id FROM vaults v WHERE 1 = 1");
     within(select, reach);

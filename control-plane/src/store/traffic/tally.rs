@@ -1,4 +1,4 @@
-//! What happened in a stretch of time, as it is stored: any two can be added.
+//! The stored counters of one time bucket. Any two can be merged.
 
 use std::{cmp::Reverse, collections::BTreeMap, mem};
 
@@ -12,10 +12,10 @@ use super::{
     viewers,
 };
 
-/// Names of one kind that are kept: more than there are countries with many viewers.
+/// Maximum number of sampled values kept per kind. It exceeds the number of countries with significant traffic.
 const NAMES: usize = 200;
 
-/// Figures of a stretch of time.
+/// The counters of one time bucket.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Tally {
     #[prost(uint64, tag = "1")]
@@ -42,34 +42,34 @@ pub(crate) struct Tally {
     pub(crate) upload_bytes: u64,
     #[prost(uint64, tag = "12")]
     pub(crate) api_calls: u64,
-    /// What storing cost.
+    /// The cost of storage on Walrus, in FROST.
     #[prost(uint64, tag = "13")]
     pub(crate) cost_frost: u64,
     /// The part of `cost_frost` that is an estimate.
     #[prost(uint64, tag = "20")]
     pub(crate) estimated_cost_frost: u64,
-    /// Of all versions in a vault, when that was last looked at. It is no sum, and adding leaves it alone.
+    /// The size of all versions in a vault at the last measurement. This is a gauge, so merging does not change it.
     #[prost(uint64, tag = "14")]
     pub(crate) stored_bytes: u64,
-    /// What the subject was last called, if that is not its name.
+    /// The subject's latest display name, if it differs from the row's name.
     #[prost(string, tag = "15")]
     pub(crate) label: String,
-    /// Response heads by how long they took: which classes, in their order, and how many of each.
+    /// Histogram of the time to response headers: the latency classes in order, with their counts in `heads`.
     #[prost(uint32, repeated, tag = "16")]
     pub(crate) head_classes: Vec<u32>,
     #[prost(uint64, repeated, tag = "17")]
     pub(crate) heads: Vec<u64>,
-    /// A sketch.
+    /// A HyperLogLog sketch of the client networks.
     #[prost(bytes = "vec", tag = "18")]
     pub(crate) viewers: Vec<u8>,
     #[prost(message, repeated, tag = "19")]
     pub(crate) samples: Vec<Sample>,
 }
 
-/// How many requests there were with something in common, as far as a sample tells.
+/// The number of requests that share a value, estimated from a sample.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Sample {
-    /// The number of a `TopKind`.
+    /// The numeric value of a `TopKind`.
     #[prost(int32, tag = "1")]
     pub(crate) kind: i32,
     #[prost(string, tag = "2")]
@@ -79,7 +79,7 @@ pub(crate) struct Sample {
 }
 
 impl Tally {
-    /// Adds what happened besides.
+    /// Merges other counters into these.
     pub(crate) fn add(&mut self, more: &Self) {
         for (sum, more) in [
             (&mut self.requests, more.requests),
@@ -113,7 +113,7 @@ impl Tally {
         }
     }
 
-    /// What of it is kept for a subject: sketches and samples are large, and of regions.
+    /// Returns the part that is stored for a subject. Sketches and samples are large, so only regions keep them.
     pub(super) fn kept(&self, step: Step, subject: Subject) -> Self {
         let has_viewers = subject == Subject::Region;
         let has_samples = has_viewers && step != Step::Minute;
@@ -127,7 +127,7 @@ impl Tally {
         }
     }
 
-    /// As callers are told.
+    /// Converts the counters to their API representation.
     pub(crate) fn figures(&self) -> admin::Figures {
         let within = |share| latency::quantile(self.heads_by_class(), share);
         admin::Figures {

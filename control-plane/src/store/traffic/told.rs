@@ -1,4 +1,4 @@
-//! What nodes tell, each record once.
+//! Ingestion of traffic reports from nodes. Each record is counted exactly once.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -15,59 +15,59 @@ use super::{
 };
 use crate::store::{Store, StoreError, Tx, number, sql};
 
-/// Nodes whose records are written in one transaction, for which others wait; fewer where they tell of more contents than that: all
-/// would else be late, and be told again.
+/// Limits on the reports, and on their content entries, in one transaction. Other writers wait during it, and a larger
+/// batch would make all its reports time out and be resent.
 const TOGETHER: usize = 16;
 const CONTENTS: usize = 50_000;
 
-/// What a node tells, checked.
+/// A validated traffic report from a node.
 #[derive(Debug, Clone)]
 pub(crate) struct Told {
     pub(crate) node: NodeId,
     pub(crate) region: Region,
-    /// By which its numbers are told from those of another state of the node.
+    /// Identifies this sequence of record numbers. A node that loses its state starts a new one.
     pub(crate) series: u64,
-    /// In the order of their numbers.
+    /// The records, in ascending order of number.
     pub(crate) records: Vec<Record>,
 }
 
-/// What it did in a stretch of time within one minute.
+/// A node's traffic in one interval, which lies within a single minute.
 #[derive(Debug, Clone)]
 pub(crate) struct Record {
     pub(crate) number: u64,
-    /// When it counts.
+    /// The time that the traffic is attributed to.
     pub(crate) at_ms: u64,
     pub(crate) until_ms: u64,
-    /// Whether the node told of a time that cannot be.
+    /// Whether the node reported an implausible time.
     pub(crate) is_off: bool,
     pub(crate) tally: Tally,
     /// An entry without a content stands for many contents of its vault.
     pub(crate) contents: Vec<Taken>,
     /// Whether `contents` has the vault of each request by name. Older edges do not report it.
     pub(crate) has_vaults: bool,
-    /// What of them was asked for by names of files.
+    /// The part of that traffic that was requested by name, per file.
     pub(crate) names: Vec<Taken>,
-    /// By the keys that viewers showed.
+    /// Traffic per API key that viewers presented.
     pub(crate) keys: Vec<(KeyId, Tally)>,
 }
 
-/// How far a node has told.
+/// The acknowledgement of a node's report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Series {
-    /// The last record that is here.
+    /// The number of the last stored record.
     pub(crate) number: u64,
-    /// Whether its clock was right before, and is not any more.
+    /// Whether the node's clock was correct before and is now skewed.
     pub(crate) went_off: bool,
 }
 
-/// What a node told, and where it is answered.
+/// A queued report, with the channel for its acknowledgement.
 #[derive(Debug)]
 pub(super) struct Waiting {
     told: Told,
     answer: oneshot::Sender<Series>,
 }
 
-/// What is counted together.
+/// The increments accumulated from one batch of reports.
 #[derive(Debug, Default)]
 struct Counted {
     sums: Sums,
@@ -75,17 +75,19 @@ struct Counted {
 }
 
 impl Store {
-    /// Counts the records that are new. One may be missing before them: then nobody has it any more.
+    /// Counts the new records of a report. Gaps in their numbers are accepted, because the missing records no longer
+    /// exist.
     ///
-    /// Nodes tell at the same moments: whoever has the turn writes what others told, too, in one transaction.
+    /// Nodes report at the same moments, so the caller that holds the write lock also commits the other queued reports,
+    /// in one transaction.
     ///
     /// # Errors
-    /// Those of the store, also if it failed whoever had the turn. What was told is then to be told again.
+    /// Returns a store error, also if the write failed in another caller's batch. The node must then resend the report.
     pub(crate) async fn add_traffic(&self, told: Told, now_ms: u64) -> Result<Series, StoreError> {
         let (answer, mut answered) = oneshot::channel();
         {
             let mut waiting = self.traffic.waiting.lock();
-            // Whoever gave up tells it again.
+            // A node whose request was cancelled resends its report.
             waiting.retain(|it| !it.answer.is_closed());
             waiting.push(Waiting { told, answer });
         }
@@ -134,13 +136,13 @@ impl Store {
         contents::add(&mut tx, counted.young, head.open_ms).await?;
         tx.commit().await?;
         for (answer, series) in answers {
-            // Who is gone tells it again, and is answered then.
+            // A node that has disconnected resends its report, and is acknowledged then.
             let _is_heard = answer.send(series).is_ok();
         }
         Ok(())
     }
 
-    /// Until when each node has told.
+    /// Returns the time up to which each node has reported.
     pub(crate) async fn told_until(&self) -> Result<HashMap<String, u64>, StoreError> {
         let rows: Vec<(String, i64)> =
             sqlx::query_as("SELECT node, MAX(until_ms) FROM traffic_series GROUP BY node")
@@ -183,7 +185,7 @@ fn derive_vaults(record: &mut Record, current: &HashMap<Vec<u8>, (Vec<u8>, Strin
     record.contents.retain(|taken| taken.requests > 0 || taken.bytes > 0);
 }
 
-/// The next ones that are written together.
+/// Removes the next batch of reports from the queue.
 fn together(waiting: &mut Vec<Waiting>) -> Vec<Waiting> {
     let mut contents = 0;
     let fits = |it: &&Waiting| {
@@ -195,7 +197,7 @@ fn together(waiting: &mut Vec<Waiting>) -> Vec<Waiting> {
     waiting.drain(..count.min(waiting.len())).collect()
 }
 
-/// Counts what is new, and notes up to where that is.
+/// Counts a report's new records, and advances the node's position in its series.
 async fn take(
     tx: &mut Tx,
     told: &Told,
@@ -227,7 +229,7 @@ async fn take(
                 young.count(Table::VaultContents, place, taken, &taken.vault);
             }
         }
-        // A file that was deleted meanwhile has no name any more.
+        // A file that was deleted in the meantime no longer has a name.
         for (taken, of) in names.iter().filter_map(|it| Some((it, owned.get(&it.content)?))) {
             young.count(Table::Names, place, taken, &of.vault);
         }
@@ -237,7 +239,7 @@ async fn take(
     Ok(Series { number: latest.number, went_off: is_off && !was_off })
 }
 
-/// What was taken of each vault.
+/// Sums the traffic per vault.
 fn of_vaults<'a>(
     contents: &[Taken],
     owned: &'a HashMap<Vec<u8>, Owned>,
@@ -255,7 +257,7 @@ fn of_vaults<'a>(
     sums.into_values().collect()
 }
 
-/// The last record of a series that is here, and whether the node's clock was off then.
+/// Returns the number of the last stored record of a series, and whether the node's clock was skewed then.
 async fn last(tx: &mut Tx, told: &Told) -> Result<(u64, bool), StoreError> {
     let row: Option<(i64, i64)> =
         sqlx::query_as("SELECT number, is_off FROM traffic_series WHERE node = $1 AND series = $2")

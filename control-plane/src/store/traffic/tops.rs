@@ -1,18 +1,18 @@
-//! What was asked for most, of a region or a vault: contents, or files by their names, with how often, and how many bytes.
+//! Top lists of a region or vault: the most requested contents or file names, with their requests and bytes.
 
 use std::{cmp::Reverse, mem};
 
-/// Contents of a stretch of time, in no order.
+/// The top entries of one time bucket, unordered.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Tops {
     #[prost(message, repeated, tag = "1")]
     pub(crate) contents: Vec<Taken>,
 }
 
-/// What was taken of a content.
+/// The traffic of one content or file.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Taken {
-    /// 32 or 37 bytes; where names are counted, the id of the file.
+    /// A content ID of 32 or 37 bytes, or the file ID in a list of names.
     #[prost(bytes = "vec", tag = "1")]
     pub(crate) content: Vec<u8>,
     #[prost(uint64, tag = "2")]
@@ -25,7 +25,7 @@ pub(crate) struct Taken {
 }
 
 impl Tops {
-    /// Adds what was taken besides; each content stands there once.
+    /// Adds entries, and merges those with the same content.
     pub(crate) fn add(&mut self, more: impl IntoIterator<Item = Taken>) {
         let mut parts = mem::take(&mut self.contents);
         parts.extend(more);
@@ -41,7 +41,7 @@ impl Tops {
         self.contents = parts;
     }
 
-    /// Keeps the first so many by requests, and as many of the others by bytes.
+    /// Keeps the top `places` entries by requests, and the top `places` of the rest by bytes.
     pub(super) fn cut(&mut self, places: usize) {
         if self.contents.len() <= 2 * places {
             return;

@@ -1,4 +1,4 @@
-//! What each vault took in a month, and whose it was: for invoices.
+//! Monthly usage per vault and owner, for billing.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-/// By vaults and owners.
+/// Usage by vault ID and owner.
 type Usages = BTreeMap<(String, String), Tally>;
 
 from_row! {
@@ -29,8 +29,8 @@ from_row! {
 }
 
 impl Store {
-    /// What vaults within reach took in the month that begins then, by their ids and owners. Of the present month, what is stored
-    /// is as of now.
+    /// Returns the usage of the vaults within `reach` in the month that starts at `month_ms`. For the current month,
+    /// stored bytes are the live values.
     pub(crate) async fn usage(
         &self,
         month_ms: u64,
@@ -46,7 +46,7 @@ impl Store {
         Ok(usages)
     }
 
-    /// Notes how much is stored, so that it is known when the month is over.
+    /// Records each vault's stored bytes, so that they are still known after the month ends.
     pub(crate) async fn note_stored(&self, now_ms: u64, fence: Fence) -> Result<(), StoreError> {
         let _turn = self.traffic.turn.lock().await;
         self.in_time(async {
@@ -82,7 +82,8 @@ async fn of_month(
     Ok(lines.into_iter().map(|line| ((line.name, line.owner), line.figures)).collect())
 }
 
-/// The same with what vaults hold now. One that is gone, or another's by now, holds nothing for whoever had it.
+/// Returns a month's usage with each vault's live stored bytes. A vault that was deleted or transferred counts as empty
+/// for its former owner.
 async fn present(
     on: &mut AnyConnection,
     month_ms: u64,

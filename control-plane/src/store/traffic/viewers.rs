@@ -1,20 +1,20 @@
-//! How many client networks there were, roughly: sketches of which any two can be joined (HyperLogLog).
+//! Mergeable HyperLogLog sketches that estimate the number of distinct client networks.
 //!
-//! A sketch is kept in the form in which nodes send it, or, where few registers say something, as these alone: number and value, in
-//! three bytes each. Which it is, its length tells.
+//! A sketch is stored in the dense form that nodes send or, if few registers are set, in a sparse form: three bytes per
+//! register, with its index and value. The length identifies the form.
 
-/// Their number decides how good the estimate is: off by 1.6 % in the middle.
+/// Number of registers. It determines the standard error of the estimate, 1.6%.
 const REGISTERS: usize = 4_096;
 
-/// Bytes of a sketch from a node: six bits for each register.
+/// Size of a dense sketch in bytes, at six bits per register.
 const WHOLE: usize = REGISTERS * 6 / 8;
 
-/// Whether a node may send this.
+/// Returns whether the bytes are a valid sketch from a node.
 pub(crate) fn is_sketch(bytes: &[u8]) -> bool {
     bytes.is_empty() || bytes.len() == WHOLE
 }
 
-/// That of all whom one of them has seen.
+/// Returns the union of two sketches.
 pub(super) fn join(one: &[u8], other: &[u8]) -> Vec<u8> {
     let mut joined = read(one);
     for (register, other) in joined.iter_mut().zip(read(other)) {
@@ -23,14 +23,14 @@ pub(super) fn join(one: &[u8], other: &[u8]) -> Vec<u8> {
     written(&joined)
 }
 
-/// How many it has seen.
+/// Estimates the number of distinct networks in a sketch.
 pub(super) fn count(sketch: &[u8]) -> u64 {
     const ALL: f64 = REGISTERS as f64;
     let registers = read(sketch);
     let sum: f64 = registers.iter().map(|register| 0.5_f64.powi((*register).into())).sum();
     let silent = registers.iter().filter(|register| **register == 0).count() as f64;
     let raw = 0.7213 / (1.0 + 1.079 / ALL) * ALL * ALL / sum;
-    // While many registers say nothing, their share says more than the others.
+    // While many registers are empty, linear counting is more accurate.
     let count = if raw <= 2.5 * ALL && silent > 0.0 { ALL * (ALL / silent).ln() } else { raw };
     #[expect(
         clippy::cast_possible_truncation,
@@ -85,7 +85,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    /// A sketch of these, as a node makes it.
+    /// Builds a sketch of these networks, as a node does.
     pub(in crate::store::traffic) fn of(networks: impl IntoIterator<Item = u64>) -> Vec<u8> {
         let mut registers = [0; REGISTERS];
         for network in networks {

@@ -1,4 +1,4 @@
-//! Walrus has what was uploaded: noted in the transaction that tells edges.
+//! Recording that Walrus has certified an upload, in the transaction that notifies the edges.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +13,9 @@ use crate::{
     store::{ROWS, StoreError, Tx, names, number, sql, statement::Statement, traffic},
 };
 
-/// Notes where each of them is now. One that was deleted meanwhile is not made anew, and one that somebody wants for longer
-/// by now is to be stored again. How many names lead elsewhere by that, and the ids of what Walrus had not before.
+/// Marks blobs as certified under their content IDs. A row that was deleted in the meantime is not recreated, and one
+/// whose requested term has grown stays pending. Returns the number of names whose target changes, and the keys of the
+/// newly certified rows.
 pub(in crate::store) async fn blobs(
     tx: &mut Tx,
     certification: &Certification,
@@ -61,7 +62,7 @@ pub(in crate::store) async fn blobs(
         .await?;
     }
     traffic::stored(tx, certification).await?;
-    // What was only stored for longer is where it was.
+    // A blob whose term was only extended keeps its content ID.
     let place = |blob: &Certified| (blob.id.to_vec(), blob.content.to_vec());
     let places = certification.blobs.iter().map(place).filter(|place| !there.contains(place));
     let moved: Vec<Vec<u8>> = places.map(|(id, _)| id).collect();
@@ -88,7 +89,7 @@ async fn billed(
     Ok(billed)
 }
 
-/// Those that Walrus had before, and under which ids. Only whoever holds the fence changes that.
+/// Returns the key and content ID of the rows that were already certified. Only the holder of the fence changes that.
 async fn there(
     tx: &mut Tx,
     blobs: &[Certified],
@@ -104,7 +105,7 @@ async fn there(
     Ok(there)
 }
 
-/// Whether Walrus has no more, or never took, what is known of these bytes. Nobody else changes that until the transaction ends.
+/// Returns whether a blob has failed or expired. Locks its row until the transaction ends.
 pub(in crate::store) async fn is_lost(tx: &mut Tx, key: BlobKey) -> Result<bool, StoreError> {
     let state: Option<i64> =
         sqlx::query_scalar("UPDATE blobs SET state = state WHERE id = $1 RETURNING state")

@@ -1,4 +1,4 @@
-//! Where else the same bytes are: what Walrus and IPFS call them.
+//! Other IDs of the same bytes, on Walrus and on IPFS.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::{
     store::{ROWS, Store, StoreError, Tx, number, statement::Statement},
 };
 
-/// Bytes that Walrus has as a blob of their own.
+/// Bytes that are stored on Walrus as a standalone blob, with their IPFS CID.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Copied {
     pub(crate) blob: BlobId,
@@ -19,8 +19,8 @@ pub(crate) struct Copied {
     pub(crate) length: u64,
 }
 
-/// Selects them. That there is a CID is said, since only then the index of CIDs is used. Files of quilts have ids of their own
-/// bytes, too, but nobody gets those under them.
+/// Selects a standalone blob. The explicit `cid <> ''` is needed for the CID index to be used. Files in quilts have
+/// blob IDs too, but cannot be fetched by them.
 macro_rules! select {
     ($which:literal) => {
         concat!(
@@ -57,7 +57,7 @@ pub(in crate::store) async fn called(
             let ipfs = Removable::Ipfs(cid.parse().map_err(|_| DAMAGED)?);
             let names = found.entry(cid).or_default();
             names.extend([ipfs, ContentId::Blob(blob).into()]);
-            // Of a file that is to share a quilt it is not known yet.
+            // A file that is waiting for a quilt has no content ID yet.
             if !content.is_empty() {
                 names.insert(ContentId::try_from(&content[..]).map_err(|_| DAMAGED)?.into());
             }
@@ -84,7 +84,7 @@ async fn cids_of(tx: &mut Tx, contents: &[ContentId]) -> Result<Vec<String>, Sto
 }
 
 impl Store {
-    /// What IPFS calls a blob that was uploaded here.
+    /// Looks up the CID of an uploaded blob.
     pub(crate) async fn copy_of_blob(&self, id: &BlobId) -> Result<Option<Copied>, StoreError> {
         let row: Option<Row> = sqlx::query_as(select!("content"))
             .bind(&id.as_bytes()[..])
@@ -93,7 +93,7 @@ impl Store {
         row.map(copied).transpose()
     }
 
-    /// The blob that has what IPFS calls so, if it was uploaded here.
+    /// Looks up the uploaded blob that has this CID.
     pub(crate) async fn copy_of_cid(&self, cid: &Cid) -> Result<Option<Copied>, StoreError> {
         let row: Option<Row> = sqlx::query_as(select!("cid"))
             .bind(cid.to_string())

@@ -1,4 +1,4 @@
-//! Until when Walrus has what was uploaded, and what is done before.
+//! Expiry of uploaded blobs on Walrus, and the warnings and renewals that precede it.
 
 mod page;
 
@@ -12,18 +12,18 @@ use crate::{
     store::{Store, StoreError, audit, jobs::Fence, names, number, sql},
 };
 
-/// Blobs that end together.
+/// An upcoming expiry, shared by all blobs with the same end epoch.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Ending {
-    /// The epoch at whose beginning they do.
+    /// The epoch at whose start the blobs expire.
     pub(crate) epoch: u32,
-    /// When that is, about: Unix time in milliseconds.
+    /// The estimated time of expiry, in Unix milliseconds.
     pub(crate) at_ms: u64,
-    /// Of so many days before it is told.
+    /// The warning threshold, in days before expiry.
     pub(crate) days: u32,
 }
 
-/// Files of a vault that end.
+/// The number of expiring files in one vault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EndingFiles {
     pub(crate) vault: String,
@@ -32,11 +32,11 @@ pub(crate) struct EndingFiles {
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Rows that end in one transaction, in which others wait.
+/// Number of rows expired per transaction. Other writers wait during it.
 const AT_ONCE: i64 = 1_000;
 
 impl Store {
-    /// The epochs after this one at whose beginning something ends, the next one first.
+    /// Returns the epochs after `after` in which blobs expire, in ascending order.
     pub(crate) async fn end_epochs(&self, after: u32) -> Result<Vec<u32>, StoreError> {
         // One index lookup for each epoch. DISTINCT would read every blob.
         let mut epochs = Vec::new();
@@ -124,7 +124,7 @@ impl Store {
         Ok(ExpiryCounts { files_expiring: number(expiring), renewals_overdue: number(overdue) })
     }
 
-    /// What ends with the beginning of this epoch, or did before, has ended. How many blobs that were.
+    /// Marks the blobs whose end epoch is `epoch` or earlier as expired, and returns their number.
     pub(crate) async fn expire_blobs(&self, fence: Fence, epoch: u32) -> Result<u64, StoreError> {
         let mut count = 0;
         loop {
@@ -134,7 +134,7 @@ impl Store {
                 .bind(i64::from(epoch))
                 .execute(&mut *tx)
                 .await?;
-            // What is being stored again is looked at once it is, or is not.
+            // A blob that is being stored again is checked after that succeeds or fails.
             let ended: Vec<Vec<u8>> = sqlx::query_scalar(
                 "UPDATE blobs SET state = 5 WHERE id IN (SELECT id FROM blobs WHERE state = 3 \
                  AND end_epoch > 0 AND end_epoch <= $1 AND spool = '' LIMIT $2) RETURNING id",
@@ -143,7 +143,7 @@ impl Store {
             .bind(AT_ONCE)
             .fetch_all(&mut *tx)
             .await?;
-            // Their names lead to what Walrus still has, or nowhere.
+            // Their names now resolve to a version that is still on Walrus, or to nothing.
             names::moved_with(&mut tx, &ended).await?;
             tx.commit().await?;
             count += ended.len() as u64;
@@ -176,7 +176,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// The BLAKE3 of a blob that was uploaded; none if it is a quilt, whose files were, or if only Walrus had its bytes.
+    /// Returns the BLAKE3 digest of an uploaded blob. Quilts have none, nor do blobs that were only linked.
     pub(crate) async fn digest_of(&self, blob: &BlobId) -> Result<Option<[u8; 32]>, StoreError> {
         let digest: Option<Vec<u8>> = sqlx::query_scalar(
             "SELECT digest FROM blobs WHERE content = $1 AND LENGTH(digest) = 32 LIMIT 1",

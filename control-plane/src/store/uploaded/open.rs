@@ -1,4 +1,4 @@
-//! Bytes that are to be stored, and what becomes of them until they are.
+//! Pending blobs: uploads that are not stored on Walrus yet, and their progress.
 
 use serde_json::{Value, json};
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
@@ -12,77 +12,77 @@ use crate::{
     },
 };
 
-/// Bytes that are to be stored.
+/// An upload that is waiting to be stored on Walrus.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OpenBlob {
     pub(crate) id: BlobKey,
     pub(crate) length: u64,
-    /// BLAKE3.
+    /// The BLAKE3 digest.
     pub(crate) digest: [u8; 32],
-    /// The ID of the vault that pays for them.
+    /// The ID of the vault that pays for storage.
     pub(crate) vault: String,
-    /// Whether they were received before rows belonged to vaults.
+    /// Whether the upload was received before rows belonged to vaults.
     pub(crate) is_legacy: bool,
-    /// By their content.
+    /// The media type detected from the content.
     pub(crate) media_type: String,
-    /// Where they are kept.
+    /// The name of the spool entry.
     pub(crate) spool: String,
     pub(crate) epochs: Epochs,
-    /// Whether they may share a blob with others.
+    /// Whether the upload may join a quilt.
     pub(crate) batches: bool,
-    /// In which quilt they are, or will be, if that is known.
+    /// The quilt that holds or will hold the upload, if known.
     pub(crate) quilt: Option<BlobId>,
-    /// Until when Walrus has them already, if it has: the epoch at whose beginning they end.
+    /// The epoch at whose start the blob expires, if it is already on Walrus.
     pub(crate) end_epoch: Option<u32>,
     /// Unix time in milliseconds.
     pub(crate) received_at_ms: u64,
     pub(crate) attempts: u32,
-    /// The publisher that was asked last; empty before.
+    /// The publisher of the last attempt; empty before the first.
     pub(crate) asked: String,
-    /// The Tusky endpoint that is to store them; empty for publishers of Walrus, as soon as one vault with them wants those,
-    /// or somebody was told under which id they will be.
+    /// The Tusky endpoint that stores the upload. Empty for Walrus publishers, which are used if any vault with these
+    /// bytes wants them, or if a client has already been given the content ID.
     pub(crate) backend: String,
-    /// What they are at such an endpoint, if any were sent: its name, a space, and the id of the file.
+    /// The remote file, once sending has begun: the endpoint's name, a space, and the file ID.
     pub(crate) remote: String,
 }
 
-/// Who is to store bytes.
+/// The kind of backend that stores an upload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Storer {
-    /// Publishers of Walrus.
+    /// Walrus publishers.
     Publishers,
     /// A Tusky endpoint.
     Tusky,
 }
 
-/// A try to have Walrus store something.
+/// An attempt to store a blob on Walrus.
 #[derive(Debug)]
 pub(crate) struct Attempt<'a> {
-    /// The blob that it will be there: one of `of`, or their quilt.
+    /// The resulting blob ID: that of the single upload in `of`, or of their quilt.
     pub(crate) blob: BlobId,
-    /// Which of the open ones it is about; none if they are there already.
+    /// The pending uploads in this attempt; empty if they are already stored.
     pub(crate) of: &'a [BlobKey],
     /// The ID of the vault that pays.
     pub(crate) payer: &'a str,
-    /// The number of this try, from 1. Several publishers may be asked in one.
+    /// The attempt number, starting at 1. One attempt may try several publishers.
     pub(crate) attempt: u32,
     pub(crate) publisher: &'a str,
-    /// Until then nobody else tries.
+    /// The time before which no other attempt starts.
     pub(crate) until_ms: u64,
-    /// What it may cost, in FROST, and the most that a day may; 0 is no limit.
+    /// The maximum cost in FROST. `max_frost_per_day` is the daily budget, where 0 means unlimited.
     pub(crate) frost: u64,
     pub(crate) max_frost_per_day: u64,
     /// The cost to record if the publisher pays without reporting it, in FROST; 0 if no wallet pays.
     pub(crate) estimate: u64,
 }
 
-/// Whether it may begin.
+/// The result of trying to start an attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Begun {
     Yes,
-    /// It might cost more than a day may.
+    /// The attempt could exceed the daily budget.
     TooDear,
-    /// Its files were deleted.
+    /// The blob's files were deleted.
     Gone,
 }
 
@@ -108,7 +108,7 @@ from_row! {
     }
 }
 
-/// The endpoint that is to store a row. What Walrus has (3) has an id as well: it may have ended by now.
+/// SQL for the endpoint that stores a row. A certified row (state 3) also has a content ID, but may have expired since.
 macro_rules! backend {
     () => {
         "CASE WHEN LENGTH(b.content) > 0 AND b.state <> 3 THEN '' ELSE \
@@ -117,7 +117,7 @@ macro_rules! backend {
     };
 }
 
-/// Selects rows that are open.
+/// Selects pending rows.
 macro_rules! select {
     ($($and:tt)*) => {
         concat!(
@@ -170,7 +170,7 @@ impl Row {
 }
 
 impl Store {
-    /// Those that are due at a storer, the one first that is due for the longest.
+    /// Returns the pending blobs that are due for one kind of backend, longest overdue first.
     pub(crate) async fn open_blobs(
         &self,
         at: Storer,
@@ -197,9 +197,9 @@ impl Store {
         rows.into_iter().map(Row::blob).collect()
     }
 
-    /// Those that a quilt is made of which Walrus does not have yet, due or not, in any order.
+    /// Returns the pending members of a quilt that is not certified yet, whether due or not, unordered.
     pub(crate) async fn open_blobs_of(&self, quilt: &BlobId) -> Result<Vec<OpenBlob>, StoreError> {
-        // By the time, SQLite looks through those that are open, and else through all.
+        // The condition on `next_at_ms` makes SQLite scan only the pending rows.
         let rows: Vec<Row> = sqlx::query_as(select!(
             "b.next_at_ms >= 0 AND b.state <> 3 AND SUBSTR(b.content, 1, 32) = $1"
         ))
@@ -209,7 +209,7 @@ impl Store {
         rows.into_iter().map(Row::blob).collect()
     }
 
-    /// How many there are.
+    /// Returns the number of pending blobs.
     pub(crate) async fn count_open_blobs(&self) -> Result<u64, StoreError> {
         let count: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM blobs WHERE spool <> ''")
             .fetch_one(&self.readers)
@@ -217,7 +217,7 @@ impl Store {
         Ok(number(count))
     }
 
-    /// Whoever had the turn before is gone: what it was storing is due, and may have been paid for.
+    /// Takes over from the previous leader. Its uploads become due, and its purchases in progress count as paid.
     pub(crate) async fn take_over_storing(&self, fence: Fence) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
@@ -231,7 +231,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Notes that a publisher is about to be given something, before it is.
+    /// Records an attempt before its request is sent to the publisher.
     pub(crate) async fn begin_attempt(
         &self,
         fence: Fence,
@@ -253,7 +253,7 @@ impl Store {
                 .push(", asked = ")
                 .bind((*publisher).to_owned());
             update.push(", next_at_ms = ").bind(sql(*until_ms));
-            // What is there already is as it was.
+            // A certified blob keeps its state.
             update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
             update.bind(stored(VersionState::Storing)).push(" END WHERE spool <> '' AND id IN ");
             update.list(ids(of));
@@ -266,7 +266,7 @@ impl Store {
         Ok(Begun::Yes)
     }
 
-    /// They are tried again then, and this is why; whether somebody has to change something before that is of use.
+    /// Schedules a retry, and records the reason and whether it needs action from an operator.
     pub(crate) async fn postpone_blobs(
         &self,
         fence: Fence,
@@ -281,8 +281,8 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// The same of what every publisher refuses as it is. Only somebody who changes something helps, so that is told: once for
-    /// as long as they say the same. `blob` is what they would be on Walrus.
+    /// Schedules a retry for blobs that every publisher rejects. That needs action from an operator, so an audit entry
+    /// is written, once per distinct error. `blob` is the ID that they would have on Walrus.
     pub(crate) async fn postpone_refused(
         &self,
         fence: Fence,
@@ -303,7 +303,8 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Nothing is to be done with bytes that Walrus has for long enough, unless somebody wants them for longer by now.
+    /// Finishes an upload that is already on Walrus for long enough, unless a longer term was requested in the
+    /// meantime.
     pub(crate) async fn let_last(&self, fence: Fence, blob: &OpenBlob) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
@@ -345,7 +346,7 @@ impl Store {
     }
 }
 
-/// What is there already is as it was.
+/// Schedules a retry. A certified blob keeps its state.
 async fn postpone(
     tx: &mut Tx,
     blobs: &[BlobKey],
@@ -363,7 +364,7 @@ async fn postpone(
     Ok(())
 }
 
-/// Writes down what becomes of some, if there are any; `blob` is what they are to be on Walrus.
+/// Writes an audit entry about `blobs`, unless there are none. `blob` is their ID on Walrus.
 pub(super) async fn tell(
     tx: &mut Tx,
     action: &str,

@@ -1,4 +1,4 @@
-//! What was uploaded and lies at a Tusky endpoint, until Walrus has it.
+//! Uploads that are held at a Tusky endpoint until Walrus certifies them.
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
@@ -8,13 +8,13 @@ use crate::{
     store::{Store, StoreError, imports, jobs::Fence, row::from_row, sql},
 };
 
-/// Where bytes go at an endpoint: as the first file that has them.
+/// The destination of a blob at an endpoint, taken from the oldest file that uses it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct RemotePlace {
-    /// The name of the vault.
+    /// The vault name.
     pub(crate) vault: String,
     pub(crate) file: FileId,
-    /// That of the file.
+    /// The file name.
     pub(crate) name: String,
 }
 
@@ -27,7 +27,7 @@ from_row! {
 }
 
 impl Store {
-    /// Where bytes go at this endpoint; none if no vault wants them there any more.
+    /// Returns a blob's destination at this endpoint, or `None` if no vault stores it there any more.
     pub(crate) async fn remote_place(
         &self,
         blob: &BlobKey,
@@ -52,8 +52,8 @@ impl Store {
         row.map(place).transpose()
     }
 
-    /// Notes what the bytes of a file are at an endpoint, before any are sent there. Whoever imports the account knows it by
-    /// that, too.
+    /// Records a blob's file ID at an endpoint before any bytes are sent. A later import of that account recognizes the
+    /// file by it.
     pub(crate) async fn note_remote(
         &self,
         fence: Fence,
@@ -73,7 +73,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// What is there of bytes is of no use: all of them are to be sent anew.
+    /// Clears a blob's remote file, so that all its bytes are sent again.
     pub(crate) async fn forget_remote(
         &self,
         fence: Fence,
@@ -88,7 +88,8 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// An endpoint has all of it, and is asked then whether Walrus has it, too. What Walrus has already is as it was.
+    /// Schedules the next certification check for a blob that the endpoint has fully received. A certified blob keeps
+    /// its state.
     pub(crate) async fn await_remote(
         &self,
         fence: Fence,

@@ -1,4 +1,4 @@
-//! Regions that have fetched what was uploaded.
+//! Tracking which regions have fetched an uploaded blob.
 
 use std::collections::BTreeSet;
 
@@ -17,12 +17,13 @@ use crate::{
     store::{Store, StoreError, audit, jobs::Fence, now_ms, number, sql, statement::Statement},
 };
 
-/// What follows every id that begins with that of a blob: a file of a quilt has five bytes more.
+/// Returns an upper bound for all content IDs that start with this blob ID. A patch ID is five bytes longer.
 pub(in crate::store) fn behind(blob: &BlobId) -> Vec<u8> {
     [&blob.as_bytes()[..], &[u8::MAX; 6]].concat()
 }
 
-/// Selects blobs of versions that some region may lack. With the time in it, SQLite reads the index of those, and no other versions.
+/// Selects the blobs of versions that a region may lack. The time condition makes SQLite use the index of those
+/// versions.
 pub(super) fn unserved(on: &AnyConnection, most: u32) -> Statement {
     let mut select = Statement::new(
         on,
@@ -35,7 +36,7 @@ pub(super) fn unserved(on: &AnyConnection, most: u32) -> Statement {
 }
 
 impl Store {
-    /// What Walrus has had since then, the latest first: blobs, and quilts.
+    /// Returns the blobs and quilts certified since `at_ms`, newest first.
     pub(crate) async fn certified_since(
         &self,
         at_ms: u64,
@@ -54,7 +55,7 @@ impl Store {
         rows.into_iter().map(blob).collect()
     }
 
-    /// Those of these blobs that some file still is, in one of its versions.
+    /// Returns those of these blobs that a file version still refers to.
     pub(crate) async fn not_deleted(&self, blobs: &[BlobId]) -> Result<Vec<BlobId>, StoreError> {
         let mut there = Vec::with_capacity(blobs.len());
         for blob in blobs {
@@ -91,7 +92,7 @@ impl Store {
         Ok(rows.pop().map(|(_, owner, ..)| (owner, bytes)))
     }
 
-    /// Notes that a region has fetched blobs.
+    /// Records that a region has fetched these blobs.
     pub(crate) async fn note_served(
         &self,
         fence: Fence,
@@ -101,7 +102,7 @@ impl Store {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         for blob in blobs {
-            // One a line, and each once.
+            // One region per line, without duplicates.
             sqlx::query(
                 "UPDATE blobs SET served = served || $1 WHERE state = 3 AND content >= $2 \
                  AND content < $3 AND REPLACE($4 || served, $5, '') = $4 || served",
@@ -117,7 +118,8 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Blobs of versions that some region may lack; if there are more, any of them: some may never be fetched, and keep no others waiting.
+    /// Returns blobs of versions that a region may lack. The choice is random, so that blobs that are never fetched do
+    /// not starve the others.
     pub(crate) async fn not_served(&self, most: u32) -> Result<Vec<BlobId>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let select = unserved(&readers, most);
@@ -126,8 +128,8 @@ impl Store {
         rows.into_iter().map(blob).collect()
     }
 
-    /// Notes that all of these regions, which are all that there are, have fetched blobs. It is told of each version once, however
-    /// often it is noted.
+    /// Records that every region, as listed in `regions`, has fetched these blobs. Each version is reported in the
+    /// audit log only once.
     pub(crate) async fn note_served_everywhere(
         &self,
         fence: Fence,
@@ -162,7 +164,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// What was uploaded and is in a blob: itself, or the files of a quilt.
+    /// Returns the uploads in a blob: the blob itself, or the files of a quilt.
     pub(crate) async fn certified_in(&self, blob: &BlobId) -> Result<Vec<Certified>, StoreError> {
         let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(
             "SELECT id, content FROM blobs WHERE state = 3 AND content >= $1 AND content < $2",

@@ -1,10 +1,10 @@
-//! What storing cost within a day, or may have: so that a budget holds whatever becomes of publishers and control planes.
+//! The spending ledger, which enforces the daily budget even if publishers or control planes fail.
 //!
-//! A blob has a line under its id while it is not known what its next purchase costs. What was paid, or may have been by a
-//! try of which nobody heard the end, has lines of its own, which nobody changes.
+//! While the cost of a purchase is unknown, its reservation is a row under the blob ID. Each payment, and each attempt
+//! with an unknown outcome, gets an immutable row of its own.
 //!
-//! A 500 from a publisher creates a hold: one line for each blob and publisher, however many requests fail. A retry at that
-//! publisher draws on the hold, so repeated failures of one blob count once.
+//! A 500 from a publisher creates a hold: one row for each blob and publisher, however many requests fail. A retry at
+//! that publisher draws on the hold, so repeated failures of one blob count once.
 
 use wcdn_proto::BlobId;
 
@@ -70,7 +70,7 @@ pub(super) async fn release(tx: &mut Tx, blob: &BlobId, publisher: &str) -> Resu
     Ok(())
 }
 
-/// Contains a space, so that [`doubt_all`] leaves the line alone.
+/// Returns the row ID of a hold. It contains a space, so that [`doubt_all`] skips the row.
 fn hold_id(blob: &BlobId, publisher: &str) -> String {
     format!("{blob} at {publisher}")
 }
@@ -84,7 +84,8 @@ pub(super) async fn doubt_all(tx: &mut Tx, now_ms: u64) -> Result<(), StoreError
     Ok(())
 }
 
-/// What a purchase did cost is known: 0 if there was none. Those of two days ago are forgotten.
+/// Replaces a reservation with the actual cost, which is 0 if nothing was bought. Also deletes rows older than two
+/// days.
 pub(super) async fn settle(
     tx: &mut Tx,
     blob: &BlobId,

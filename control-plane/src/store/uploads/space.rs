@@ -1,23 +1,25 @@
-//! Space for uploads that have not ended: each one that begins can end, whatever the others bring.
+//! Spool space reservations, which guarantee that every accepted upload can finish.
 
 use super::Upload;
 use crate::store::{StoreError, Tx, number, sql};
 
-/// What there is for them.
+/// The spool capacity available to unfinished uploads.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Space {
-    /// Bytes that nothing takes yet.
+    /// Unused bytes.
     pub(crate) free: u64,
-    /// The most that those of one key may take, so that others find some. The first one may take more.
+    /// Maximum bytes for the uploads of one key, so that other keys still find space. A key's first upload may exceed
+    /// it.
     pub(crate) of_key: u64,
-    /// What one may bring that does not say its length.
+    /// The size assumed for an upload of unknown length.
     pub(crate) largest: u64,
-    /// Those that expire later are expected to go on. For others, nothing is kept free but what they have.
+    /// Uploads that expire after this time count as active. The others are idle, and reserve only the bytes that they
+    /// have received.
     pub(crate) silent_until_ms: u64,
 }
 
 impl Space {
-    /// Whether another one fits in beside those that have begun.
+    /// Returns whether a new upload fits alongside the unfinished ones.
     pub(super) async fn is_enough_for(
         self,
         tx: &mut Tx,

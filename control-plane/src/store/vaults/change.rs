@@ -1,4 +1,4 @@
-//! What becomes of a vault after it was made.
+//! Updating and deleting vaults.
 
 use serde_json::json;
 
@@ -11,7 +11,7 @@ use crate::{
     store::{Store, StoreError, Tx, audit, members, names, sql, tagged},
 };
 
-/// What a vault is to be; what is not named stays.
+/// A partial update of a vault. Fields that are `None` stay unchanged.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct VaultChange {
     pub(crate) name: Option<String>,
@@ -28,7 +28,7 @@ pub(crate) struct VaultChange {
 }
 
 impl VaultChange {
-    /// What the settings of a vault are after it.
+    /// Returns the settings that result from applying this update.
     fn applied_to(self, old: VaultSettings) -> VaultSettings {
         VaultSettings {
             owner: self.owner.unwrap_or(old.owner),
@@ -47,7 +47,7 @@ impl VaultChange {
 }
 
 impl Store {
-    /// Changes a vault, if it is of this revision; 0 stands for any.
+    /// Updates a vault if it is at `revision`. A revision of 0 matches any.
     pub(crate) async fn update_vault(
         &self,
         id: &VaultId,
@@ -86,7 +86,7 @@ impl Store {
         }
         let mut after = Vault { name, settings, revision: before.revision + 1, ..before.clone() };
         if let Err(error) = write(&mut tx, &after).await {
-            // Another one was given the name meanwhile.
+            // Another vault may have taken the name concurrently.
             let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
             let refused = || Ok(Err(VaultRefused::NameTaken(after.name.clone())));
             return if is_taken { refused() } else { Err(error.into()) };
@@ -120,7 +120,7 @@ impl Store {
         Ok(Ok(after))
     }
 
-    /// Removes a vault that is empty.
+    /// Deletes a vault, which must be empty.
     pub(crate) async fn remove_vault(
         &self,
         id: &VaultId,

@@ -1,4 +1,4 @@
-//! What becomes of a webhook after it was made.
+//! Updating, disabling and deleting webhooks.
 
 use serde_json::json;
 
@@ -13,7 +13,7 @@ use crate::{
     store::{Store, StoreError, Tx, audit, now_ms, sql},
 };
 
-/// What a webhook is to be; what is not named stays.
+/// A partial update of a webhook. Fields that are `None` stay unchanged.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct WebhookChange {
     pub(crate) name: Option<String>,
@@ -23,10 +23,10 @@ pub(crate) struct WebhookChange {
     pub(crate) enabled: Option<bool>,
 }
 
-/// What is said of webhooks whose key has ended.
+/// The reason shown for a webhook that was disabled because its API key is no longer valid.
 const ENDED: &str = "the API key that created this webhook expired, was revoked, or was rotated without a grace period";
 
-/// Disables a webhook that cannot go on. Those who may hear of it are told.
+/// Disables a webhook that cannot continue, and emits an event about it.
 pub(super) async fn disable(tx: &mut Tx, id: &WebhookId, reason: &str) -> Result<(), StoreError> {
     let found: Option<(String, String)> = sqlx::query_as(
         "UPDATE webhooks SET enabled = 0, disabled_reason = $1 WHERE id = $2 AND enabled = 1 \
@@ -41,7 +41,7 @@ pub(super) async fn disable(tx: &mut Tx, id: &WebhookId, reason: &str) -> Result
     listen(tx).await
 }
 
-/// Disables the webhooks that a key made: whoever had it would go on hearing.
+/// Disables the webhooks that a key created. Otherwise its former holder would keep receiving events.
 pub(in crate::store) async fn end_of(tx: &mut Tx, key: &str) -> Result<(), StoreError> {
     let ended: Vec<(String, String)> = sqlx::query_as(
         "UPDATE webhooks SET enabled = 0, disabled_reason = $1 WHERE created_by = $2 AND enabled = 1 \
@@ -65,7 +65,7 @@ fn disabled(id: &str, name: &str, maker: &str, reason: &str) -> Draft {
 }
 
 impl Store {
-    /// Changes a webhook.
+    /// Updates a webhook.
     pub(crate) async fn update_webhook(
         &self,
         id: &WebhookId,
@@ -97,7 +97,7 @@ impl Store {
             return if is_taken { Ok(Err(WebhookRefused::NameTaken)) } else { Err(error.into()) };
         }
         if is_begun {
-            // It is judged by what it does from now on.
+            // A re-enabled webhook starts with no failure history.
             sqlx::query(
                 "UPDATE webhooks SET enabled_at_ms = $1, disabled_reason = '', failures = 0, \
                  failing_since_ms = 0, rests_until_ms = 0 WHERE id = $2",
@@ -115,7 +115,8 @@ impl Store {
         Ok(Ok(after))
     }
 
-    /// Gives a webhook another secret; the one before signs, too, until then. None if there is no such webhook.
+    /// Rotates a webhook's secret. The previous secret also signs until `former_until_ms`. Returns `None` if the
+    /// webhook does not exist.
     pub(crate) async fn rotate_webhook(
         &self,
         id: &WebhookId,
@@ -135,7 +136,7 @@ impl Store {
         Ok(Some(webhook))
     }
 
-    /// Ends a webhook. What was sent to it is forgotten with what others were sent then. False if there is none.
+    /// Deletes a webhook. Its deliveries are pruned later, on the normal schedule. Returns false if it does not exist.
     pub(crate) async fn remove_webhook(
         &self,
         id: &WebhookId,
@@ -155,7 +156,7 @@ impl Store {
     }
 }
 
-/// Whether a key of this name has not ended.
+/// Returns whether the key with this name is neither revoked nor expired.
 async fn is_good(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
     let found: Option<String> = sqlx::query_scalar(
         "SELECT id FROM api_keys WHERE name = $1 AND revoked_at_ms = 0 \
@@ -169,7 +170,7 @@ async fn is_good(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
 }
 
 async fn write(tx: &mut Tx, webhook: &Webhook) -> Result<(), sqlx::Error> {
-    // Somebody who disables it needs to be told no reason.
+    // Disabling a webhook manually records no reason.
     sqlx::query(
         "UPDATE webhooks SET name = $1, url = $2, events = $3, vaults = $4, enabled = $5, \
          disabled_reason = CASE WHEN $5 = enabled THEN disabled_reason ELSE '' END WHERE id = $6",

@@ -1,4 +1,4 @@
-//! What webhooks are sent: which of it is due, what came of it, and what was sent before.
+//! Webhook deliveries: the queue, the results of attempts, and the history.
 
 use std::collections::BTreeSet;
 
@@ -11,18 +11,18 @@ use crate::{
     },
 };
 
-/// What becomes of a message after a try.
+/// The outcome of a delivery attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
     Delivered,
-    /// It is sent again then.
+    /// The delivery is retried at this time.
     Again {
         at_ms: u64,
     },
     GivenUp,
 }
 
-/// What came of a message.
+/// The result of one attempt to deliver a message.
 #[derive(Debug, Clone)]
 pub(crate) struct Settled {
     pub(crate) id: DeliveryId,
@@ -31,14 +31,14 @@ pub(crate) struct Settled {
     pub(crate) verdict: Verdict,
 }
 
-/// What came of messages that were sent to a webhook together.
+/// The results of a batch of messages sent to one webhook.
 #[derive(Debug)]
 pub(crate) struct Round {
     pub(crate) webhook: Webhook,
     pub(crate) settled: Vec<Settled>,
-    /// Until when it wants to be left alone; 0 if it does not.
+    /// The time until which deliveries to the webhook are paused, or 0.
     pub(crate) rests_until_ms: u64,
-    /// Why it gets nothing more, if it is disabled by this.
+    /// The reason to disable the webhook, if this batch does so.
     pub(crate) end: Option<String>,
     pub(crate) now_ms: u64,
 }
@@ -72,7 +72,7 @@ macro_rules! deliveries {
     };
 }
 
-/// Deliveries that are forgotten in one transaction.
+/// Number of deliveries pruned per transaction.
 const FORGOTTEN: i64 = 5_000;
 
 impl Row {
@@ -100,7 +100,7 @@ impl Row {
 }
 
 impl Store {
-    /// Webhooks that are to be sent something by now.
+    /// Returns the webhooks that have a delivery due.
     pub(crate) async fn webhooks_due(&self, now_ms: u64) -> Result<Vec<WebhookId>, StoreError> {
         let ids: Vec<String> = sqlx::query_scalar(
             "SELECT w.id FROM webhooks w JOIN api_keys k ON k.name = w.created_by \
@@ -114,7 +114,7 @@ impl Store {
         ids.into_iter().map(|id| id.parse().map_err(|()| DAMAGED)).collect()
     }
 
-    /// A webhook, unless it is to be left alone now, or the key that made it has ended.
+    /// Returns a webhook, unless it is disabled or paused, or the key that created it is no longer valid.
     pub(crate) async fn live_webhook(
         &self,
         id: &WebhookId,
@@ -132,7 +132,7 @@ impl Store {
         row.map(WebhookRow::webhook).transpose()
     }
 
-    /// What is due at a webhook, the one first that is due for the longest.
+    /// Returns a webhook's due deliveries, longest overdue first.
     pub(crate) async fn due_deliveries(
         &self,
         webhook: &WebhookId,
@@ -151,7 +151,7 @@ impl Store {
         rows.into_iter().map(Row::delivery).collect()
     }
 
-    /// Notes what came of some messages, and lets those go that waited behind them.
+    /// Records the results of a batch, and unblocks the deliveries that were queued behind it.
     pub(crate) async fn settle(&self, fence: Fence, round: &Round) -> Result<(), StoreError> {
         let Round { webhook, settled, rests_until_ms, end, now_ms } = round;
         let mut tx = self.write().await?;
@@ -183,7 +183,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// What a webhook was sent, the latest first, before this one.
+    /// Lists a webhook's deliveries before the ID `before`, newest first.
     pub(crate) async fn deliveries(
         &self,
         webhook: &WebhookId,
@@ -194,7 +194,7 @@ impl Store {
         let mut readers = self.readers.acquire().await?;
         let mut list = Statement::new(&readers, deliveries!("WHERE d.webhook = "));
         list.bind(webhook.to_string());
-        // As the indexes have them.
+        // The states are literals so that the conditions match the indexes.
         match state {
             None => &mut list,
             Some(DeliveryState::Waiting) => list.push(" AND d.state = 1"),
@@ -209,7 +209,7 @@ impl Store {
         rows.into_iter().map(Row::delivery).collect()
     }
 
-    /// A delivery.
+    /// Returns the delivery with this ID.
     pub(crate) async fn delivery(&self, id: &DeliveryId) -> Result<Option<Delivery>, StoreError> {
         let row: Option<Row> = sqlx::query_as(deliveries!("WHERE d.id = $1"))
             .bind(id.as_str())
@@ -218,7 +218,8 @@ impl Store {
         row.map(Row::delivery).transpose()
     }
 
-    /// Has a message sent again now, under its id. One that waits for another about the same thing goes on waiting.
+    /// Schedules an immediate redelivery under the same ID. A delivery that is queued behind another about the same
+    /// subject keeps waiting.
     pub(crate) async fn resend(&self, id: &DeliveryId) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         sqlx::query(
@@ -232,7 +233,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Notes a message that was sent past the queue.
+    /// Records a message that was sent directly, bypassing the queue.
     pub(crate) async fn note_delivery(&self, delivery: &Delivery) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         sqlx::query(
@@ -256,7 +257,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Forgets some deliveries of before. Whether there may be more.
+    /// Deletes one batch of deliveries created before `before_ms`. Returns whether more may remain.
     pub(crate) async fn forget_deliveries(
         &self,
         fence: Fence,
@@ -264,7 +265,7 @@ impl Store {
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        // Ids begin with the time.
+        // Delivery IDs start with their timestamp.
         let done = sqlx::query(
             "DELETE FROM deliveries WHERE id IN \
              (SELECT id FROM deliveries WHERE id < $1 ORDER BY id LIMIT $2)",
@@ -277,13 +278,14 @@ impl Store {
         Ok(done.rows_affected() == number(FORGOTTEN))
     }
 
-    /// Disables webhooks for which more waits that came since they were enabled. Their names.
+    /// Disables each webhook that has more than `most` pending deliveries created since it was enabled. Returns their
+    /// names.
     pub(crate) async fn disable_full_webhooks(
         &self,
         fence: Fence,
         most: u64,
     ) -> Result<Vec<String>, StoreError> {
-        // It may count for long, so nobody who writes waits for it.
+        // Counting can be slow, so it runs on a reader and blocks no writer.
         let full: Vec<(String, String)> = sqlx::query_as(
             "SELECT w.id, w.name FROM webhooks w WHERE w.enabled = 1 AND $1 < \
              (SELECT COUNT(*) FROM deliveries d WHERE d.webhook = w.id AND d.state = 1 \
@@ -306,7 +308,7 @@ impl Store {
     }
 }
 
-/// Notes what came of messages.
+/// Stores the results of delivery attempts.
 async fn note(tx: &mut Tx, settled: &[Settled]) -> Result<(), StoreError> {
     for settled in settled.chunks(ROWS) {
         let mut update = Statement::new(
@@ -336,7 +338,7 @@ async fn note(tx: &mut Tx, settled: &[Settled]) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// The next ones about the same things are due.
+/// Makes the next pending delivery of each subject due.
 async fn release(
     tx: &mut Tx,
     webhook: &WebhookId,

@@ -1,4 +1,5 @@
-//! Who may hear of what: a webhook hears of what the key that made it may see, and of nothing once that has ended.
+//! Access control for webhook events. A webhook receives only what its creator's key may see, and nothing once that key
+//! is no longer valid.
 
 use std::collections::BTreeSet;
 
@@ -15,16 +16,16 @@ use crate::{
     store::{StoreError, Tx, keys, members::consent, now_ms, sql, statement::Statement},
 };
 
-/// A webhook that hears of something.
+/// An active webhook, with the permissions that filter its events.
 #[derive(Debug)]
 pub(super) struct Listener {
     webhook: Webhook,
-    /// The key that made it, and what that may touch.
+    /// The API key that created the webhook. `reach` holds the vaults that it may access.
     maker: Key,
     reach: Reach,
 }
 
-/// Every webhook that hears of anything now.
+/// Returns all enabled webhooks whose key is valid.
 pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
     let rows: Vec<Row> =
         sqlx::query_as(select!("WHERE w.enabled = 1")).fetch_all(&mut **tx).await?;
@@ -55,7 +56,7 @@ pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
     Ok(listeners)
 }
 
-/// Vaults that are shared with those of these keys that are bound to something: key ID, vault ID, and whether the key consented.
+/// Returns the memberships of the restricted keys among `keys`: key ID, vault ID, and whether the key consented.
 async fn shared(tx: &mut Tx, keys: &[Key]) -> Result<Vec<(String, String, bool)>, StoreError> {
     let bound = keys.iter().filter(|key| key.settings.is_bound());
     let bound: Vec<String> = bound.map(|key| key.id.to_string()).collect();
@@ -82,7 +83,7 @@ impl Listener {
         &self.webhook.id
     }
 
-    /// Whether it wants an event, and may hear of it.
+    /// Returns whether the webhook subscribes to an event and may receive it.
     pub(super) fn hears(&self, event: &Event) -> bool {
         let Webhook { events, vaults, .. } = &self.webhook;
         let is_wanted = match events.is_empty() {
@@ -95,7 +96,7 @@ impl Listener {
     }
 
     fn may_hear(&self, event: &Event) -> bool {
-        // Of itself a key hears whatever else it may see.
+        // A key always receives events about itself.
         if event.key == self.maker.id.as_str() {
             return true;
         }

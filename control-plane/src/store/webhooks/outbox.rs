@@ -1,7 +1,7 @@
-//! What happened, as webhooks hear of it: noted in the transaction that writes it into the audit log.
+//! The outbox of webhook events, written in the same transaction as the audit log entry.
 //!
-//! One row an event, however many webhooks there are, and none that nobody wants. What is said of files, vaults and keys is looked up
-//! here, where it is as it was when that happened.
+//! Each event is one row, however many webhooks exist, and events without a subscriber are skipped. Details of files,
+//! vaults and keys are looked up here, so that they reflect the state at the time of the event.
 
 mod files;
 
@@ -16,7 +16,7 @@ use crate::{
     store::{ROWS, StoreError, Tx, number, statement::Statement},
 };
 
-/// Notes what any webhook wants of these entries, which are being written at this time.
+/// Queues the subscribed events for audit entries that are being written at the time `at`.
 pub(in crate::store) async fn note(
     tx: &mut Tx,
     drafts: &[Draft],
@@ -36,7 +36,7 @@ pub(in crate::store) async fn note(
     put(tx, &events.collect::<Result<Vec<_>, _>>()?).await
 }
 
-/// Puts events behind all others.
+/// Appends events to the outbox.
 pub(super) async fn put(tx: &mut Tx, events: &[Event]) -> Result<(), StoreError> {
     if events.is_empty() {
         return Ok(());
@@ -69,7 +69,7 @@ pub(super) async fn put(tx: &mut Tx, events: &[Event]) -> Result<(), StoreError>
     Ok(())
 }
 
-/// An event before it is written down, with what is said of it.
+/// An event and its payload, before serialization.
 struct Told {
     event: Event,
     data: Value,
@@ -88,7 +88,7 @@ impl Told {
     }
 }
 
-/// The events that an entry is.
+/// Converts an audit entry to its webhook events.
 async fn told(tx: &mut Tx, draft: &Draft) -> Result<Vec<Told>, StoreError> {
     let kinds = of_action(&draft.action);
     let kind = kinds.first().copied().unwrap_or_default();
@@ -111,7 +111,7 @@ async fn told(tx: &mut Tx, draft: &Draft) -> Result<Vec<Told>, StoreError> {
             let Some(file) = FileFacts::of_file(tx, &draft.target).await? else {
                 return Ok(Vec::new());
             };
-            // What Walrus has already is not certified once more.
+            // A file that is already on Walrus gets no later certification, so that event is sent now.
             let count = if file.is_certified() { kinds.len() } else { 1 };
             kinds.iter().take(count).map(|kind| file.told(kind, draft)).collect()
         }
@@ -126,7 +126,7 @@ async fn told(tx: &mut Tx, draft: &Draft) -> Result<Vec<Told>, StoreError> {
     })
 }
 
-/// What the audit log says of something, with its target and who did it.
+/// Returns an audit entry's detail, with its target and author added.
 fn as_written(draft: &Draft) -> Value {
     let mut data = draft.detail.clone();
     if !draft.target.is_empty() {
@@ -139,7 +139,8 @@ fn as_written(draft: &Draft) -> Value {
     data
 }
 
-/// What happens to a node or an alert stays in its order, and so does what happens to a single blob.
+/// Returns the subject by which an event is ordered. Events about one node, alert, region or single blob are delivered
+/// in order.
 fn subject(draft: &Draft) -> &str {
     match draft.action.as_str() {
         action if ["node.", "alert.", "region."].iter().any(|of| action.starts_with(of)) => {
@@ -155,7 +156,7 @@ async fn of_vault(tx: &mut Tx, kind: &str, draft: &Draft) -> Result<Told, StoreE
         .bind(&draft.target)
         .fetch_optional(&mut **tx)
         .await?;
-    // Of one that is gone the entry tells it.
+    // For a deleted vault, the audit entry has the owner.
     let gone = || draft.detail["owner"].as_str().unwrap_or_default().to_owned();
     let mut told = Told::new(kind, &draft.target, as_written(draft));
     told.event.vault.clone_from(&draft.target);
@@ -163,7 +164,7 @@ async fn of_vault(tx: &mut Tx, kind: &str, draft: &Draft) -> Result<Told, StoreE
     Ok(told)
 }
 
-/// Of a key, by its id or its name: no name looks like an id.
+/// Builds an event about an API key, given by ID or name. A name never looks like an ID.
 async fn of_key(tx: &mut Tx, kind: &str, key: &str, draft: &Draft) -> Result<Told, StoreError> {
     let found: Option<(String, String)> =
         sqlx::query_as("SELECT id, name FROM api_keys WHERE id = $1 OR name = $1")
@@ -179,7 +180,7 @@ async fn of_key(tx: &mut Tx, kind: &str, key: &str, draft: &Draft) -> Result<Tol
     Ok(told)
 }
 
-/// Each origin that was ejected or returned, or that they were changed otherwise.
+/// Builds an event for each origin that was ejected or has returned, or else one general change event.
 fn of_origins(draft: &Draft) -> Vec<Told> {
     let listed = |when: &str| -> Vec<Value> {
         let lists = ["origins", "publishers"].map(|list| draft.detail[when][list].as_array());

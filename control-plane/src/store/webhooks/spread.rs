@@ -1,7 +1,8 @@
-//! Events become deliveries, one for each webhook that wants them and may hear of them.
+//! Fan-out of events into deliveries, one for each webhook that subscribes to the event and may receive it.
 //!
-//! Only whoever has the job does this, and only whoever has it settles deliveries: both hold its fence, so neither sees half of what
-//! the other does. That keeps events about one thing in their order: while an earlier one waits, a later one is not due.
+//! Only the holder of the job fans out events and records delivery results. Both hold its fence, so neither sees the
+//! other half done. That keeps the events about one subject in order: a later one is not due while an earlier one is
+//! pending.
 
 use std::collections::BTreeSet;
 
@@ -28,16 +29,16 @@ from_row! {
     }
 }
 
-/// A delivery to be made.
+/// A delivery to insert.
 struct New<'a> {
     webhook: &'a str,
     number: i64,
     event: &'a Event,
-    /// Whether an earlier one about the same thing has not left yet.
+    /// Whether an earlier delivery about the same subject is still pending.
     is_behind: bool,
 }
 
-/// Deliveries that one transaction makes, about: changes wait for it.
+/// Approximate maximum number of deliveries created per transaction. Other changes wait during it.
 const AT_ONCE: usize = 5_000;
 
 impl Row {
@@ -48,9 +49,9 @@ impl Row {
 }
 
 impl Store {
-    /// Gives the oldest events to those who want them. False if there was none.
+    /// Creates deliveries for the oldest events in the outbox. Returns false if it was empty.
     pub(crate) async fn spread_events(&self, fence: Fence) -> Result<bool, StoreError> {
-        // Mostly there is none, and then nobody who writes waits.
+        // The outbox is usually empty, and checking on a reader blocks no writer.
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT number, kind, subject, vault, owner, key, body FROM outbox ORDER BY number LIMIT $1",
         )
@@ -82,7 +83,7 @@ impl Store {
         Ok(true)
     }
 
-    /// Tells webhooks of some things by themselves. How many will hear of each.
+    /// Queues events that have no audit entry. Returns the number of webhooks that will receive each.
     pub(crate) async fn send_events(&self, events: Vec<Event>) -> Result<Vec<u32>, StoreError> {
         let mut tx = self.write().await?;
         let listeners = listeners::all(&mut tx).await?;
@@ -96,7 +97,7 @@ impl Store {
     }
 }
 
-/// What deliveries that wait are about, by their webhooks, as far as these events are about the same.
+/// Returns the webhook and subject of the pending deliveries that share a subject with these events.
 async fn open(
     tx: &mut Tx,
     events: &[(i64, Event)],

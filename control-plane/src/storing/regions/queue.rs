@@ -1,6 +1,7 @@
-//! What regions are to fetch, and in which order.
+//! Queues of blobs to preload into the regions.
 //!
-//! What a node could not fetch waits apart from what is new: it may never be there, and each try takes the node some seconds.
+//! Failed preloads are queued separately from new ones: they may never succeed, and each attempt occupies a node for
+//! seconds.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -16,20 +17,20 @@ use tokio::{
 };
 use wcdn_proto::BlobId;
 
-/// Blobs that regions are to fetch.
+/// The queues of blobs that wait to be preloaded.
 #[derive(Debug, Default)]
 pub(in crate::storing) struct Regions {
     /// New uploads, before the preload budget is applied.
     pub(super) submitted: Queue,
     /// Uploads that are not preloaded, and still have to be marked as served.
     pub(super) skipped: Queue,
-    /// They were stored in this turn, and no node has tried them in vain.
+    /// Blobs stored by the current leader that no node has failed to fetch.
     pub(super) new: Queue,
-    /// One has, or may have.
+    /// Blobs that a node has failed to fetch, or may have.
     pub(super) again: Queue,
 }
 
-/// Some of them, by how often they were tried: those first that were least often. Among those, owners take turns.
+/// A queue that yields the blobs with the fewest attempts first, round-robin among their owners.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     /// By tries and owner. No entry is empty.
@@ -38,33 +39,33 @@ pub(super) struct Queue {
     arrived: Notify,
 }
 
-/// One of them.
+/// A queued blob.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Wanted {
     pub(super) blob: BlobId,
-    /// Before then it is not tried again.
+    /// The earliest time of the next attempt.
     from: Instant,
     tries: u32,
     /// Hash of the owner's name; 0 if it is not known.
     owner: u64,
 }
 
-/// Blobs that some region has not got.
+/// Blobs that at least one region does not have.
 #[derive(Debug, Default)]
 pub(super) struct Lacking {
-    /// A node tried.
+    /// Blobs that a node failed to fetch.
     pub(super) failed: BTreeSet<BlobId>,
-    /// No node of the region was there to do so.
+    /// Blobs that were not tried, because a region had no node available.
     pub(super) unasked: BTreeSet<BlobId>,
 }
 
-/// Blobs that wait in one queue. Whatever finds no room is fetched when somebody asks for it.
+/// Capacity of one queue. Blobs that do not fit are fetched on demand.
 const MOST: usize = 100_000;
 
-/// Between two looks, should nobody tell.
+/// Polling interval in case no notification arrives.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// How often a blob is tried that a region lacks, and how long after: nodes may be away for a while.
+/// Maximum attempts for a blob that a region lacks, and the delay between them. Nodes may be offline for a while.
 const TRIES: u32 = 60;
 const PAUSE: Duration = Duration::from_secs(5);
 
@@ -89,13 +90,15 @@ impl Regions {
         self.new.waiting.lock().get(&(0, hash(owner))).map_or(0, VecDeque::len)
     }
 
-    /// Walrus had these, the latest first, when the turn began: whoever had it before may not have told of them, or in vain.
+    /// Queues the blobs certified shortly before this control plane became the leader, newest first. The previous
+    /// leader may not have preloaded them successfully.
     pub(super) fn add_recent(&self, blobs: Vec<BlobId>) {
         let from = Instant::now();
         self.again.push(blobs.into_iter().map(|blob| Wanted { blob, from, tries: 1, owner: 0 }));
     }
 
-    /// Some were tried for long, or whoever had the turn before did not come to them: each is tried once, unless it waits already.
+    /// Queues one more attempt for blobs that ran out of retries, or that the previous leader missed. Blobs that are
+    /// already queued are skipped.
     pub(super) fn add_lacking(&self, blobs: Vec<BlobId>) {
         let waiting: BTreeSet<BlobId> = [&self.submitted, &self.skipped, &self.new, &self.again]
             .into_iter()
@@ -106,13 +109,13 @@ impl Regions {
         self.again.push(more.map(|blob| Wanted { blob, from, tries, owner: 0 }));
     }
 
-    /// Whether new ones wait for whoever is at some of this queue. Those who try again keep none waiting.
+    /// Returns whether untried blobs are waiting for a worker of this queue. The retry queue never holds up new blobs.
     pub(super) fn is_waited_for(&self, queue: &Queue) -> bool {
         let has_untried = || queue.waiting.lock().keys().any(|(tries, _)| *tries == 0);
         std::ptr::eq(queue, &self.new) && has_untried()
     }
 
-    /// What was taken from a queue has been tried. What some region lacks waits once more, unless that was often enough.
+    /// Finishes an attempt. Blobs that a region lacks are queued again, unless they have run out of retries.
     pub(super) fn tried(&self, queue: &Queue, wanted: Vec<Wanted>, lacking: &Lacking) {
         let from = Instant::now() + PAUSE;
         let wanted = wanted.into_iter().filter(|it| it.tries < TRIES);
@@ -149,7 +152,7 @@ impl Queue {
         self.waiting.lock().values().flatten().map(|it| it.blob).collect()
     }
 
-    /// Some that may be fetched now, and were tried as often as each other.
+    /// Waits for due blobs, and returns up to `most` that have the same number of attempts.
     pub(super) async fn take(&self, most: usize) -> Vec<Wanted> {
         loop {
             let due = self.due(most);
@@ -163,7 +166,7 @@ impl Queue {
     fn due(&self, most: usize) -> Vec<Wanted> {
         let (now, mut waiting) = (Instant::now(), self.waiting.lock());
         let last_owner = self.last_owner.load(Relaxed);
-        // Of those that were tried as often, who came first is due first.
+        // Among blobs with equal attempts, the one queued first is due first.
         let due =
             waiting.iter_mut().filter(|(_, all)| all.front().is_some_and(|it| it.from <= now));
         let next = due.min_by_key(|((tries, owner), _)| (*tries, *owner <= last_owner, *owner));

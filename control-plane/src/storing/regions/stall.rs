@@ -1,4 +1,4 @@
-//! Whether the regions that a preload still waits for are stuck: one that reaches no origin must keep no others waiting.
+//! Stall detection for preloads, so that a region that reaches no origin does not delay the others.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use wcdn_proto::pb::admin::v1::PreloadedRegion;
 
 use super::is_done;
 
-/// How long no region may get a blob once one has shown that they can be had.
+/// Time without progress after which a preload is stalled, once one region has shown that the blobs are available.
 const GRACE: Duration = Duration::from_secs(10);
 
-/// When regions last got something.
+/// Progress tracker that records when any region last fetched a blob.
 #[derive(Debug)]
 pub(super) struct Stall {
     fetched: u64,
@@ -22,7 +22,8 @@ impl Stall {
         Self { fetched: 0, since: began }
     }
 
-    /// By how they stand now. A region that has failed with all shows nothing, and one that is slow is not stuck.
+    /// Updates the progress and returns whether the preload is stalled. A region whose fetches all failed does not show
+    /// that the blobs are available, and a slow region is not stalled.
     pub(super) fn is_stuck(&mut self, regions: &[PreloadedRegion], now: Instant) -> bool {
         let fetched = regions.iter().map(|region| u64::from(region.done)).sum();
         if fetched != self.fetched {

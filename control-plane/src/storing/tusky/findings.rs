@@ -1,31 +1,31 @@
-//! What one finds out, and the others need not. Nobody waits for it: whoever comes meanwhile comes again.
+//! A cache that runs one lookup per key at a time. Concurrent callers do not wait for it; they retry later.
 
 use std::collections::VecDeque;
 
 use parking_lot::Mutex;
 
-/// What is known, the latest last; nothing yet of what somebody is just finding out.
+/// Cached values in insertion order. `None` marks a lookup in progress.
 #[derive(Debug)]
 pub(super) struct Findings<K, V>(Mutex<VecDeque<(K, Option<V>)>>);
 
-/// What is known of one thing.
+/// The cache state of one key.
 #[derive(Debug)]
 pub(super) enum Finding<'a, K: PartialEq, V> {
     Known(V),
-    /// Nothing. Whoever has this finds it out.
+    /// Not cached. The caller must perform the lookup.
     Open(Search<'a, K, V>),
-    /// Somebody is just finding it out.
+    /// Another caller is performing the lookup.
     Sought,
 }
 
-/// The right to find something out; whoever drops it leaves that to the next one.
+/// The exclusive right to look up a key. Dropping it lets the next caller try.
 #[derive(Debug)]
 pub(super) struct Search<'a, K: PartialEq, V> {
     findings: &'a Findings<K, V>,
     key: K,
 }
 
-/// Things of which something is known: a quilt may have 666 files.
+/// Capacity of the cache. One entry can be large: a quilt has up to 666 files.
 const MOST: usize = 256;
 
 impl<K, V> Default for Findings<K, V> {
@@ -47,7 +47,7 @@ impl<K: PartialEq + Clone, V: Clone> Findings<K, V> {
         }
     }
 
-    /// It is no longer so.
+    /// Removes a stale entry.
     pub(super) fn forget(&self, key: &K) {
         self.0.lock().retain(|(known, _)| known != key);
     }

@@ -1,7 +1,7 @@
-//! Whether a quilt that others made has a file in it, byte for byte.
+//! Verifies that a quilt built by a third party contains a file, byte for byte.
 //!
-//! The id of such a file says where it is, and nothing of what it is. So the quilt is fetched once, as regions fetch it
-//! afterwards, and its id proves all that is in it.
+//! A patch ID gives a file's location but does not hash its content. The quilt is therefore fetched once, as regions
+//! will later fetch it, and verified against its blob ID, which covers all of its files.
 
 use std::sync::Arc;
 
@@ -15,20 +15,20 @@ use crate::storing::{
     fetching::Fetched,
 };
 
-/// What is known of a file in a quilt.
+/// The result of verifying a file in a quilt.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Witness {
-    /// Nobody gives the quilt.
+    /// No source returned the quilt.
     Nobody,
-    /// Somebody is just looking into it.
+    /// Another task is inspecting the quilt.
     Sought,
-    /// It has something else there, or nothing.
+    /// The quilt has different data at that position, or none.
     Other,
-    /// It has the file; and this is the quilt.
+    /// The quilt contains the file. Holds the quilt's details.
     Same(CertifiedBlob),
 }
 
-/// A quilt that was looked into.
+/// A verified quilt and the digests of its files.
 #[derive(Debug)]
 pub(super) struct KnownQuilt {
     told: CertifiedBlob,
@@ -36,7 +36,7 @@ pub(super) struct KnownQuilt {
 }
 
 impl Turn {
-    /// Whether a quilt has a file with this BLAKE3 at this place.
+    /// Checks whether the quilt has a file with this BLAKE3 digest at the patch's position.
     pub(super) async fn look_into(&self, patch: &QuiltPatchId, digest: &[u8; 32]) -> Witness {
         let id = patch.quilt();
         let quilt = match self.remotes.quilts.look(&id) {
@@ -60,7 +60,7 @@ impl Turn {
         Some(KnownQuilt { told, files: files? })
     }
 
-    /// What is in a quilt; nothing in what is none.
+    /// Hashes the files of a quilt. The result is empty if the blob is not a quilt.
     async fn digests(&self, place: &str, length: u64) -> Option<Digests> {
         let file = self.shared.spool.file(place).await.ok()?;
         let encoding = self.shared.encoding;

@@ -1,4 +1,4 @@
-//! An endpoint that does not answer is left alone for a while, and all that it is to store waits together.
+//! Backoff for unresponsive Tusky endpoints. All uploads to such an endpoint are postponed together.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// Endpoints that failed since they last answered, by their names.
+/// Backoff state, by name, of the endpoints that have failed since their last success.
 #[derive(Debug, Default)]
 pub(super) struct Rests(Mutex<HashMap<String, Rest>>);
 
@@ -29,15 +29,15 @@ pub(super) struct Rests(Mutex<HashMap<String, Rest>>);
 struct Rest {
     until: Instant,
     pause: Duration,
-    /// For people.
+    /// Human-readable cause.
     why: String,
 }
 
-/// The first rest. Each is twice as long as the one before, up to the longest.
+/// Initial backoff. It doubles after each failure, up to `MAX_BACKOFF`.
 const FIRST: Duration = Duration::from_secs(10);
 const LONGEST: Duration = Duration::from_secs(300);
 
-/// What is wrong with all of an endpoint, and not with one file.
+/// Failure reasons that affect a whole endpoint rather than one file.
 const REASONS: [&str; 4] = ["silent", "unreachable", "broken", "failing"];
 
 impl Rests {
@@ -48,7 +48,7 @@ impl Rests {
     pub(super) fn failed(&self, name: &OriginName, verdict: &Verdict, now: Instant) {
         let mut rests = self.0.lock();
         let before = rests.get(name.as_str());
-        // Several are under way, and fail together.
+        // Concurrent requests fail together; count them as one failure.
         let has_begun = before.is_some_and(|rest| now < rest.until);
         if has_begun || !REASONS.contains(&verdict.reason) {
             return;
@@ -64,14 +64,14 @@ impl Rests {
 }
 
 impl Turn {
-    /// Whether the endpoint rests that is to do this.
+    /// Returns whether the job's endpoint is in backoff.
     pub(in crate::storing) fn rests(&self, job: &Job) -> bool {
         let Job::AtTusky(blob) = job else { return false };
         self.remotes.rests.of(&blob.backend, Instant::now()).is_some()
     }
 
-    /// What is due at endpoints that do not rest. The other files wait until those are asked again, but for what is given up
-    /// by then.
+    /// Returns the due blobs whose endpoints are not in backoff. The others are postponed until the backoff ends, or
+    /// given up if they are too old.
     pub(in crate::storing) async fn without_resting(
         &self,
         due: Vec<OpenBlob>,
@@ -95,7 +95,7 @@ impl Turn {
         for (Rest { until, why, .. }, blobs) in waiting.into_values() {
             let (old, young): (Vec<_>, Vec<_>) = blobs.into_iter().partition(is_old);
             for blob in old {
-                // As if it had been tried.
+                // Count this as if the attempts had been made.
                 let (problem, next, asked) = (why.clone(), Next::Late, LEAST_TRIES);
                 let failure = Failure { problem, next, needs_operator: false, asked };
                 self.put_off(&blob.id.blob(), &[&blob], &failure).await;

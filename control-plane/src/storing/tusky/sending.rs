@@ -1,6 +1,6 @@
-//! Bytes on their way to Tusky.
+//! Transfers upload data to Tusky.
 //!
-//! The id of an upload stands in the store before a byte of it is sent, so whoever goes on after a crash sends nothing twice.
+//! The upload ID is saved before any data is sent, so resuming after a crash sends nothing twice.
 
 use tokio::time::timeout;
 use wcdn_proto::OriginName;
@@ -16,13 +16,13 @@ use crate::{
     storing::{Turn, asking::feed},
 };
 
-/// Pages of vaults that are looked through.
+/// Maximum number of pages to scan when looking for a vault.
 const MAX_PAGES: usize = 100;
 
 const SOUGHT: &str = "is looking up the vault for another upload";
 
 impl Turn {
-    /// Sends what an endpoint does not have of bytes, all of them if none were `begun` there.
+    /// Sends the data that the endpoint lacks: all of it, unless `begun` names an upload to resume.
     pub(super) async fn send_to(
         &self,
         account: TuskyAccount<'_>,
@@ -57,7 +57,7 @@ impl Turn {
         Ok(Progress::There(UNSTORED))
     }
 
-    /// Begins an upload; none while another file finds out where the vault is.
+    /// Creates an upload. Returns `None` while another upload is looking up the vault.
     async fn begin_at(
         &self,
         account: TuskyAccount<'_>,
@@ -88,7 +88,7 @@ impl Turn {
         };
         let begun = in_time(ANSWER, account.tusky.begin(&file)).await;
         if let Err(TuskyError::NotFound) = &begun {
-            // Somebody has deleted the vault there. The next try makes another one.
+            // The remote vault was deleted. The next attempt creates a new one.
             self.remotes.vaults.forget(&key);
         }
         let upload = begun?;
@@ -107,7 +107,7 @@ impl Turn {
             attempt: blob.attempts.saturating_add(1),
             publisher: name.as_str(),
             until_ms: now_ms().saturating_add(limit),
-            // The account there pays, and not a wallet that has a budget here.
+            // The Tusky account pays, so no local wallet budget applies.
             frost: 0,
             max_frost_per_day: 0,
             estimate: 0,
@@ -118,7 +118,7 @@ impl Turn {
         }
     }
 
-    /// The vault of this name there, made if there is none.
+    /// Returns the ID of the remote vault with this name, creating the vault if necessary.
     async fn vault_at(
         &self,
         account: TuskyAccount<'_>,

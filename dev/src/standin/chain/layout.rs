@@ -1,10 +1,10 @@
-//! BCS of the objects, value by value.
+//! BCS encoding of the on-chain objects.
 
 use wcdn_proto::ObjectId;
 
 use super::{ChainNode, STAKING_OBJECT, State, node_id};
 
-/// What nobody reads but must pass over.
+/// Filler for fields that readers skip.
 const FILLER: [u8; 32] = [0x0f; 32];
 
 #[derive(Debug, Default)]
@@ -32,7 +32,7 @@ impl Writer {
         self.put(value.to_le_bytes())
     }
 
-    /// ULEB128.
+    /// Appends a length as ULEB128.
     fn length(&mut self, length: usize) -> &mut Self {
         let mut rest = length;
         while rest >= 0x80 {
@@ -60,19 +60,19 @@ impl Writer {
     }
 }
 
-/// `staking::Staking`: id, version, package, and a new one if there is.
+/// Encodes `staking::Staking`: ID, version, package and optional new package.
 pub(super) fn staking(state: &State) -> Vec<u8> {
     let mut out = Writer::default();
     out.put(STAKING_OBJECT.as_bytes()).u64(state.contract).put(FILLER).u8(0);
     out.0
 }
 
-/// `dynamic_field::Field<u64, staking_inner::StakingInnerV1>`.
+/// Encodes `dynamic_field::Field<u64, staking_inner::StakingInnerV1>`.
 pub(super) fn field(state: &State, id: &ObjectId) -> Vec<u8> {
     let duration = u64::try_from(state.epoch_duration.as_millis()).unwrap_or(u64::MAX);
     let mut out = Writer::default();
     out.put(id.as_bytes()).u64(state.contract).u16(state.n_shards).u64(duration);
-    // The first start of all; the table of pools; the epoch; the active set.
+    // Start of the first epoch, pool table, epoch, active set.
     out.u64(1).put(FILLER).u64(state.nodes.len() as u64).u32(state.epoch).put(FILLER);
     // In the first half of an epoch there is no next committee yet.
     out.u8(0);
@@ -80,7 +80,7 @@ pub(super) fn field(state: &State, id: &ObjectId) -> Vec<u8> {
     // Prices and capacity of the next epoch.
     out.u8(1).u64(1).u64(2).u64(3);
     match state.is_changing {
-        // So many shards say that they are in their place.
+        // Number of shards that have reported being in sync.
         true => out.u8(0).u16(state.n_shards / 3),
         false => out.u8(1).u64(state.started_ms),
     };
@@ -88,15 +88,15 @@ pub(super) fn field(state: &State, id: &ObjectId) -> Vec<u8> {
     out.0
 }
 
-/// `staking_pool::StakingPool`, of which the node's id is its own.
+/// Encodes `staking_pool::StakingPool`, whose ID is also the node's ID.
 pub(super) fn node(id: &ObjectId, node: &ChainNode) -> Vec<u8> {
     let mut out = Writer::default();
     out.put(id.as_bytes());
-    // Active; when it was, its stake, its rewards.
+    // State (active), activation time, stake, rewards.
     out.u8(0).u64(1).u64(2).u64(3);
     out.bytes(node.name.as_bytes()).put(id.as_bytes()).bytes(node.address.as_bytes());
     out.bytes(&[0xb1; 96]).u8(0).bytes(&node.network_key);
-    // Its metadata, prices, and what follows.
+    // Metadata, prices and the remaining fields.
     out.put(FILLER).put(FILLER);
     out.0
 }

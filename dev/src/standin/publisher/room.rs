@@ -1,21 +1,21 @@
-//! How many requests a publisher has at once: some that it works on, as many that wait, and no more.
+//! A publisher's concurrency limit: a fixed number of active requests and an equally long queue.
 
 use axum::response::Response;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::standin::answer::too_many;
 
-/// Those of one route.
+/// The concurrency limiter of one route.
 #[derive(Debug)]
 pub(super) struct Room {
     all: Semaphore,
     working: Semaphore,
 }
 
-/// A place in it.
+/// The permits that an active request holds.
 pub(super) type Place<'a> = [SemaphorePermit<'a>; 2];
 
-/// Requests that are worked on, and that wait.
+/// Limits on active and queued requests.
 const WORKING: usize = 8;
 const WAITING: usize = 8;
 
@@ -26,10 +26,10 @@ impl Default for Room {
 }
 
 impl Room {
-    /// Waits until it is the turn of a request.
+    /// Waits until the request may run.
     ///
     /// # Errors
-    /// What one gets that is too much.
+    /// Returns the overload response if the queue is full.
     pub(super) async fn enter(&self) -> Result<Place<'_>, Response> {
         let place = self.all.try_acquire().map_err(|_| too_many("publisher"))?;
         let turn = self.working.acquire().await.expect("nobody closes the room");

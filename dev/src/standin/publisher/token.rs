@@ -1,4 +1,4 @@
-//! Whom a publisher lets store: everybody, or those whose tokens were signed with its secret.
+//! Publisher authentication: either open access, or JWTs signed with the publisher's secret.
 
 use std::{
     collections::HashSet,
@@ -18,13 +18,13 @@ use crate::standin::{
     answer::{Aip, Refusal, internal},
 };
 
-/// Tokens that were shown: each is good once, until the process ends.
+/// IDs of used tokens. Each token is single-use for the life of the process.
 #[derive(Debug, Default)]
 pub(super) struct Tokens {
     used: Mutex<HashSet<String>>,
 }
 
-/// What a token permits.
+/// The claims of a JWT, which restrict the upload.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Claims {
@@ -35,7 +35,7 @@ pub(super) struct Claims {
     size: Option<u64>,
     max_size: Option<u64>,
     send_object_to: Option<String>,
-    /// Whether it is compared with what is asked for.
+    /// Whether the claims are checked against the request.
     #[serde(skip)]
     is_compared: bool,
 }
@@ -79,16 +79,16 @@ const fn precondition(reason: &'static str, message: &'static str) -> Aip {
 }
 
 impl Daemon {
-    /// Looks at the token of a request. It is used up even if the request is then refused.
+    /// Validates a request's token. The token is consumed even if the request is later rejected.
     ///
     /// # Errors
-    /// What whoever may not store gets.
+    /// Returns the error response for a missing or invalid token.
     pub(super) fn admit(&self, headers: &HeaderMap) -> Result<Claims, Refusal> {
         let faults = self.faults.lock().clone();
         let value = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
         let token = value.and_then(|value| value.strip_prefix("Bearer "));
         let Some(secret) = &faults.jwt_secret else {
-            // It is read all the same, and nothing is made of one that cannot be.
+            // The token is parsed even without a secret, and a malformed one is an error.
             return match token.map(read) {
                 Some(None) => Err(internal().into()),
                 Some(Some(_)) | None => Ok(Claims::default()),
@@ -113,10 +113,10 @@ impl Daemon {
 }
 
 impl Claims {
-    /// Compares a request with its token, if that is to be done.
+    /// Checks a request against the claims, if that check is enabled.
     ///
     /// # Errors
-    /// What differs.
+    /// Returns the error response for the first claim that does not match.
     pub(super) fn permit(&self, asked: &Parameters, length: usize) -> Result<(), Refusal> {
         if !self.is_compared {
             return Ok(());
@@ -139,7 +139,7 @@ impl Claims {
     }
 }
 
-/// What stands in a token, whoever signed it.
+/// Parses a token's claims without verifying its signature.
 fn read(token: &str) -> Option<Claims> {
     let mut parts = token.split('.');
     let header: Header = part(parts.next()?)?;
@@ -152,7 +152,7 @@ fn part<T: DeserializeOwned>(text: &str) -> Option<T> {
     serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()
 }
 
-/// As the library says it with which the real one reads headers.
+/// Returns the error that the real publisher's header library gives for a missing token.
 fn no_token() -> Response {
     let text = "Header of type `authorization` was missing";
     (StatusCode::BAD_REQUEST, text).into_response()

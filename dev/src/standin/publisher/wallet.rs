@@ -1,4 +1,4 @@
-//! What storing costs, and which wallet pays.
+//! Storage prices and the publisher's wallets.
 
 use std::{
     collections::HashMap,
@@ -15,42 +15,42 @@ use crate::standin::{
     answer::{Refusal, internal},
 };
 
-/// The wallets that pay, by turns.
+/// The publisher's wallets, used round-robin.
 #[derive(Debug, Default)]
 pub(super) struct Wallets {
     turns: AtomicUsize,
-    /// What each has bought and never used: blobs that no storage nodes have confirmed, and until when they are paid for.
+    /// End epochs of the blobs that each wallet has registered but not certified.
     registered: Mutex<HashMap<(usize, BlobId), u32>>,
 }
 
-/// What was paid for a blob.
+/// A storage purchase for one blob.
 pub(super) struct Purchase {
-    /// The number of the wallet that has it.
+    /// Index of the wallet that paid.
     wallet: usize,
-    /// In FROST.
+    /// Cost in FROST.
     pub(super) cost: u64,
-    /// Bytes that the blob has on storage nodes.
+    /// Encoded size of the blob in bytes.
     pub(super) encoded: u64,
-    /// As an answer says it.
+    /// The resource operation, as reported in the response.
     pub(super) operation: Value,
 }
 
-/// FROST for each MiB of an encoded blob: for an epoch, and once.
+/// Prices in FROST per MiB of encoded data: storage per epoch, and a one-time write fee.
 const STORAGE_PRICE: u64 = 100_000;
 const WRITE_PRICE: u64 = 20_000;
 
 impl Wallets {
-    /// What was bought for a blob is used.
+    /// Consumes the registration of a blob that is now certified.
     pub(super) fn certified(&self, id: &BlobId, purchase: &Purchase) {
         self.registered.lock().remove(&(purchase.wallet, *id));
     }
 }
 
 impl Daemon {
-    /// Pays for a blob of so many bytes, unless the wallet whose turn it is has done so, and that may be used.
+    /// Pays for a blob of `length` bytes, unless the next wallet has a reusable registration for it.
     ///
     /// # Errors
-    /// 500, if there is too little.
+    /// Returns 500 if the balance is too low.
     pub(super) fn buy(
         &self,
         id: &BlobId,

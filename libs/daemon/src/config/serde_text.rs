@@ -11,7 +11,7 @@ pub(super) fn is_missing_field(message: &str) -> bool {
     message.starts_with("missing field")
 }
 
-/// What a parser says, with an example where it has none.
+/// Adds an example to a parser's error message that lacks one.
 pub(super) fn explained(told: &str) -> String {
     const ADDRESS: &str = "invalid socket address syntax";
     let example =

@@ -1,8 +1,8 @@
-//! What reads the socket of a node, and hands on what came.
+//! Reads and dispatches a node's incoming gossip datagrams.
 //!
-//! It opens each datagram where it lies and gives pieces of chitchat's messages to the transport and the
-//! rest, through a bounded queue, to whoever drives the event plane. It never waits for either of them:
-//! what finds no room is dropped and counted, as the network might have.
+//! Each datagram is opened in place. Fragments of chitchat messages go to the transport, and the rest goes to the event
+//! plane through a bounded queue. The reader never waits for either: on overflow it drops and counts the datagram, like
+//! packet loss.
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -18,40 +18,40 @@ use crate::{
     transport::Deliverer,
 };
 
-/// Datagrams taken from the kernel before others on this thread get a turn.
+/// Number of datagrams to read before yielding to other tasks.
 const BATCH: usize = 64;
 
-/// How long nothing is read after the kernel refused to, lest an error that stays burns a core.
+/// Delay after a receive error, so that a persistent error does not cause a busy loop.
 const ERROR_PAUSE: Duration = Duration::from_millis(10);
 
-/// What was received on the event plane.
+/// A message received on the event plane.
 #[derive(Debug)]
 pub(crate) struct Received {
-    /// Where it came from.
+    /// Source address.
     pub(crate) from: SocketAddr,
-    /// What was sealed.
+    /// The unsealed payload.
     pub(crate) payload: Bytes,
 }
 
-/// Reads, opens and hands on what comes.
+/// The task that reads, opens and dispatches datagrams.
 #[derive(Debug)]
 pub(crate) struct Inbound {
-    /// Whose datagrams are read.
+    /// The socket to read from.
     pub(crate) socket: Arc<SealedSocket>,
-    /// What opens them.
+    /// Opens sealed datagrams.
     pub(crate) opener: Opener,
-    /// Where pieces of chitchat's messages go.
+    /// Destination for fragments of chitchat messages.
     pub(crate) membership: Deliverer,
-    /// Where messages of the event plane go.
+    /// Destination for event plane messages.
     pub(crate) events: mpsc::Sender<Received>,
-    /// What counts it.
+    /// Counters for received and rejected datagrams.
     pub(crate) metrics: Arc<GossipMetrics>,
 }
 
 impl Inbound {
-    /// Reads until told to stop.
+    /// Reads datagrams until `shutdown`.
     pub(crate) async fn run(mut self, shutdown: CancellationToken) {
-        // One byte more, to tell a datagram that is too long from one that was cut.
+        // One extra byte reveals an oversized datagram, which would otherwise be silently truncated.
         let mut buffer = [0; MAX_DATAGRAM + 1];
         let socket = self.socket.clone();
         loop {
@@ -67,7 +67,7 @@ impl Inbound {
         }
     }
 
-    /// Takes what is there, up to a bound.
+    /// Reads up to `BATCH` pending datagrams.
     async fn drain(&mut self, socket: &SealedSocket, buffer: &mut [u8]) {
         for _ in 0..BATCH {
             match socket.try_receive(buffer) {
@@ -79,7 +79,7 @@ impl Inbound {
                 }
             }
         }
-        // There may be more; whoever shares this thread has waited for long enough.
+        // More may be pending, but let other tasks on this thread run first.
         yield_now().await;
     }
 

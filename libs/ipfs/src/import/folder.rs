@@ -1,4 +1,4 @@
-//! Folders: one block, or a tree that is divided by the hashes of names.
+//! Encodes a folder as one block, or as a tree sharded by name hash.
 
 use bytes::Bytes;
 
@@ -8,17 +8,17 @@ use crate::{
     node::unixfs::{Kind, MURMUR3, UnixFs},
 };
 
-/// Names and CIDs of a folder that is one block have so many bytes at most.
+/// Maximum total size in bytes of the names and CIDs in an unsharded folder.
 const MAX_PLAIN: usize = 256 << 10;
 
-/// Slots of a shard, one for each byte.
+/// Number of slots in a shard: one per byte value.
 const FANOUT: usize = 256;
 
-/// Bits of a hash that a shard is divided by.
+/// Number of hash bits consumed per shard level.
 const BITS: u32 = 8;
 
-/// The CID of a folder of entries, each with its name, its CID, and the bytes of all blocks below. It is a tree if it
-/// would be too large for one block. `keep` gets the blocks of the folder itself.
+/// Returns the CID of a folder, sharding it if it is too large for one block. Each entry is a name, a CID and the total
+/// size of its blocks in bytes. `keep` receives the folder's own blocks.
 pub fn folder(entries: &[(String, Cid, u64)], keep: &mut dyn FnMut(Cid, Bytes)) -> Cid {
     let size: usize =
         entries.iter().map(|(name, cid, _)| name.len() + cid.as_written().len()).sum();
@@ -30,8 +30,8 @@ pub fn folder(entries: &[(String, Cid, u64)], keep: &mut dyn FnMut(Cid, Bytes)) 
     node("", &links, &UnixFs::new(Kind::Folder), keep).cid
 }
 
-/// The same folder as a tree, whatever its size. Names with the same hash of 64 bits, which somebody must have looked
-/// for, have one place in it, and the first of them gets that.
+/// Returns the CID of a sharded folder, regardless of size. If names have the same 64-bit hash, which takes a
+/// deliberate collision, only the first is kept.
 pub fn sharded(entries: &[(String, Cid, u64)], keep: &mut dyn FnMut(Cid, Bytes)) -> Cid {
     let hashed = entries.iter().map(|entry| (murmur3::hash(entry.0.as_bytes()), entry));
     let mut hashed: Vec<Hashed<'_>> = hashed.collect();
@@ -42,7 +42,7 @@ pub fn sharded(entries: &[(String, Cid, u64)], keep: &mut dyn FnMut(Cid, Bytes))
 /// An entry, with the hash of its name.
 type Hashed<'a> = (u64, &'a (String, Cid, u64));
 
-/// The shard of entries that have so many first bits of their hashes in common, in order of these.
+/// Builds the shard for entries that are sorted by hash and share its first `shared` bits.
 fn shard(
     name: &str,
     entries: &[Hashed<'_>],
@@ -60,7 +60,7 @@ fn shard(
         });
         there[FANOUT / 8 - 1 - usize::from(slot / 8)] |= 1 << (slot % 8);
     }
-    // The last slots come first in this, and zeros before them are left out.
+    // The bitmap is big-endian, without leading zero bytes.
     let zeros = there.iter().take_while(|byte| **byte == 0).count();
     let shard = UnixFs {
         data: &there[zeros..],

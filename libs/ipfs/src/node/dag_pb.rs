@@ -1,4 +1,4 @@
-//! dag-pb: links to other blocks, and data.
+//! The dag-pb codec: links to other blocks, and data.
 
 use super::{
     InvalidNode, MAX_LINKS,
@@ -6,27 +6,28 @@ use super::{
 };
 use crate::Cid;
 
-/// One of the things in a folder.
+/// A folder entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// Its name. What is not UTF-8 in it is replaced, and cannot be asked for.
+    /// Entry name. Invalid UTF-8 is replaced, so such an entry cannot be requested.
     pub name: Box<str>,
-    /// What is there.
+    /// CID of the entry's content.
     pub cid: Cid,
-    /// Bytes of all blocks below it, as whoever made the folder says: good for showing, and for nothing else.
+    /// Total size of the entry's blocks in bytes. Unverified, so use it only for display.
     pub size: u64,
 }
 
-/// The fields of a node.
+/// Field numbers of a node.
 const DATA: u64 = 1;
 const LINK: u64 = 2;
 
-/// The fields of a link.
+/// Field numbers of a link.
 const HASH: u64 = 1;
 const NAME: u64 = 2;
 const SIZE: u64 = 3;
 
-/// The links and the data of a block. Unknown fields and a second one of data are refused, as elsewhere in IPFS.
+/// Parses a block into links and data. Rejects unknown fields and a repeated data field, as other IPFS implementations
+/// do.
 pub(super) fn read(block: &[u8]) -> Result<(Vec<Entry>, &[u8]), InvalidNode> {
     let (mut links, mut data, mut fields) = (Vec::new(), None, Fields::of(block));
     while let Some(field) = fields.next()? {
@@ -54,7 +55,7 @@ fn read_link(link: &[u8]) -> Result<Entry, InvalidNode> {
     Ok(Entry { name, cid: cid.ok_or(InvalidNode::Malformed)?, size })
 }
 
-/// The block with these links, in this order, and this data.
+/// Encodes a block from links, in the given order, and data.
 pub(crate) fn write(links: &[Entry], data: &[u8]) -> Vec<u8> {
     let (mut block, mut inner) = (Vec::new(), Vec::new());
     for link in links {

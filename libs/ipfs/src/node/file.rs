@@ -1,4 +1,4 @@
-//! Files: bytes of their own, then those of their parts.
+//! File nodes: inline data, followed by the data of their parts.
 
 use std::ops::Range;
 
@@ -10,35 +10,35 @@ use crate::Cid;
 /// A file, or a part of one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileNode {
-    /// Bytes of all of it. Where this is a part, it must have as many as [`Part::size`] says.
+    /// Total size in bytes. For a part, it must equal [`Part::size`].
     pub size: u64,
-    /// Its first bytes.
+    /// Inline data, which precedes the parts.
     pub data: Bytes,
-    /// What follows them, in order. Sizes and data add up to `size`.
+    /// The parts, in order. Their sizes and `data` add up to `size`.
     pub parts: Vec<Part>,
 }
 
 /// A part of a file, in a block of its own.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Part {
-    /// Its block, which is a file again.
+    /// CID of the part, which is itself a file node.
     pub cid: Cid,
-    /// Bytes of the file in it and below it.
+    /// Number of file bytes in the part and its descendants.
     pub size: u64,
 }
 
-/// What of a range lies in one place.
+/// The portion of a byte range that is stored inline or in one part.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Piece {
-    /// These bytes.
+    /// Inline data.
     Bytes(Bytes),
-    /// Bytes of a part.
+    /// A range within a part.
     Part {
-        /// Its block.
+        /// CID of the part.
         cid: Cid,
-        /// Bytes that all of the part has: another size is that of another file.
+        /// Expected size of the whole part in bytes. A different size means that the file is invalid.
         size: u64,
-        /// Those that are wanted, from the beginning of the part.
+        /// The requested bytes, relative to the start of the part.
         range: Range<u64>,
     },
 }
@@ -66,7 +66,7 @@ impl FileNode {
         Ok(Self { size: said.size, data, parts })
     }
 
-    /// What of it lies in a range, in order: of its own bytes, and of each part. Beyond its end there is nothing.
+    /// Splits a range into inline data and ranges of parts, in order. Bytes past the end of the file are omitted.
     pub fn within(&self, range: Range<u64>) -> Vec<Piece> {
         let own = self.data.len() as u64;
         let mut pieces = Vec::new();
@@ -86,7 +86,7 @@ impl FileNode {
     }
 }
 
-/// What of a range lies in `size` bytes from `start` on, counted from there; `None` if that is nothing.
+/// Intersects `range` with `size` bytes at `start`. The result is relative to `start`, or `None` if it is empty.
 fn overlap(range: &Range<u64>, start: u64, size: u64) -> Option<Range<u64>> {
     let from = |place: u64| place.saturating_sub(start).min(size);
     let inner = from(range.start)..from(range.end);

@@ -1,17 +1,17 @@
-//! Messages of protobuf as blocks have them, field by field, without copies.
+//! Zero-copy, field-by-field protobuf parsing and encoding for blocks.
 
 use super::InvalidNode;
 use crate::varint;
 
-/// What a field holds.
+/// The value of a field.
 pub(super) enum Value<'a> {
     Number(u64),
     Bytes(&'a [u8]),
-    /// Four or eight bytes, which nothing here needs.
+    /// A fixed-width value of four or eight bytes, which this crate does not use.
     Fixed,
 }
 
-/// What is left of a message.
+/// The unread fields of a message.
 pub(super) struct Fields<'a>(&'a [u8]);
 
 impl<'a> Fields<'a> {
@@ -19,7 +19,7 @@ impl<'a> Fields<'a> {
         Self(message)
     }
 
-    /// The next field, by its number; `None` at the end.
+    /// Returns the next field's number and value, or `None` at the end.
     pub(super) fn next(&mut self) -> Result<Option<(u64, Value<'a>)>, InvalidNode> {
         if self.0.is_empty() {
             return Ok(None);

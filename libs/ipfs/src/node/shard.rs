@@ -1,4 +1,4 @@
-//! Folders with very many entries: a tree that is divided by the hashes of names (a HAMT).
+//! Sharded folders: a tree keyed by the hashes of names (a HAMT).
 
 use super::{
     Entry, InvalidNode,
@@ -6,41 +6,41 @@ use super::{
 };
 use crate::{Cid, murmur3};
 
-/// A part of such a folder.
+/// One node of a sharded folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Shard {
-    /// Bits of a hash that tell into which slot of it a name belongs.
+    /// Number of hash bits that select a slot.
     bits: u32,
-    /// With their slots.
+    /// Entries with their slots.
     entries: Vec<(u64, Entry)>,
-    /// Shards below this one, with their slots.
+    /// Child shards with their slots.
     deeper: Vec<(u64, Cid)>,
 }
 
-/// The way to one name in such a folder, from its first shard on.
+/// The state of a name lookup in a sharded folder, starting at the root shard.
 #[derive(Debug, Clone)]
 pub struct ShardPath {
     name: Box<str>,
     hash: u64,
-    /// Bits of the hash that led here.
+    /// Number of hash bits consumed so far.
     used: u32,
 }
 
-/// Where the way leads next.
+/// The result of one lookup step.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ShardStep {
-    /// To the end: this has the name.
+    /// The entry was found.
     Entry(Cid),
-    /// To another shard.
+    /// The lookup continues in this child shard.
     Deeper(Cid),
 }
 
-/// Slots of the largest shard. Larger ones have served to exhaust the memory of readers.
+/// Maximum number of slots in a shard. Larger shards have been used in memory exhaustion attacks.
 const MAX_FANOUT: u64 = 1024;
 
 impl Shard {
-    /// The names of links begin with their slots, in hexadecimal and as wide as the last one. Where nothing follows,
-    /// the link leads deeper.
+    /// Parses a shard. Each link name starts with its slot in fixed-width hexadecimal. A name with nothing after the
+    /// slot links to a child shard.
     pub(super) fn new(links: Vec<Entry>, said: &UnixFs<'_>) -> Result<Self, InvalidNode> {
         let UnixFs { fanout, hash, .. } = *said;
         if hash != MURMUR3 || !fanout.is_power_of_two() || !(8..=MAX_FANOUT).contains(&fanout) {
@@ -62,12 +62,12 @@ impl Shard {
         Ok(shard)
     }
 
-    /// What lies in this shard itself.
+    /// Returns the entries stored directly in this shard.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
         self.entries.iter().map(|(_, entry)| entry)
     }
 
-    /// The shards below, which have the other entries.
+    /// Returns the child shards, which hold the remaining entries.
     pub fn deeper(&self) -> impl Iterator<Item = &Cid> {
         self.deeper.iter().map(|(_, cid)| cid)
     }
@@ -81,13 +81,13 @@ fn split(name: &str, bits: u32) -> Option<(u64, &str)> {
 }
 
 impl ShardPath {
-    /// The way to this name.
+    /// Starts a lookup of `name`.
     pub fn new(name: &str) -> Self {
         Self { name: name.into(), hash: murmur3::hash(name.as_bytes()), used: 0 }
     }
 
-    /// The next step, from the shard that the last one led to; `None` if there is no such name. There are 21 steps at
-    /// most, since the hash has no more bits.
+    /// Takes the next step in `shard`, which the previous step pointed to. Returns `None` if the name does not exist.
+    /// The length of the hash limits a lookup to 21 steps.
     pub fn next(&mut self, shard: &Shard) -> Option<ShardStep> {
         let used = Some(self.used + shard.bits).filter(|used| *used <= u64::BITS)?;
         let slot = self.hash << self.used >> (u64::BITS - shard.bits);

@@ -1,4 +1,4 @@
-//! UnixFS: what the data of a block says that it is.
+//! UnixFS: the message in a block's data field that describes the node.
 
 use super::{
     InvalidNode, MAX_LINKS,
@@ -6,7 +6,7 @@ use super::{
 };
 use crate::varint;
 
-/// What a block is.
+/// The type of a UnixFS node.
 #[derive(Clone, Copy)]
 pub(crate) enum Kind {
     File,
@@ -15,25 +15,25 @@ pub(crate) enum Kind {
     Shard,
 }
 
-/// What stands in the data of a block. Numbers that are missing are zero.
+/// A UnixFS message. Missing numbers are zero.
 pub(crate) struct UnixFs<'a> {
     pub(crate) kind: Kind,
-    /// Bytes of a file, the target of a symlink, or which parts of a divided folder are there.
+    /// File content, a symlink target, or a shard's bitmap of occupied slots.
     pub(crate) data: &'a [u8],
-    /// Bytes of a file with all its parts.
+    /// File size in bytes, including all parts.
     pub(crate) size: u64,
-    /// Bytes of the file in each link.
+    /// Number of file bytes under each link.
     pub(crate) parts: Vec<u64>,
-    /// The function by which a folder is divided, as multicodec numbers it.
+    /// Multicodec code of a shard's hash function.
     pub(crate) hash: u64,
-    /// Into how many parts.
+    /// Number of slots in a shard.
     pub(crate) fanout: u64,
 }
 
-/// The function by which all folders are divided that are: `murmur3-x64-64`.
+/// Multicodec code of `murmur3-x64-64`, which all sharded folders use.
 pub(crate) const MURMUR3: u64 = 0x22;
 
-/// The fields.
+/// Field numbers.
 const TYPE: u64 = 1;
 const DATA: u64 = 2;
 const FILE_SIZE: u64 = 3;
@@ -46,7 +46,7 @@ impl<'a> UnixFs<'a> {
         Self { kind, data: &[], size: 0, parts: Vec::new(), hash: 0, fanout: 0 }
     }
 
-    /// Reads it. Modes, times and whatever else may come are passed over.
+    /// Parses a message, ignoring modes, timestamps and unknown fields.
     pub(super) fn read(message: &'a [u8]) -> Result<Self, InvalidNode> {
         let (mut said, mut kind, mut fields) = (Self::new(Kind::File), None, Fields::of(message));
         while let Some(field) = fields.next()? {
@@ -78,7 +78,7 @@ impl<'a> UnixFs<'a> {
         Ok(())
     }
 
-    /// Its bytes, as Kubo has them.
+    /// Encodes the message as Kubo does.
     pub(crate) fn write(&self) -> Vec<u8> {
         let mut message = Vec::new();
         put_number(&mut message, TYPE, self.kind.number());
@@ -99,7 +99,7 @@ impl<'a> UnixFs<'a> {
 impl Kind {
     fn numbered(number: u64) -> Result<Self, InvalidNode> {
         match number {
-            // The first is how leaves of files were marked once.
+            // Type 0 is the legacy marker for file leaves.
             0 | 2 => Ok(Self::File),
             1 => Ok(Self::Folder),
             4 => Ok(Self::Symlink),

@@ -1,6 +1,6 @@
-//! Whether bytes are markup, and of what kind: by how they begin, as browsers see it, and by their first element.
+//! Detects markup and its type from the first bytes, as browsers do, and from the root element.
 
-/// Beginnings that browsers take for a page (WHATWG MIME Sniffing §7.1), and what else is markup.
+/// Returns the media type of markup: HTML by the patterns of WHATWG MIME Sniffing §7.1, or SVG or XML.
 pub(crate) fn markup(beginning: &[u8]) -> Option<&'static str> {
     const PAGE: [&[u8]; 17] = [
         b"<!doctype html",
@@ -38,14 +38,14 @@ pub(crate) fn markup(beginning: &[u8]) -> Option<&'static str> {
     }
 }
 
-/// Whether an element of this name is a picture, whatever the prefix of its namespace.
+/// Returns whether an element name is `svg`, with any namespace prefix.
 fn is_svg(name: &[u8]) -> bool {
     let local = name.rsplit(|byte| *byte == b':').next().unwrap_or_default();
     local.eq_ignore_ascii_case(b"svg")
 }
 
-/// The name of the first element of markup, behind what may stand before it: declarations, comments, entities. Where
-/// these do not end here, the name that a `DOCTYPE` says.
+/// Returns the name of the root element, skipping declarations, comments and entities. If the input ends within those,
+/// returns the name from the `DOCTYPE`.
 fn root(markup: &[u8]) -> Option<&[u8]> {
     let (mut rest, mut said) = (markup, None);
     loop {
@@ -86,7 +86,7 @@ fn behind<'a>(text: &'a [u8], end: &[u8]) -> Option<&'a [u8]> {
     Some(&text[at + end.len()..])
 }
 
-/// What follows a `DOCTYPE`, whose texts and declarations may have the sign that ends it.
+/// Returns the text after a `DOCTYPE`, whose quoted strings and internal subset may contain `>`.
 fn behind_doctype(text: &[u8]) -> Option<&[u8]> {
     let (mut quote, mut is_inside) = (None, false);
     for (at, byte) in text.iter().enumerate() {

@@ -1,6 +1,6 @@
-//! How Walrus encodes blobs: their hashes and ids.
+//! Walrus blob encoding: sliver hashes and blob IDs.
 //!
-//! A crate of its own, so that what is heavy to compile is compiled once.
+//! This is a separate crate so that its slow-to-compile code is compiled only once.
 
 mod blob_id;
 mod encoding;

@@ -1,35 +1,36 @@
-//! Rows that are missing, from others: the matrix is extended to as many rows as there are shards, and any of them
-//! will do, if there are as many as the blob has itself.
+//! Recovers missing rows. The matrix is extended to one row per shard, and any subset with as many rows as the source
+//! is enough to decode it.
 
 use bytes::Bytes;
 use reed_solomon_simd::{ReedSolomonDecoder, ReedSolomonEncoder};
 
 use crate::{BlobTooLarge, Encoding, rope::Rope};
 
-/// A row of the extended matrix: its number, and its bytes but for those that extend it.
+/// A row of the extended matrix: its index, and its bytes in the source columns.
 pub type Row = (u16, Bytes);
 
-/// Fewer rows than the blob has.
+/// An error for fewer rows than decoding needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "cannot rebuild the blob: {needed} erasure-coded pieces are needed, but only {found} are available"
 )]
 pub struct TooFewRows {
-    /// Those that are there.
+    /// Number of rows available.
     pub found: usize,
-    /// As many as the blob has.
+    /// Number of source rows in the blob.
     pub needed: u16,
 }
 
-/// What the code works on at once.
+/// Block size of the Reed-Solomon code in bytes.
 const CHUNK: usize = 64;
 
-/// Bytes of a row that are decoded at once: the code takes a thousand times as much memory.
+/// Number of bytes per row decoded at once. The decoder uses about 1,000 times as much memory.
 const STRIPE: usize = 16 << 10;
 
 const INVARIANT: &str = "symbols are as many and as long as the code was made for";
 
-/// The blob's rows that are not among `rows`, which have `length` bytes each; `read` gives those of a row from an offset on.
+/// Recovers the source rows that are not in `rows`. Each row has `length` bytes, and `read` fills a buffer from a row
+/// at an offset.
 ///
 /// # Errors
 /// [`TooFewRows`].
@@ -50,7 +51,7 @@ pub fn recover(
     }
     let size = length / usize::from(encoding.columns());
     let extra = usize::from(encoding.n_shards() - needed);
-    // To begin is most of the work: so many symbols are decoded at once.
+    // Decoder setup dominates the cost, so decode several symbols at once.
     let (shard, together) = (Chunks { size }, (STRIPE / size.next_multiple_of(CHUNK)).max(1));
     let mut found = vec![Vec::with_capacity(length); missing.len()];
     let mut symbols = vec![0; together * size];
@@ -77,8 +78,8 @@ pub fn recover(
     Ok(missing.into_iter().zip(found.into_iter().map(Bytes::from)).collect())
 }
 
-/// Symbols as the code takes them when there are several: in chunks, each with the lower bytes of its numbers before the
-/// upper ones. What a symbol has beyond whole chunks has one of its own.
+/// The decoder's layout for several symbols: chunks that hold the low bytes of their elements, then the high bytes. The
+/// remainder of each symbol gets its own chunk.
 struct Chunks {
     size: usize,
 }
@@ -110,7 +111,7 @@ impl Chunks {
     }
 }
 
-/// The rows that extend a blob's own, in their order.
+/// Computes the recovery rows of a blob, in order.
 ///
 /// # Errors
 /// [`BlobTooLarge`].

@@ -1,21 +1,21 @@
-//! Where the bytes of a blob are while its hashes are computed: in memory, or anywhere that can be read.
+//! The source of a blob's bytes during hashing: memory or external storage.
 
 use std::fmt;
 
 use crate::rope::Rope;
 
-/// A blob that is not held in memory, such as one in a file, and room beside it.
+/// External storage, such as a file, that holds a blob and provides scratch space.
 ///
-/// What cannot be read or kept gives any bytes: whoever made the place knows that it failed, and believes no hashes
-/// from there.
+/// After an I/O error, reads may return arbitrary bytes. The implementer must record the failure and discard the
+/// resulting hashes.
 pub trait Place: fmt::Debug + Send + Sync {
-    /// Fills `to` from `offset` of the blob on; what lies behind its end is zero.
+    /// Fills `to` from the blob at `offset`, with zeros past its end.
     fn read(&self, offset: u64, to: &mut [u8]);
 
-    /// Keeps bytes from `offset` of the room on, half as many in all as the blob has.
+    /// Writes to the scratch space at `offset`. The total is half the size of the blob.
     fn keep(&self, offset: u64, bytes: &[u8]);
 
-    /// Fills `to` from `offset` of the room on; what was never kept is zero.
+    /// Fills `to` from the scratch space at `offset`. Unwritten bytes are zero.
     fn kept(&self, offset: u64, to: &mut [u8]);
 }
 
@@ -27,7 +27,7 @@ pub(crate) enum Source {
 }
 
 impl Source {
-    /// Fills `to` from `offset` on; what lies behind the end is zero.
+    /// Fills `to` from `offset`, with zeros past the end.
     #[inline]
     pub(crate) fn read(&self, offset: u64, to: &mut [u8]) {
         match self {

@@ -1,7 +1,7 @@
-//! Single symbols of the extended matrix, each with what proves it.
+//! Individual symbols of the extended matrix, with their Merkle proofs.
 //!
-//! A row follows from as many of its symbols as the source has columns, whichever they are. Each is kept by another
-//! storage node than the row itself.
+//! A row can be decoded from any of its symbols, given as many as the source has columns. Each symbol is also stored on
+//! a different storage node than the row.
 
 use bytes::Bytes;
 use reed_solomon_simd::{ReedSolomonDecoder, ReedSolomonEncoder};
@@ -12,35 +12,35 @@ use crate::{
     rope::Rope,
 };
 
-/// A symbol, and where it stands.
+/// A symbol with its position and proof.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Symbol {
-    /// Its row.
+    /// Row index.
     pub row: u16,
-    /// Its column.
+    /// Column index.
     pub column: u16,
-    /// What it is.
+    /// Symbol data.
     pub bytes: Bytes,
-    /// The hashes beside the way from it to the root of its column.
+    /// Merkle path from the symbol to the root of its column.
     pub path: Vec<[u8; 32]>,
 }
 
-/// Fewer symbols than the source has columns.
+/// An error for fewer symbols than the source has columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "cannot rebuild part of the blob: {needed} erasure-coded pieces are needed, but only {found} are available"
 )]
 pub struct TooFewSymbols {
-    /// Those that are there.
+    /// Number of symbols available.
     pub found: usize,
-    /// Columns of the source.
+    /// Number of source columns.
     pub needed: u16,
 }
 
 const INVARIANT: &str = "symbols are as many and as long as the code was made for";
 
 impl SliverHashes {
-    /// Whether a symbol is the blob's, by the hash of its column.
+    /// Verifies a symbol against the hash of its column.
     pub fn is_symbol(&self, symbol: &Symbol) -> bool {
         let n = self.encoding().n_shards();
         let is_inside = symbol.row < n && symbol.column < n;
@@ -53,13 +53,13 @@ impl SliverHashes {
     }
 }
 
-/// The part of a row that the blob has, from symbols of the row, each with its column; of one column there is one.
+/// Decodes the source part of a row from its symbols, each paired with a distinct column index.
 ///
 /// # Errors
 /// [`TooFewSymbols`].
 ///
 /// # Panics
-/// When they are not equally long.
+/// Panics if the symbols differ in length.
 pub fn row(encoding: Encoding, symbols: &[(u16, Bytes)]) -> Result<Bytes, TooFewSymbols> {
     let (needed, found) = (encoding.columns(), symbols.len());
     let symbols = symbols.get(..usize::from(needed)).ok_or(TooFewSymbols { found, needed })?;
@@ -83,21 +83,21 @@ pub fn row(encoding: Encoding, symbols: &[(u16, Bytes)]) -> Result<Bytes, TooFew
     Ok(row.into())
 }
 
-/// A blob as all of its storage nodes together have it, to give single symbols.
+/// A fully encoded blob, as held by all storage nodes together, that can return any symbol.
 #[derive(Debug)]
 pub struct Symbols {
     encoding: Encoding,
     size: usize,
     blob: Rope,
-    /// What extends each row of the source.
+    /// The recovery symbols of each source row.
     ends: Vec<Vec<u8>>,
-    /// The hashes of each column.
+    /// The Merkle tree of each column.
     trees: Vec<Tree>,
 }
 
 impl Symbols {
-    /// Of a blob given as slices that follow each other. They take half as much memory as the blob, and a core some ten
-    /// seconds for each GiB.
+    /// Encodes a blob given as consecutive slices. Uses half the blob's size in memory, and about ten CPU seconds per
+    /// GiB.
     ///
     /// # Errors
     /// [`BlobTooLarge`].
@@ -115,7 +115,7 @@ impl Symbols {
         Ok(this)
     }
 
-    /// The symbol there, if the matrix goes so far.
+    /// Returns the symbol at a position, or `None` if it is out of range.
     pub fn get(&self, row: u16, column: u16) -> Option<Symbol> {
         let path = self.trees.get(usize::from(column))?.path(usize::from(row))?;
         let bytes = if row < self.encoding.rows() {
@@ -137,7 +137,7 @@ impl Symbols {
         Some(Symbol { path, ..symbol })
     }
 
-    /// All symbols of a column.
+    /// Returns all symbols of a column.
     fn column(&self, column: u16) -> Vec<u8> {
         let rows = 0..self.encoding.rows();
         let mut symbols: Vec<u8> = rows.clone().flat_map(|row| self.source(row, column)).collect();
@@ -146,7 +146,7 @@ impl Symbols {
         symbols
     }
 
-    /// A symbol of a row of the source.
+    /// Returns a symbol of a source row.
     fn source(&self, row: u16, column: u16) -> Vec<u8> {
         let (row, columns) = (usize::from(row), usize::from(self.encoding.columns()));
         match usize::from(column).checked_sub(columns) {
@@ -161,7 +161,7 @@ impl Symbols {
     }
 }
 
-/// The symbols that extend these to `n`.
+/// Computes the recovery symbols that extend `symbols` to `n` in total.
 fn extend(symbols: impl ExactSizeIterator<Item = Vec<u8>>, n: u16, size: usize) -> Vec<u8> {
     let (given, extra) = (symbols.len(), usize::from(n) - symbols.len());
     let mut encoder = ReedSolomonEncoder::new(given, extra, size).expect(INVARIANT);

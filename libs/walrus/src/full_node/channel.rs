@@ -1,4 +1,4 @@
-//! HTTP/2 to a full node, over the same way out as everything else.
+//! An HTTP/2 channel to a full node, using the same dialer as all other outbound connections.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,15 +10,15 @@ use tower::{ServiceExt as _, service_fn};
 
 use crate::{BaseUrl, HttpClient};
 
-/// To connect, with TLS.
+/// Connection timeout, including the TLS handshake.
 const CONNECT: Duration = Duration::from_secs(5);
 
-/// A connection that is opened when it is needed, and again when it has broken.
+/// Creates a channel that connects lazily and reconnects after a failure.
 pub(super) fn to(http: &HttpClient, url: &BaseUrl) -> Channel {
     let target = url.join("/");
     let connector = HttpsConnector::from((http.dial(), tls()));
     let connect = service_fn(move |_: Uri| connector.clone().oneshot(target.clone()));
-    // Of a URL with `https` the library would do TLS itself, and has no roots to do it by.
+    // With an `https` URL, tonic would do TLS itself, but it has no root certificates.
     let mut plain = url.join("/").into_parts();
     plain.scheme = Some(Scheme::HTTP);
     let plain = Uri::from_parts(plain).expect("another scheme leaves it a URI");
@@ -26,7 +26,7 @@ pub(super) fn to(http: &HttpClient, url: &BaseUrl) -> Channel {
     endpoint.connect_timeout(CONNECT).connect_with_connector_lazy(connect)
 }
 
-/// Whoever a public authority vouches for.
+/// Builds a TLS configuration that trusts public certificate authorities.
 fn tls() -> ClientConfig {
     let provider = Arc::new(aws_lc_rs::default_provider());
     let mut config = ClientConfig::builder_with_provider(provider)

@@ -1,15 +1,15 @@
-//! Under which id a dynamic field of an object is found.
+//! Derives the object ID of a Sui dynamic field.
 
 use blake2b_simd::Params;
 use wcdn_proto::ObjectId;
 
-/// What tells such an id from others.
+/// Domain separator for dynamic field IDs.
 const CHILD: u8 = 0xf0;
 
-/// BCS of the type `u64`.
+/// BCS type tag of `u64`.
 const U64: u8 = 2;
 
-/// The id of the field that an object has under a number of 64 bits.
+/// Returns the ID of the dynamic field of `parent` with a `u64` key.
 pub fn field_id(parent: &ObjectId, key: u64) -> ObjectId {
     let mut hash = Params::new().hash_length(32).to_state();
     hash.update(&[CHILD]).update(parent.as_bytes());

@@ -1,14 +1,14 @@
-//! What a full node wants with each call, such as a provider's token.
+//! Extra headers for full node calls, such as a provider's token.
 
 use std::fmt;
 
 use tonic::metadata::{Ascii, MetadataKey, MetadataMap, MetadataValue};
 
-/// Names and values that go with each call. `Debug` does not show the values: they are secrets.
+/// Headers sent with each call. `Debug` output omits the values, which are secret.
 #[derive(Clone, Default)]
 pub struct Headers(Vec<(MetadataKey<Ascii>, MetadataValue<Ascii>)>);
 
-/// Lines that are no headers; it does not say what stands there.
+/// An error for an invalid header line. It omits the line's content.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line} is not a valid header; use a form such as `x-token: …`")]
 pub struct InvalidHeaders {
@@ -16,10 +16,10 @@ pub struct InvalidHeaders {
 }
 
 impl Headers {
-    /// Reads one from each line, `name: value`; empty lines do not count.
+    /// Parses one `name: value` header per line, ignoring empty lines.
     ///
     /// # Errors
-    /// [`InvalidHeaders`] at the first line that is none.
+    /// [`InvalidHeaders`] for the first invalid line.
     pub fn parse(text: &str) -> Result<Self, InvalidHeaders> {
         let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
         lines
@@ -39,7 +39,7 @@ fn header(line: &str) -> Option<(MetadataKey<Ascii>, MetadataValue<Ascii>)> {
     let (name, value) = line.split_once(':')?;
     let (name, mut value) = (name.trim(), value.trim().parse::<MetadataValue<Ascii>>().ok()?);
     value.set_sensitive(true);
-    // What gRPC itself says is not for others to say.
+    // Headers reserved by gRPC cannot be overridden.
     let is_free = !value.is_empty() && !name.starts_with("grpc-") && name != "te";
     MetadataKey::from_bytes(name.to_ascii_lowercase().as_bytes()).ok().zip(is_free.then_some(value))
 }

@@ -1,6 +1,6 @@
-//! How Walrus' contract lays out its objects, up to the last value that is of use here.
+//! BCS layout of the Walrus contract's objects, up to the last field that WCDN uses.
 //!
-//! Numbers are little-endian; `[…]` is a list behind its length, `…?` a byte that is 0, or 1 and the value.
+//! Numbers are little-endian. `[…]` is a length-prefixed list. `…?` is an option: the byte 0, or 1 and the value.
 //!
 //! ```text
 //! staking    = id (32) | version u64 | …
@@ -17,14 +17,14 @@ use wcdn_proto::ObjectId;
 
 use crate::bcs::Reader;
 
-/// The field of the staking object that says who stores blobs.
+/// The dynamic field of the staking object that holds the committees.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Staking {
     pub(super) n_shards: u16,
     pub(super) epoch: u32,
     pub(super) committee: Vec<Seat>,
     pub(super) previous: Vec<Seat>,
-    /// When the epoch ends, in milliseconds of Unix time; `None` while it has not quite begun.
+    /// End of the epoch in Unix milliseconds. `None` during an epoch change.
     pub(super) ends_at_ms: Option<u64>,
 }
 
@@ -35,7 +35,7 @@ pub(super) struct Seat {
     pub(super) shards: Vec<u16>,
 }
 
-/// What an operator says of a node.
+/// A storage node's registration, as its operator wrote it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Node {
     pub(super) id: ObjectId,
@@ -44,7 +44,7 @@ pub(super) struct Node {
     pub(super) network_key: Vec<u8>,
 }
 
-/// The version of the contract, of which the rest is a field.
+/// Reads the contract version, which is the key of the dynamic field that holds the rest of the state.
 pub(super) fn version(staking: &[u8]) -> Option<u64> {
     let mut reader = Reader::new(staking);
     id(&mut reader)?;

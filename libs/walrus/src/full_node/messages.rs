@@ -1,17 +1,17 @@
-//! The few messages of `sui.rpc.v2` that tell of objects, with the fields that are of use here.
+//! The `sui.rpc.v2` messages for reading objects, with only the fields that WCDN uses.
 //!
-//! Every scalar of that package is `optional`: what is absent was not asked for, or is not known.
+//! Every scalar in that package is `optional`. An absent field was not requested or is unknown.
 
-/// `LedgerService/GetObject`.
+/// Request of `LedgerService/GetObject`.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct GetObjectRequest {
-    /// `0x` and 64 hexadecimal digits.
+    /// Object ID: `0x` and 64 hexadecimal digits.
     #[prost(string, optional, tag = "1")]
     pub object_id: Option<String>,
-    /// The latest if not given.
+    /// Object version. Defaults to the latest.
     #[prost(uint64, optional, tag = "2")]
     pub version: Option<u64>,
-    /// What is to be told.
+    /// Fields to return.
     #[prost(message, optional, tag = "3")]
     pub read_mask: Option<FieldMask>,
 }
@@ -24,7 +24,7 @@ pub struct FieldMask {
     pub paths: Vec<String>,
 }
 
-/// What `GetObject` answers.
+/// Response of `GetObject`.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct GetObjectResponse {
     /// The object.
@@ -32,40 +32,40 @@ pub struct GetObjectResponse {
     pub object: Option<Object>,
 }
 
-/// `LedgerService/BatchGetObjects`.
+/// Request of `LedgerService/BatchGetObjects`.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct BatchGetObjectsRequest {
-    /// Their masks do not count.
+    /// The objects to fetch. Their individual read masks are ignored.
     #[prost(message, repeated, tag = "1")]
     pub requests: Vec<GetObjectRequest>,
-    /// What is to be told of each.
+    /// Fields to return for each object.
     #[prost(message, optional, tag = "2")]
     pub read_mask: Option<FieldMask>,
 }
 
-/// What `BatchGetObjects` answers.
+/// Response of `BatchGetObjects`.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct BatchGetObjectsResponse {
-    /// In the order in which they were asked for.
+    /// Results in request order.
     #[prost(message, repeated, tag = "1")]
     pub objects: Vec<GetObjectResult>,
 }
 
-/// What became of one of several.
+/// The result for one object in a batch.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct GetObjectResult {
-    /// One of both.
+    /// The object or an error.
     #[prost(oneof = "Found", tags = "1, 2")]
     pub result: Option<Found>,
 }
 
-/// An object, or why there is none.
+/// An object, or the error from fetching it.
 #[derive(Clone, PartialEq, prost::Oneof)]
 pub enum Found {
-    /// It.
+    /// The requested object.
     #[prost(message, tag = "1")]
     Object(Object),
-    /// Why not.
+    /// The error.
     #[prost(message, tag = "2")]
     Error(Status),
 }
@@ -73,10 +73,10 @@ pub enum Found {
 /// `google.rpc.Status`.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Status {
-    /// That of gRPC.
+    /// gRPC status code.
     #[prost(int32, tag = "1")]
     pub code: i32,
-    /// For people.
+    /// Human-readable message.
     #[prost(string, tag = "2")]
     pub message: String,
 }
@@ -84,24 +84,24 @@ pub struct Status {
 /// An object on the chain.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Object {
-    /// `0x` and 64 hexadecimal digits.
+    /// Object ID: `0x` and 64 hexadecimal digits.
     #[prost(string, optional, tag = "2")]
     pub object_id: Option<String>,
-    /// Rises with each change.
+    /// Object version, which increases with each change.
     #[prost(uint64, optional, tag = "3")]
     pub version: Option<u64>,
-    /// The value that it holds.
+    /// The object's contents.
     #[prost(message, optional, tag = "8")]
     pub contents: Option<Bcs>,
 }
 
-/// A value as BCS.
+/// A BCS-encoded value.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Bcs {
-    /// Of what type.
+    /// Type name.
     #[prost(string, optional, tag = "1")]
     pub name: Option<String>,
-    /// The bytes.
+    /// Encoded bytes.
     #[prost(bytes = "bytes", optional, tag = "2")]
     pub value: Option<bytes::Bytes>,
 }

@@ -1,4 +1,4 @@
-//! What a request carries: bytes that are there, or such as come while it is sent.
+//! Request bodies, buffered or streamed.
 
 use std::{
     io,
@@ -11,35 +11,35 @@ use http_body::{Body, Frame, SizeHint};
 use http_body_util::Full;
 use tokio::sync::mpsc;
 
-/// What a request carries.
+/// A request body.
 #[derive(Debug)]
 pub enum Payload {
-    /// Bytes that are there.
+    /// A body held in memory.
     Whole(Full<Bytes>),
-    /// Bytes that come while it is sent, and cannot be had again.
+    /// A streamed body, which cannot be replayed.
     Pieces(Box<Pieces>),
 }
 
-/// A body of a known length that comes piece by piece while it is sent, so that it need not be in memory as a whole.
+/// A streamed body of known length, which need not fit in memory.
 #[derive(Debug)]
 pub struct Pieces {
-    /// Bytes that are still to come.
+    /// Number of bytes remaining.
     left: u64,
     coming: mpsc::Receiver<io::Result<Bytes>>,
 }
 
-/// Pieces that may wait to be sent.
+/// Number of chunks that can be buffered.
 const AHEAD: usize = 2;
 
 impl Pieces {
-    /// A body of so many bytes, and where they are to be put in. Whoever puts in an error breaks off the request, as does
-    /// whoever leaves before the end; nobody takes more once the request is over.
+    /// Creates a body of `length` bytes and the sender that feeds it. Sending an error, or dropping the sender early,
+    /// aborts the request. The channel closes when the request ends.
     pub fn new(length: u64) -> (mpsc::Sender<io::Result<Bytes>>, Self) {
         let (sender, coming) = mpsc::channel(AHEAD);
         (sender, Self { left: length, coming })
     }
 
-    /// Bytes that are still to come.
+    /// Returns the number of bytes remaining.
     pub(crate) fn left(&self) -> u64 {
         self.left
     }

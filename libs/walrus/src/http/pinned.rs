@@ -1,8 +1,7 @@
-//! TLS with a host that is known by its public key.
+//! TLS with public key pinning.
 //!
-//! Storage nodes show a certificate of a public authority, or one that they signed themselves, and it may have
-//! ended; the key in it is the same. So nothing is asked of a certificate but its key, and of the host that it
-//! signs the handshake with that: anybody can copy a certificate.
+//! A storage node's certificate may be CA-issued, self-signed or expired, but always contains the same key. Only that
+//! key is checked, together with the handshake signature, since anyone can copy a certificate.
 
 use std::sync::Arc;
 
@@ -21,14 +20,14 @@ use rustls::{
 
 use crate::NetworkKey;
 
-/// Whoever holds this key.
+/// A certificate verifier that accepts only one public key.
 #[derive(Debug)]
 struct Holder {
     key: NetworkKey,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-/// How a holder of the key is connected to.
+/// Builds a TLS configuration pinned to `key`.
 pub(super) fn config(key: NetworkKey) -> ClientConfig {
     let provider = Arc::new(aws_lc_rs::default_provider());
     let holder = Holder { key, algorithms: provider.signature_verification_algorithms };
@@ -38,7 +37,7 @@ pub(super) fn config(key: NetworkKey) -> ClientConfig {
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(holder))
         .with_no_client_auth();
-    // There is one such configuration for each host.
+    // Each host has its own configuration, so one session is enough.
     config.resumption = Resumption::in_memory_sessions(1);
     config
 }

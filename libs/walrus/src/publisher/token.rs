@@ -1,4 +1,4 @@
-//! Tokens that admit requests to a publisher: JWTs (RFC 7519), a fresh one for each, since one is good once.
+//! JWTs (RFC 7519) for publisher requests. Tokens are single-use, so each request gets a new one.
 
 use std::{
     fmt,
@@ -11,29 +11,29 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 use http::HeaderValue;
 use serde::Serialize;
 
-/// What a publisher and those who may store by it have in common, as its `--jwt-decode-secret` says it.
+/// The secret shared with a publisher, as set by its `--jwt-decode-secret`.
 ///
-/// `Debug` does not show it.
+/// `Debug` output omits the secret.
 #[derive(Clone)]
 pub struct TokenSecret {
     key: hmac::Key,
     lifetime: Duration,
 }
 
-/// A text that is no [`TokenSecret`].
+/// An error for a string that is not a valid [`TokenSecret`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "a token secret that starts with 0x must continue with an even number of hexadecimal digits"
 )]
 pub struct InvalidTokenSecret;
 
-/// What a token permits.
+/// The claims of a token, which restrict the upload.
 #[derive(Debug, Clone, Default, Serialize)]
 pub(super) struct Claims {
-    /// Exactly so many epochs.
+    /// Exact number of epochs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) epochs: Option<u32>,
-    /// Exactly so many bytes, or at most: a publisher refuses both.
+    /// Exact size in bytes. Publishers reject a token that also sets `max_size`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) size: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -44,10 +44,10 @@ pub(super) struct Claims {
 
 #[derive(Serialize)]
 struct Token<'a> {
-    /// Seconds of Unix time.
+    /// Issue time in Unix seconds.
     iat: u64,
     exp: u64,
-    /// What no other token has.
+    /// Unique token ID.
     jti: String,
     #[serde(flatten)]
     claims: &'a Claims,
@@ -57,8 +57,8 @@ struct Token<'a> {
 const HEADER: &str = "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9";
 
 impl TokenSecret {
-    /// Reads text, or bytes as hexadecimal digits behind `0x`. A token is good for so long: exactly as long as the
-    /// publisher's `--jwt-expiring-sec`, if it has one.
+    /// Parses a secret given as text, or as hexadecimal bytes after `0x`. `lifetime` is the validity of each token, and
+    /// must equal the publisher's `--jwt-expiring-sec` if that is set.
     ///
     /// # Errors
     /// [`InvalidTokenSecret`].
@@ -70,7 +70,7 @@ impl TokenSecret {
         Ok(Self { key: hmac::Key::new(hmac::HMAC_SHA256, &bytes), lifetime })
     }
 
-    /// What a request is admitted by.
+    /// Builds an `Authorization` header value with a new token.
     pub(super) fn authorization(&self, claims: &Claims) -> HeaderValue {
         let iat = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
         let exp = iat.saturating_add(self.lifetime.as_secs());
@@ -86,7 +86,7 @@ impl TokenSecret {
     }
 }
 
-/// That of HS256 (RFC 7518 §3.2).
+/// Computes the HS256 signature (RFC 7518 §3.2).
 fn signature(key: &hmac::Key, text: &str) -> String {
     URL_SAFE_NO_PAD.encode(hmac::sign(key, text.as_bytes()))
 }

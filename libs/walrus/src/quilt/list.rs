@@ -1,4 +1,4 @@
-//! The list of a quilt's files as aggregators give it, which says what the index does.
+//! Parses an aggregator's list of a quilt's files, which has the same information as the quilt index.
 //!
 //! ```text
 //! [{"identifier": "a.txt", "patch_id": "…", "tags": {"content-type": "text/plain"}}, …]
@@ -19,11 +19,10 @@ struct Listed {
 }
 
 impl QuiltIndex {
-    /// Reads the list of the files of `quilt`. It is an aggregator's word: [`Self::to_columns`] is what can be
-    /// proved.
+    /// Parses the file list of `quilt`. The list is unverified; [`Self::to_columns`] converts it to a verifiable form.
     ///
     /// # Errors
-    /// [`QuiltError::Malformed`] when no quilt has such files.
+    /// [`QuiltError::Malformed`] if the list cannot describe a valid quilt.
     pub fn from_list(encoding: Encoding, quilt: &BlobId, json: &[u8]) -> Result<Self, QuiltError> {
         const MALFORMED: QuiltError = QuiltError::Malformed { what: "list of files" };
         let listed: Vec<Listed> = serde_json::from_slice(json).map_err(|_| MALFORMED)?;
@@ -39,8 +38,7 @@ impl QuiltIndex {
         if patches.is_empty() { Err(MALFORMED) } else { Ok(Self { patches }) }
     }
 
-    /// The columns that an index takes which says the same: how many, and what they begin with. Behind it they
-    /// are zero.
+    /// Encodes the index as quilt columns. Returns the number of columns and their leading bytes; the rest is zero.
     pub fn to_columns(&self) -> (u16, Vec<u8>) {
         let first = self.patches.first().map_or(1, |patch| patch.start);
         (first, build::whole_index(self))

@@ -1,7 +1,7 @@
-//! Single rows of blobs, which storage nodes call primary slivers (BCS):
+//! Fetches single rows of a blob, which storage nodes call primary slivers. Their BCS format is:
 //!
 //! ```text
-//! ULEB128 count of bytes ‖ symbols ‖ bytes of a symbol u16 LE ‖ number of the row u16 LE
+//! ULEB128 byte count ‖ symbols ‖ symbol size u16 LE ‖ row index u16 LE
 //! ```
 
 use bytes::{Buf as _, Bytes};
@@ -13,8 +13,8 @@ use super::{StorageNode, StorageNodeError, read};
 use crate::bcs::put_length;
 
 impl StorageNode {
-    /// Asks for a row of a blob's extended matrix, and proves that it is. Only the node has it to whose shard it belongs:
-    /// [`shard_of`] tells which.
+    /// Fetches and verifies a row of a blob's extended matrix. Only the node that owns the row's shard has it; see
+    /// [`shard_of`].
     ///
     /// # Errors
     /// [`StorageNodeError`].
@@ -34,7 +34,7 @@ impl StorageNode {
         let is_row = sliver.starts_with(&count) && sliver.ends_with(&row.to_le_bytes());
         sliver.advance(count.len());
         sliver.truncate(length);
-        // That takes a core for a tenth of a second where rows are longest.
+        // Verification takes 100 ms of CPU for the longest rows.
         let (hashes, bytes) = (hashes.clone(), sliver.clone());
         let proving = spawn_blocking(move || hashes.is_row(row, &bytes));
         match is_row && proving.await.unwrap_or(false) {
@@ -44,7 +44,7 @@ impl StorageNode {
     }
 }
 
-/// The shard that a row of a blob belongs to: rows are turned by the id, read as a big-endian number.
+/// Returns the shard that stores a row. Rows are rotated by the blob ID, read as a big-endian number.
 pub fn shard_of(id: &BlobId, row: u16, n_shards: u16) -> u16 {
     let n = u32::from(n_shards);
     let turn = id.as_bytes().iter().fold(0, |rest, byte| (rest * 256 + u32::from(*byte)) % n);

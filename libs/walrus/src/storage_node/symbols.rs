@@ -1,10 +1,10 @@
-//! Single symbols of rows, which storage nodes compute for whoever has lost the rows (BCS):
+//! Recovery symbols, which storage nodes compute so that a client can rebuild missing rows. The response is BCS:
 //!
 //! ```text
 //! ULEB128 count of symbols, and for each
-//!   00 ‖ its column u16 LE ‖ ULEB128 count of bytes ‖ bytes ‖ its row u16 LE, proved by its column; or
-//!   01 ‖ its row u16 LE ‖ ULEB128 count of bytes ‖ bytes ‖ its column u16 LE, proved by its row;
-//!   ULEB128 count of hashes ‖ hashes, each 01 ‖ 32 bytes, or 00 for nothing
+//!   00 ‖ its column u16 LE ‖ ULEB128 count of bytes ‖ bytes ‖ its row u16 LE, with a column proof; or
+//!   01 ‖ its row u16 LE ‖ ULEB128 count of bytes ‖ bytes ‖ its column u16 LE, with a row proof;
+//!   ULEB128 count of hashes ‖ hashes, each 01 ‖ 32 bytes, or 00 for an empty node
 //! ```
 //!
 //! `decodingSymbols` returns symbols without proofs:
@@ -23,16 +23,16 @@ use wcdn_proto::BlobId;
 use super::{StorageNode, StorageNodeError, read_most};
 use crate::bcs::Reader;
 
-/// Bytes of a symbol in an answer, but for itself and its proof; and those of each hash.
+/// Bytes of framing per symbol in a response, and bytes per proof hash.
 const FRAME: usize = 16;
 const HASH: usize = 33;
 
 impl StorageNode {
-    /// Asks for the symbols of these rows in these columns, and proves them. Only the node has a column to whose
-    /// shard it belongs. What is missing or not the blob's is left out.
+    /// Requests the symbols at these rows and columns, and verifies their proofs. A node holds only the columns of its
+    /// own shards. Missing and invalid symbols are omitted.
     ///
     /// # Errors
-    /// [`StorageNodeError`]; where none is left, [`StorageNodeError::NoSymbols`].
+    /// [`StorageNodeError`]; [`StorageNodeError::NoSymbols`] if no valid symbol remains.
     pub async fn symbols(
         &self,
         id: &BlobId,
@@ -103,7 +103,7 @@ fn parse_unverified(body: &[u8], rows: &[u16], n_shards: u16, size: usize) -> Op
     reader.is_at_end().then(|| by_row.into_iter().flatten().collect())
 }
 
-/// Those that are proved by their columns, of `most` at most, each with `height` hashes.
+/// Parses up to `most` symbols with `height` hashes each, and returns those that have a column proof.
 fn parse(answer: &[u8], most: usize, height: usize) -> Option<Vec<Symbol>> {
     let mut reader = Reader::new(answer);
     let mut symbols = Vec::new();
@@ -117,7 +117,7 @@ fn parse(answer: &[u8], most: usize, height: usize) -> Option<Vec<Symbol>> {
         let bytes = Bytes::copy_from_slice(reader.bytes()?);
         let row = reader.u16()?;
         let mut path = Vec::with_capacity(height);
-        // A hash of nothing is a byte here, and 32 in memory.
+        // The count is limited because an empty hash takes 1 byte on the wire but 32 in memory.
         for _ in 0..Some(reader.length()?).filter(|count| *count == height)? {
             path.push(reader.option(Reader::array)?.unwrap_or_default());
         }

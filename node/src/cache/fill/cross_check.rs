@@ -1,7 +1,7 @@
-//! What is done with a body whose check does not come in time: another origin is asked for the same.
+//! Compares a body with a second origin's copy when verification is delayed.
 //!
-//! Where many new blobs arrive at once, checks queue. One origin's word would then end a response as whole, and
-//! one that lies be believed by whoever was there first.
+//! Verification jobs queue when many new blobs arrive at once. Without a second copy, the first viewers would receive a
+//! complete response on the word of a single, possibly malicious, origin.
 
 use std::{sync::Arc, time::Duration};
 
@@ -18,26 +18,26 @@ use crate::{
     verify::Finding,
 };
 
-/// What another origin says of a body.
+/// Result of comparing a body with a second origin's copy.
 enum Opinion {
-    /// It gives the same.
+    /// The copies match.
     Same,
-    /// It gives something else.
+    /// This origin returned different bytes.
     Other(Arc<Origin>),
 }
 
-/// How long another origin is waited for while the bytes of one are here.
+/// Timeout for downloading the second copy.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// How long the check is waited for where two origins differ: hardly less than viewers wait by default.
+/// Timeout for verification when two origins disagree. Slightly below the default viewer timeout.
 const DISPUTE: Duration = Duration::from_secs(24);
 
 impl Task {
-    /// Takes the word of two origins, or waits for the check where they differ. Where no other gives the blob in
-    /// time, the one is believed until the check ends.
+    /// Accepts a body that two origins agree on, or waits for verification if they disagree. If no second origin
+    /// responds in time, the first is trusted until verification finishes.
     ///
     /// # Errors
-    /// [`ShedReason::Verify`] where they differ and no thread is free for long.
+    /// [`ShedReason::Verify`] if the origins disagree and verification times out.
     pub(super) async fn settle(
         &self,
         failover: &mut Failover,
@@ -64,7 +64,7 @@ impl Task {
         }
     }
 
-    /// What follows from a check, if it has ended.
+    /// Converts a verification result, if there is one, into a verdict.
     fn found(&self, matches: Option<bool>, entry: Arc<Entry>, sources: Vec<From>) -> BodyVerdict {
         match matches {
             Some(false) => BodyVerdict::Wrong(sources),
@@ -77,8 +77,8 @@ impl Task {
         }
     }
 
-    /// What the next origin says that gives the blob; `None` if none does. It keeps its place: should the first have
-    /// lied, it is the one to ask.
+    /// Compares the entry with the copy from the next origin that serves the blob; `None` if none does. That origin
+    /// stays in the failover order, because it is the next source if the first copy is corrupt.
     async fn opinion(&self, failover: &mut Failover, entry: &Entry) -> Option<Opinion> {
         let record = entry.record();
         let mut download = loop {

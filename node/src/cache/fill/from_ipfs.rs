@@ -1,8 +1,7 @@
-//! Bodies that come from IPFS, by gateways that are asked for blocks.
+//! Cache fills from IPFS gateways, block by block.
 //!
-//! Nothing is gathered from several here: whoever reads blocks goes on with another gateway at the one reached, and gives no
-//! byte that its CID has not proved. So content of IPFS is shown to readers as it comes. A copy of a blob is checked as what
-//! aggregators send.
+//! The block reader handles failover between gateways and verifies every byte against its CID, so IPFS content streams
+//! to readers as it arrives. An IPFS copy of a Walrus blob is verified like an aggregator's response.
 
 use std::{ops::Range, sync::Arc};
 
@@ -25,18 +24,18 @@ use crate::{
 };
 
 impl Task {
-    /// Whether no byte gets here that its CID has not proved to be what the fill is to bring.
+    /// Returns whether CID verification alone proves that the bytes are the requested content.
     pub(super) fn is_proved_by_blocks(&self) -> bool {
         matches!(self.way, Way::Ipfs(_))
     }
 
-    /// Gets a body, or the part of it that is wanted.
+    /// Fetches a body, or the requested part of it.
     pub(super) async fn read_blocks(&self, body: &Body) -> Result<(Arc<Entry>, Source), Stop> {
         self.charge.spend();
         let asked = *self.asked.get_or_init(|| self.shared.cache.log().positions.known());
         self.adopted.get_or_init(|| asked);
         if !self.is_proved_by_blocks() {
-            // The hashes that it is checked by come meanwhile.
+            // Start fetching the verification hashes in the background.
             self.coming();
         }
         let opened = body.open().await.map_err(|error| self.without_blocks(error))?;
@@ -48,7 +47,7 @@ impl Task {
         let mut partial = partial.map_err(|trouble| self.ended_by(trouble))?;
         partial.begin_part(Upstream::Ipfs);
         let range = match self.fill.key.part {
-            // The first block has told how long it is.
+            // The first block already gave the length.
             Part::Probe => 0..0,
             _ => partial.base..partial.base + partial.length,
         };
@@ -65,17 +64,17 @@ impl Task {
         self.keep(partial).await
     }
 
-    /// What follows where nobody else may do better.
+    /// Converts a failure into the final outcome, since there is no other source to try.
     fn ended_by(&self, trouble: Trouble) -> Stop {
         match trouble {
             Trouble::Stop(stop) => stop,
             Trouble::Large { total } if self.is_proved_by_blocks() => Stop::Large { total },
-            // It is no copy of the blob, or one that nothing proves.
+            // The copy does not match the blob, or cannot be verified.
             _ => FillError::Corrupt { tried: Tried::default() }.into(),
         }
     }
 
-    /// Makes an entry of what came.
+    /// Builds a cache entry from the received body and admits it.
     async fn keep(&self, mut partial: PartialBody) -> Result<(Arc<Entry>, Source), Stop> {
         let digest = partial.end_part();
         let PartialBody { sources, held, total, rows, .. } = partial;
@@ -86,7 +85,7 @@ impl Task {
         } else {
             let (attested, is_proved) = (None, rows.is_some());
             let assembly = Assembly { sources, digest, held, total, attested, is_proved };
-            // There is nobody else to ask.
+            // There is no other source to fail over to.
             let mut failover = Failover::new(self.shared.pool.clone(), Vec::new());
             match self.verify_body(assembly, &mut failover).await? {
                 BodyVerdict::Kept(entry, sources, finding) => {
@@ -104,7 +103,7 @@ impl Task {
         Ok((entry, Source::Ipfs))
     }
 
-    /// A part of a body by itself.
+    /// Reads one byte range of a body.
     pub(super) async fn read_slice(
         &self,
         body: &Body,
@@ -118,7 +117,7 @@ impl Task {
         Ok(slice.freeze())
     }
 
-    /// Why there is no body. That IPFS has no copy of a blob says nothing of the blob.
+    /// Converts an IPFS error into a fill error. A missing IPFS copy does not mean that the blob is missing.
     fn without_blocks(&self, error: IpfsError) -> FillError {
         if self.is_proved_by_blocks() { error.into() } else { FillError::Abandoned }
     }

@@ -1,4 +1,4 @@
-//! What becomes of a fill that has ended: who hears of what it got, and how it leaves the table.
+//! Completion of a fill: sharing its result, and removing it from the table of active fills.
 
 use std::sync::{Arc, atomic::Ordering::Acquire};
 
@@ -6,7 +6,7 @@ use super::{Fill, Shared, Table};
 use crate::entry::{Entry, Key, Part};
 
 impl Shared {
-    /// Gives the region what was filled from origins.
+    /// Offers an entry fetched from origins to the region's Redis.
     pub(super) fn share(&self, key: Key, entry: &Arc<Entry>) {
         if let Some(redis) = &self.redis
             && key.part == Part::Whole
@@ -16,7 +16,7 @@ impl Shared {
         }
     }
 
-    /// Has other regions told of a check.
+    /// Notifies other regions that a blob was verified.
     pub(super) fn tell(&self, key: Key, entry: &Entry) {
         if let Some(notes) = &self.notes
             && key.part == Part::Whole
@@ -25,7 +25,7 @@ impl Shared {
         }
     }
 
-    /// Takes a fill nobody reads out of the table; `false` if somebody does after all.
+    /// Removes a fill that has no readers from the table. Returns `false` if it has gained a reader.
     pub(super) fn give_up(&self, fill: &Fill) -> bool {
         let mut table = self.table.lock();
         let idle = fill.readers.load(Acquire) == 0;
@@ -35,13 +35,13 @@ impl Shared {
         idle
     }
 
-    /// Takes a fill that has ended out of the table.
+    /// Removes a finished fill from the table.
     pub(super) fn leave(&self, fill: &Fill) {
         remove(&mut self.table.lock(), fill);
     }
 }
 
-/// Removes `fill`, and not another one that was begun for the same key since.
+/// Removes `fill`, but not a newer fill for the same key.
 fn remove(table: &mut Table, fill: &Fill) {
     if table.get(&fill.key).is_some_and(|there| std::ptr::eq(Arc::as_ptr(there), fill)) {
         table.remove(&fill.key);

@@ -1,4 +1,4 @@
-//! Fills, and what became of them.
+//! Metrics for cache fills.
 
 use std::sync::Arc;
 
@@ -14,37 +14,37 @@ use crate::{
     peer::metrics::PeerMetrics,
 };
 
-/// The numbers of fills, and those of whom they ask.
+/// Metrics for cache fills and their upstream sources.
 #[derive(Debug, Default)]
 pub struct FillMetrics {
-    /// Fills under way.
+    /// Fills in progress.
     pub fills: Gauge,
-    /// Fills ended.
+    /// Finished fills, by result.
     pub fills_total: Family<FillResult, Counter>,
-    /// Blobs that another node attested and that turned out to be something else.
+    /// Blobs that another node attested but that failed verification.
     pub false_attestations: Counter,
-    /// What is asked of origins.
+    /// Metrics for origin requests.
     pub origin: Arc<OriginMetrics>,
-    /// What nodes ask each other and vouch for.
+    /// Metrics for peer requests and attestations.
     pub peer: Arc<PeerMetrics>,
     overload: Overload,
 }
 
-/// How a fill ended.
+/// Metric label for the result of a fill.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct FillResult {
-    /// The word for it.
+    /// The label value.
     pub result: &'static str,
 }
 
 impl FillMetrics {
-    /// None yet.
+    /// Creates the metrics, all at zero.
     pub fn new(overload: &Overload, origin: &Arc<OriginMetrics>, peer: &Arc<PeerMetrics>) -> Self {
         let (overload, origin, peer) = (overload.clone(), Arc::clone(origin), Arc::clone(peer));
         Self { overload, origin, peer, ..Self::default() }
     }
 
-    /// Registers those of fills alone.
+    /// Registers the fill metrics, but not the origin or peer metrics.
     pub fn register(&self, to: &mut Registry) {
         to.register("fills_in_flight", "Cache fills in progress", self.fills.clone());
         to.register("fills", "Finished cache fills, by result", self.fills_total.clone());
@@ -55,7 +55,7 @@ impl FillMetrics {
         );
     }
 
-    /// Counts work refused.
+    /// Counts work rejected by load shedding.
     pub fn shed(&self, reason: ShedReason) {
         self.overload.shed(reason);
     }

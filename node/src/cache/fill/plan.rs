@@ -1,4 +1,4 @@
-//! Which rows of a blob are asked for next, and of whom.
+//! Scheduling of a parallel download: which row of a blob to request next, and from which origin.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -18,36 +18,37 @@ use crate::origin::{
     attempt::{AttemptError, time_to_read},
 };
 
-/// Where a row lies in the blob; of the last one of a body, its beginning.
+/// Byte range of one row in the blob. The last piece of a body may cover only the start of its row.
 pub(super) type Piece = Range<u64>;
 
-/// The rows of a body, and the origins that are asked for them.
+/// Download state of a body's rows, and the origins that serve them.
 pub(super) struct Plan {
     loads: Vec<Load>,
     waiting: VecDeque<Piece>,
-    /// Those that are under way, and since when.
+    /// Pieces in flight, with their start times.
     asked: Vec<(Piece, Instant)>,
-    /// What is here and proved, by where it begins, until all before it is.
+    /// Verified pieces by offset, buffered until all earlier pieces have arrived.
     here: BTreeMap<u64, Vec<Bytes>>,
-    /// Where the first byte lies that is not.
+    /// Offset of the first byte not yet delivered.
     next: u64,
-    /// Pieces that no origin gives, as it seems.
+    /// Pieces that no origin appears able to serve.
     missing: Vec<Piece>,
     deadlines: Deadlines,
 }
 
-/// An origin, and what it does for this body.
+/// An origin and its share of this download.
 struct Load {
     origin: Arc<Origin>,
     under_way: usize,
-    /// Pieces in a row that it was late with.
+    /// Number of consecutive late pieces.
     late: usize,
 }
 
-/// Pieces that one origin reads at once.
+/// Maximum concurrent piece requests per origin.
 const AT_ONCE: usize = 4;
 
-/// Pieces in a row that an origin may be late with. Some lie on storage nodes that are down; so many do not.
+/// Consecutive late pieces after which an origin is dropped. Storage nodes that are down explain a few, but not this
+/// many.
 const MOST_LATE: usize = 16;
 
 /// Minimum time before a piece is late and storage nodes are asked for it. A cold read through an
@@ -106,7 +107,7 @@ impl Deadlines {
 }
 
 impl Plan {
-    /// Gets `body`, which begins with a row, from these origins.
+    /// Plans the download of `body`, which must start at a row boundary, from these origins.
     pub(super) fn new(hashes: &SliverHashes, body: &Range<u64>, origins: Vec<Arc<Origin>>) -> Self {
         let load = |origin| Load { origin, under_way: 0, late: 0 };
         let step = hashes.row_len() as u64;
@@ -126,7 +127,7 @@ impl Plan {
         }
     }
 
-    /// The next piece, and the right to ask for it: whoever has least to do for this body gives it.
+    /// Returns the next piece to request, with a permit for the least loaded origin.
     pub(super) fn next(&mut self) -> Option<(Permit, Piece)> {
         self.waiting.front()?;
         self.loads.sort_by_key(|load| load.under_way);
@@ -141,17 +142,17 @@ impl Plan {
         Some((permit, piece))
     }
 
-    /// How long a piece may take.
+    /// Returns the timeout for one piece.
     pub(super) fn timeout(&self) -> Duration {
         self.deadlines.timeout()
     }
 
-    /// Whether nobody is left who could be asked.
+    /// Returns whether pieces remain but no origin is left to request them from.
     pub(super) fn is_stuck(&self) -> bool {
         self.asked.is_empty() && !self.waiting.is_empty() && self.loads.is_empty()
     }
 
-    /// Notes what came of a piece.
+    /// Records the result of a piece request.
     pub(super) fn ended(&mut self, id: &BlobId, ended: Ended) {
         let Ended { piece, origin, took, result } = ended;
         self.asked.retain(|(asked, _)| *asked != piece);
@@ -163,7 +164,7 @@ impl Plan {
                 load.under_way -= 1;
                 &mut load.late
             }
-            // It was left out while this was under way.
+            // The origin was dropped while this request was in flight.
             None => &mut gone,
         };
         let (mut is_late, mut lacks_route) = (false, false);
@@ -191,7 +192,7 @@ impl Plan {
                 origin.failed(&error);
                 false
             }
-            // Storage nodes may be down, which is not its fault.
+            // Storage nodes may be down, which is not the origin's fault.
             Err(Failure::Late | Failure::Broke(_)) => {
                 *late += 1;
                 is_late = true;
@@ -215,12 +216,12 @@ impl Plan {
         piece.start < self.next || self.here.contains_key(&piece.start)
     }
 
-    /// Whether there is something that no range gives.
+    /// Returns whether any piece is unavailable through range requests.
     pub(super) fn has_missing(&self) -> bool {
         !self.missing.is_empty()
     }
 
-    /// What no range gives, what takes longer than is usual, and what is likely to, in order.
+    /// Returns the pieces that are missing, late or likely to be late, in offset order.
     pub(super) fn late(&self, is_likely: impl Fn(&Piece) -> bool) -> Vec<Piece> {
         let patience = self.deadlines.late_after();
         let is_late =
@@ -232,14 +233,14 @@ impl Plan {
         late
     }
 
-    /// When the next of those under way will have taken longer than is usual.
+    /// Returns the time at which the next in-flight piece becomes late.
     pub(super) fn next_late(&self) -> Option<Instant> {
         let patience = self.deadlines.late_after();
         let ends = self.asked.iter().map(|(_, since)| *since + patience);
         ends.filter(|end| *end > Instant::now()).min()
     }
 
-    /// Adds a piece, wherever it comes from.
+    /// Adds a verified piece from any source.
     pub(super) fn found(&mut self, start: u64, slices: Vec<Bytes>) {
         self.missing.retain(|piece| piece.start != start);
         if start >= self.next {
@@ -247,7 +248,7 @@ impl Plan {
         }
     }
 
-    /// What comes next, if it is here.
+    /// Removes and returns the next piece in order, if it has arrived.
     pub(super) fn in_order(&mut self) -> Option<Vec<Bytes>> {
         let slices = self.here.remove(&self.next)?;
         self.next += slices.iter().map(|slice| slice.len() as u64).sum::<u64>();

@@ -1,8 +1,9 @@
-//! A large blob from several origins at once, by ranges.
+//! Parallel download of a large blob from several origins with range requests.
 //!
-//! An aggregator sends nothing of a blob before it has read all of it, at its own pace. Of a range it reads the rows that
-//! it lies in. So several that are asked for a few rows each are as fast as all of them together, and the first
-//! bytes come at once. What no range gives lies on storage nodes that are down, which is nobody's fault.
+//! An aggregator reads a whole blob before it sends the first byte, but for a range it reads only the rows that hold
+//! the range. Requesting a few rows from each of several aggregators adds up their throughput, and the first bytes
+//! arrive immediately. A range that no origin can serve is on storage nodes that are down, so no origin is penalized
+//! for it.
 
 use std::{sync::Arc, time::Duration};
 
@@ -30,7 +31,7 @@ use crate::{
     },
 };
 
-/// A piece that was asked for, and what came of it.
+/// Result of requesting one piece.
 pub(super) struct Ended {
     pub(super) piece: Piece,
     pub(super) origin: Arc<Origin>,
@@ -38,27 +39,27 @@ pub(super) struct Ended {
     pub(super) result: Result<Vec<Bytes>, Failure>,
 }
 
-/// Why a piece did not come.
+/// Reason that a piece request failed.
 pub(super) enum Failure {
-    /// It takes longer than others.
+    /// The request timed out.
     Late,
-    /// The bytes are not the blob's.
+    /// The bytes failed verification.
     Lied,
     /// The origin failed.
     Broke(AttemptError),
 }
 
-/// Blobs from this size on are asked for by ranges: what is smaller, an aggregator has read within seconds.
+/// Minimum size of a blob that is fetched in ranges. An aggregator reads smaller blobs within seconds.
 const LARGE: u64 = 16 << 20;
 
-/// How long is waited until an origin has room.
+/// Interval between checks for an origin with spare capacity.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// How often in a row: then the whole is waited for.
+/// Maximum consecutive capacity checks before falling back to a whole-blob download.
 const PAUSES: u32 = 100;
 
 impl Task {
-    /// The hashes of a blob that is better had by ranges; waits for ever where it is not.
+    /// Returns the blob's hashes if it should be fetched in ranges. Otherwise never completes.
     pub(super) async fn hashes_for_ranges(&self) -> Arc<SliverHashes> {
         let may_range = match self.fill.key.part {
             Part::Whole | Part::Slice(_) => self.shared.limits.proves_rows,
@@ -74,10 +75,10 @@ impl Task {
         std::future::pending().await
     }
 
-    /// Gets the rest of a body by ranges, as much of it as they give.
+    /// Fetches as much of the remaining body as range requests can provide.
     ///
     /// # Errors
-    /// Where the blob is too large to hold, or there is no room for it.
+    /// If the blob is too large to cache, or there is not enough memory for it.
     pub(super) async fn receive_ranges(
         &self,
         hashes: Arc<SliverHashes>,
@@ -89,7 +90,7 @@ impl Task {
                 let begun = self.begin(hashes.length(), Some(Rows::new(Arc::clone(&hashes))));
                 none.insert(begun.map_err(|trouble| match trouble {
                     Trouble::Stop(stop) => stop,
-                    // Slices are asked for by a length that somebody told before.
+                    // The slice was requested on the basis of a length reported earlier.
                     _ => Stop::Failed(FillError::Unverifiable { total: hashes.length() }),
                 })?)
             }
@@ -99,7 +100,7 @@ impl Task {
         let is_whole = self.fill.key.part == Part::Whole;
         let mut origins = pool.ranked(&self.fill.key.id, Some(partial.total));
         origins.truncate(pool.fetch().spread);
-        // All is proved, so it does not matter who gave what.
+        // Every row is verified, so its source need not be tracked.
         if let Some(origin) = origins.first().filter(|_| partial.sources.is_empty()) {
             partial.begin_part(Upstream::Origin(Arc::clone(origin)));
         }

@@ -1,4 +1,4 @@
-//! Rows that no range gives, since their storage nodes are down: others have what they follow from.
+//! Recovery of rows whose storage nodes are down, by decoding symbols from the other nodes.
 
 use std::{ops::Range, sync::Arc};
 
@@ -8,50 +8,49 @@ use wcdn_walrus::SliverHashes;
 
 use super::task::Task;
 
-/// Bytes, by where they begin in the blob.
+/// Recovered bytes, each with its offset in the blob.
 type Found = Vec<(u64, Bytes)>;
 
-/// Rows of a body that storage nodes are asked for, some at a time.
+/// Recovery of a body's missing rows from storage nodes, one batch at a time.
 pub(super) struct Recovery<'a> {
     task: &'a Task,
     hashes: Arc<SliverHashes>,
     under_way: Option<BoxFuture<'a, Found>>,
-    /// Since the last that gave something.
+    /// Number of consecutive batches that recovered nothing.
     failures: u32,
 }
 
-/// Rows at a time, and their bytes, if there is more than one.
+/// Maximum rows and bytes per batch. A single row may exceed the byte limit.
 const MOST: usize = 32;
 const MOST_BYTES: usize = 8 << 20;
 
-/// What a symbol takes beside itself: its proof.
+/// Memory overhead of a symbol's proof, in bytes.
 const PROOF: usize = 400;
 
-/// After so many in a row that gave nothing, no more are asked for.
+/// Consecutive failed batches after which recovery stops.
 const MOST_FAILURES: u32 = 2;
 
 impl<'a> Recovery<'a> {
-    /// None asked for yet.
     pub(super) fn new(task: &'a Task, hashes: &Arc<SliverHashes>) -> Self {
         Self { task, hashes: Arc::clone(hashes), under_way: None, failures: 0 }
     }
 
-    /// Whether it can be asked for some.
+    /// Returns whether a new batch can start.
     pub(super) fn is_free(&self) -> bool {
         !self.is_busy() && !self.has_failed()
     }
 
-    /// Whether some are waited for.
+    /// Returns whether a batch is in flight.
     pub(super) fn is_busy(&self) -> bool {
         self.under_way.is_some()
     }
 
-    /// Whether storage nodes do not give what they are asked for.
+    /// Returns whether recovery has stopped after repeated failures.
     pub(super) fn has_failed(&self) -> bool {
         self.failures >= MOST_FAILURES
     }
 
-    /// Whether no range is likely to give this, since its storage node has failed just now.
+    /// Returns whether a range request for this piece is likely to fail, because its storage node failed recently.
     pub(super) fn is_likely(&self, piece: &Range<u64>) -> bool {
         let row = self.hashes.rows_of(piece).start;
         let storage_nodes = self.task.shared.verifier.storage_nodes();
@@ -59,12 +58,13 @@ impl<'a> Recovery<'a> {
             .is_some_and(|storage_nodes| storage_nodes.is_missed(&self.task.fill.key.id, row))
     }
 
-    /// Asks for the first of these, each of which is a row, or its beginning at the end of the body.
+    /// Starts recovering the first batch of `lost`. Each range is one row; the last may be truncated at the end of the
+    /// body.
     pub(super) fn begin(&mut self, lost: &[Range<u64>]) {
         let (task, hashes) = (self.task, Arc::clone(&self.hashes));
         let count = (MOST_BYTES / hashes.row_len()).clamp(1, MOST).min(lost.len());
         let lost = lost[..count].to_vec();
-        // Their symbols, what they are computed in, and what comes of it.
+        // Reserve memory for the symbols, the decoder and the decoded rows.
         let storage_nodes = PROOF * usize::from(hashes.encoding().columns());
         let room =
             task.shared.cache.reserve((count * (4 * hashes.row_len() + storage_nodes)) as u64);
@@ -86,7 +86,7 @@ impl<'a> Recovery<'a> {
         }));
     }
 
-    /// What was found of those asked for last, by where it begins; waits for ever where none were.
+    /// Waits for the current batch and returns its rows. Never completes if no batch is in flight.
     ///
     /// # Cancel safety
     /// Cancel safe.

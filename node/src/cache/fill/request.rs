@@ -1,4 +1,4 @@
-//! What a fill is to bring, from where, and for whom.
+//! Parameters of a cache fill: the content, its source and the requester.
 
 use std::sync::Arc;
 
@@ -6,32 +6,32 @@ use wcdn_proto::Position;
 
 use crate::{entry::Key, ipfs};
 
-/// What is to be had.
+/// A request to fill one cache entry.
 #[derive(Debug, Clone)]
 pub(super) struct FillRequest {
     pub(super) key: Key,
-    /// Bytes of the blob, where they are known.
+    /// Length of the blob in bytes, if known.
     pub(super) total: Option<u64>,
-    /// Older bytes will not do.
+    /// Minimum event log position. Bytes fetched before it are stale.
     pub(super) least: Position,
-    /// Whether a peer asks.
+    /// Whether the request comes from a peer.
     pub(super) is_peers: bool,
     pub(super) way: Way,
 }
 
-/// Where a fill gets its bytes.
+/// Network from which a fill fetches its bytes.
 #[derive(Debug, Clone)]
 pub(crate) enum Way {
-    /// From Walrus, by way of peers or aggregators.
+    /// Walrus, through peers or aggregators.
     Walrus,
-    /// From IPFS, whose blocks prove themselves.
+    /// IPFS, with each block verified against its CID.
     Ipfs(Arc<ipfs::Body>),
-    /// From there, too, but they are a blob that no aggregator gives, and its id proves them.
+    /// An IPFS copy of a blob that no aggregator can serve, verified against the blob ID.
     Copy(Arc<ipfs::Body>),
 }
 
 impl FillRequest {
-    /// For a viewer of this node.
+    /// Creates a request on behalf of a viewer of this node.
     pub(super) fn of_viewer(key: Key, total: Option<u64>, way: &Way) -> Self {
         Self { key, total, least: Position::ORIGIN, is_peers: false, way: way.clone() }
     }

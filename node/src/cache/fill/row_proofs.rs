@@ -1,4 +1,4 @@
-//! A large body is proved as it comes: row by row, before anybody sees them.
+//! Streaming verification of a large body. Each row is verified before readers receive it.
 
 use std::sync::Arc;
 
@@ -14,14 +14,14 @@ use super::{
 };
 use crate::{cache::length, entry::Part, overload::ShedReason};
 
-/// What proves a body, and what of it waits to be proved.
+/// Hashes that verify a body, and the bytes awaiting verification.
 pub(super) struct Rows {
     pub(super) hashes: Arc<SliverHashes>,
-    /// Bytes of whoever gives now; they begin with a row.
+    /// Unverified bytes from the current source, starting at a row boundary.
     waiting: BytesMut,
 }
 
-/// Rows are looked at together if they are shorter than this.
+/// Minimum bytes to verify at once. Shorter rows are batched.
 const TOGETHER: usize = 256 << 10;
 
 impl Rows {
@@ -29,18 +29,18 @@ impl Rows {
         Self { hashes, waiting: BytesMut::new() }
     }
 
-    /// Another gives the rest, from the row on that was not complete: so a lie has one author.
+    /// Discards the incomplete row when the source changes, so that a corrupt row can be attributed to one source.
     pub(super) fn begin_part(&mut self) {
         self.waiting.clear();
     }
 }
 
 impl Task {
-    /// What proves a body of a blob of `total` bytes as it comes, if that is known soon: of one that leaves before
-    /// its end.
+    /// Returns the state for streaming verification of a blob of `total` bytes, if the body is served before it is
+    /// complete and the hashes arrive in time.
     ///
     /// # Errors
-    /// [`Trouble::Lied`] where the blob is not so long.
+    /// [`Trouble::Lied`] if `total` is not the blob's length.
     pub(super) async fn rows_for(&self, total: u64) -> Result<Option<Rows>, Trouble> {
         let limits = &self.shared.limits;
         let leaves_early = match self.fill.key.part {
@@ -51,7 +51,7 @@ impl Task {
         let Some(coming) = self.coming().filter(|_| leaves_early && limits.proves_rows) else {
             return Ok(None);
         };
-        // Whoever reads slices of a proved blob was promised that all of them are.
+        // Readers of a verified blob expect every slice to be verified.
         let promised = matches!(self.fill.key.part, Part::Slice(_))
             && length::known(&self.shared.cache, self.fill.key.id)
                 .is_some_and(|(_, level)| level.is_verified());
@@ -70,10 +70,10 @@ impl Task {
         }
     }
 
-    /// Takes bytes, and shows readers the rows that are complete and right.
+    /// Buffers `bytes`, verifies the complete rows, and passes them to readers.
     ///
     /// # Errors
-    /// [`Trouble::Lied`], and then nobody has seen the wrong ones.
+    /// [`Trouble::Lied`] if a row is corrupt. Readers never receive that row.
     pub(super) async fn prove(
         &self,
         partial: &mut PartialBody,
@@ -95,7 +95,7 @@ impl Task {
         let slices = slicing::cut(got, &rows);
         drop(rows);
         if waiting.is_empty() {
-            // It is the rest of the same buffer, which would else be held as long as the check takes.
+            // Release the remainder, which would keep the whole buffer allocated during verification.
             *waiting = BytesMut::new();
         }
         match self.shared.verifier.rows(self.fill.key.id, hashes, range, slices.clone()).await {

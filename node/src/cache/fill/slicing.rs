@@ -1,6 +1,6 @@
-//! Bytes as an entry holds them: in memory of their own, cut where its slices end.
+//! Copies incoming bytes into owned buffers that end at the slice boundaries of a cache entry.
 //!
-//! What arrives are windows into read buffers or rows. To keep one would keep all that it is a window into.
+//! Incoming chunks are views into read buffers or rows. Keeping a view would keep its whole buffer allocated.
 
 use std::{mem, ops::Range};
 
@@ -8,10 +8,10 @@ use bytes::{Bytes, BytesMut};
 
 use crate::entry::SLICE;
 
-/// Takes the bytes of a part of a body, in order.
+/// A splitter that copies consecutive bytes of a body into slices.
 #[derive(Debug)]
 pub(super) struct Slicing {
-    /// Where in the body the next byte lies.
+    /// Offset of the next byte in the body.
     at: u64,
     end: u64,
     complete: Vec<Bytes>,
@@ -19,13 +19,13 @@ pub(super) struct Slicing {
 }
 
 impl Slicing {
-    /// For what lies there in the body.
+    /// Creates a splitter for this range of the body.
     pub(super) fn new(range: Range<u64>) -> Self {
         let Range { start: at, end } = range;
         Self { at, end, complete: Vec::new(), partial: BytesMut::new() }
     }
 
-    /// Takes what comes next.
+    /// Appends the next bytes.
     pub(super) fn extend(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
             let room = SLICE - usize::try_from(self.at % SLICE as u64).expect("below SLICE");
@@ -43,13 +43,13 @@ impl Slicing {
         }
     }
 
-    /// What goes no further: up to the end of a slice, or of all.
+    /// Takes the buffers that have reached a slice boundary or the end of the range.
     pub(super) fn complete(&mut self) -> Vec<Bytes> {
         mem::take(&mut self.complete)
     }
 }
 
-/// All of these bytes, which lie in the body from `at` on.
+/// Splits `bytes`, which start at offset `at` in the body, into slices.
 pub(super) fn cut(at: u64, bytes: &[u8]) -> Vec<Bytes> {
     let mut slicing = Slicing::new(at..at + bytes.len() as u64);
     slicing.extend(bytes);

@@ -1,4 +1,4 @@
-//! What is made of a body that has come: whether it is the blob, and what is kept of it.
+//! Verification of a received body, and creation of its cache entry.
 
 use std::{sync::Arc, time::SystemTime};
 
@@ -18,16 +18,16 @@ use crate::{
     verify::{Finding, Verdict},
 };
 
-/// What is known of a body.
+/// Outcome of verifying a body.
 pub(super) enum BodyVerdict {
-    /// It is served; there may be a check that has not ended.
+    /// The body is served. Its verification may still be pending.
     Kept(Arc<Entry>, Vec<From>, Option<Finding>),
-    /// It is not the blob.
+    /// The body does not match the blob ID.
     Wrong(Vec<From>),
 }
 
 impl Task {
-    /// Checks an assembled body, unless another node did, and makes an entry of it.
+    /// Verifies an assembled body, unless another node has attested it, and builds its entry.
     pub(super) async fn verify_body(
         &self,
         assembly: Assembly,
@@ -35,7 +35,8 @@ impl Task {
     ) -> Result<BodyVerdict, FillError> {
         let Assembly { sources, digest, held, total, attested, is_proved } = assembly;
         let slices = self.fill.state.borrow().slices.clone();
-        // Made before the check, which shares its charge: threads may be at the bytes after this fill has ended.
+        // Create the entry first so that verification shares its memory reservation: worker threads may outlive this
+        // fill.
         let mut entry = Arc::new(self.entry(total, digest, slices, held));
         let verdict = match self.fill.key.part {
             _ if is_proved => {
@@ -44,7 +45,7 @@ impl Task {
             }
             Part::Whole if self.is_vouched_for(attested, total, &digest) => None,
             Part::Whole => self.check(&entry).await,
-            // What matters is how long the blob is.
+            // A probe needs only the length verified.
             Part::Probe if self.is_long(total).await => Some(Verdict::Match),
             Part::Slice(_) if self.shared.limits.strict => {
                 return Err(FillError::Unverifiable { total });
@@ -80,7 +81,7 @@ impl Task {
         Ok(BodyVerdict::Kept(entry, sources, None))
     }
 
-    /// What was fetched, as long as nobody has checked it.
+    /// Builds an unverified entry from the fetched bytes.
     pub(super) fn entry(
         &self,
         total: u64,
@@ -97,9 +98,9 @@ impl Task {
         Entry::new(record, etag, slices, held).with_checked_charset()
     }
 
-    /// The validator of what this fill got. Unchecked bytes of another fill may be others, so they have none; slices
-    /// of one blob come from many fills and share one. Where nothing is ever checked, there are no checked bytes to
-    /// be told apart.
+    /// Returns the `ETag` for this fill. An unverified whole body has none, because another fill could return different
+    /// bytes. Unverified slices of a blob come from many fills and share one. If verification is disabled, all bodies
+    /// get the normal `ETag`.
     pub(super) fn etag(&self, level: Level) -> HeaderValue {
         let id = &self.fill.key.id;
         if level.is_verified() || !self.shared.limits.checks {
@@ -111,7 +112,7 @@ impl Task {
         }
     }
 
-    /// Raises or removes an entry when its late check ends.
+    /// Marks an entry as verified, or evicts it, when its delayed verification finishes.
     pub(super) fn check_later(&self, finding: Finding, entry: Arc<Entry>, sources: Vec<From>) {
         let (shared, key) = (Arc::clone(&self.shared), self.fill.key);
         let shutdown = self.shared.shutdown.clone();

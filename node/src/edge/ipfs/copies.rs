@@ -1,7 +1,7 @@
-//! What one network does not give, from the other: a control plane knows what the same bytes are called there.
+//! Fallback between Walrus and IPFS. A control plane maps content on one network to its copy on the other.
 //!
-//! Each is tried for some seconds, where the first one failed or takes long. A copy is not looked for in turn where it came
-//! from.
+//! The copy is tried for a few seconds when the first network fails or is slow. A copy never falls back to the first
+//! network.
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,24 +21,24 @@ use crate::{
     },
 };
 
-/// How long a copy is waited for.
+/// Timeout for fetching a copy.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Whether a network failed, and the other one may do better.
+/// Returns whether the error is an upstream failure that the other network might avoid.
 fn has_failed(error: &ServeError) -> bool {
     matches!(error.code(), Code::OriginsBusy | Code::OriginsTimedOut | Code::OriginsFailed)
 }
 
-/// Whether Walrus may have what gateways do not give: not where it is withheld, or nobody may ask now.
+/// Returns whether to try Walrus after this gateway error. Blocked or rate-limited requests are not retried.
 pub(super) fn may_be_on_walrus(error: &ServeError) -> bool {
     error.code() == Code::BlobNotFound || has_failed(error)
 }
 
-/// A blob that aggregators fail to give, from IPFS. Its bytes are checked against its id as any are. Where they say that there
-/// is no such blob, that is the answer, and nobody waits for another.
+/// Fetches a blob from IPFS after aggregators failed, and verifies it against its blob ID as usual. A "not found" from
+/// aggregators is final.
 ///
 /// # Errors
-/// `error`, where there is no copy.
+/// `error`, if no copy is available.
 pub(in crate::edge) async fn of_blob(
     edge: &Edge,
     asked: &Asked,
@@ -48,7 +48,7 @@ pub(in crate::edge) async fn of_blob(
     if !has_failed(&error) || !edge.ipfs.has_gateways() {
         return Err(error);
     }
-    // Larger ones are read in slices, which nothing would prove.
+    // Larger blobs are read in slices, which could not be verified.
     let copied = edge.ipfs.copies().of_blob(&id).await;
     let Some(copied) = copied.filter(|copied| copied.length <= edge.fills.whole()) else {
         return Err(error);
@@ -57,17 +57,17 @@ pub(in crate::edge) async fn of_blob(
     within(edge, "ipfs", lookup::body(edge, &fills, asked, id)).await.ok_or(error)
 }
 
-/// A file of IPFS from Walrus, if it is known to be there and may be asked for.
+/// Fetches an IPFS file from Walrus, if it has a known copy there that is not blocked.
 pub(super) async fn of_cid(edge: &Edge, asked: &Asked, cid: &Cid) -> Option<Found> {
     let blob = edge.ipfs.copies().of_cid(cid).await?.blob;
     may_ask(&edge.log, &ContentId::Blob(blob)).ok()?;
     let mut found = within(edge, "walrus", lookup::body(edge, &edge.fills, asked, blob)).await?;
-    // That these are the bytes of the CID, a control plane says, and nothing proves.
+    // Only the control plane's mapping links these bytes to the CID; it is not verified.
     found.facts.name_is_immutable = false;
     Some(found)
 }
 
-/// What a network gives within some seconds.
+/// Fetches a copy with a timeout, and records the result in metrics.
 async fn within(
     edge: &Edge,
     network: &'static str,

@@ -1,7 +1,7 @@
-//! The page of a folder that has none of its own.
+//! HTML listing for a folder without an index page.
 //!
-//! Names are others' text: letters that mean something in HTML are written as numbers, and links begin with "./", so that
-//! none leads elsewhere or runs.
+//! Names are untrusted. HTML special characters are escaped and links start with "./", so that a link cannot leave the
+//! folder or run a script.
 
 use std::{fmt::Write as _, sync::Arc};
 
@@ -26,27 +26,27 @@ use crate::{
     overload::ShedReason,
 };
 
-/// What is encoded in links.
+/// Characters that are percent-encoded in links.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// Bytes of the longest page.
+/// Maximum page size in bytes.
 const MOST: usize = 256 << 10;
 
-/// How many times as long as its name the line of an entry is at most, and what else it has.
+/// Upper bounds on an entry's line: bytes per byte of its name, and fixed overhead.
 const LONGER: usize = 10;
 const FRAME: usize = 100;
 
-/// The page.
+/// Builds the listing response.
 ///
 /// # Errors
-/// When the cache has no room for it.
+/// If the cache has no memory for the page.
 pub(super) fn answer(
     edge: &Edge,
     asked: &Asked,
     folder: &Cid,
     entries: &[Entry],
 ) -> Result<Response<Body>, ServeError> {
-    // Another version of the page has another name, as it is no part of what the CID names.
+    // The CID does not cover the page's markup, so the `ETag` includes a format version.
     let etag = etag::etag(&format_args!("DirIndex-1_CID-{folder}"));
     if conditions::if_none_match(&asked.headers, Some(&etag)) != Match::No {
         let mut response = Response::new(Body::empty());
@@ -83,7 +83,7 @@ fn page(folder: &Cid, entries: &[Entry]) -> String {
         }
         let link = utf8_percent_encode(&entry.name, ENCODED);
         let name = escaped(&entry.name);
-        // Blocks of the codec raw are files for sure.
+        // A block with the raw codec is always a file.
         let size = match entry.cid.codec() {
             Codec::Raw => format!(" ({} bytes)", entry.size),
             _ => String::new(),
@@ -97,7 +97,7 @@ fn page(folder: &Cid, entries: &[Entry]) -> String {
     page + "</ul>\n"
 }
 
-/// Text that is nothing but text in a page.
+/// Escapes text for HTML.
 fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {

@@ -1,4 +1,4 @@
-//! What a URL asks for of IPFS.
+//! Parsing and validation of IPFS request URLs.
 
 use std::borrow::Cow;
 
@@ -12,12 +12,12 @@ use crate::edge::{
     path::{PathError, id_in},
 };
 
-/// What a URL asks for: something below a CID, and how it is to be sent.
+/// A parsed IPFS request: a path below a CID, and the response format.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct IpfsRequest<'a> {
-    /// Where the path begins.
+    /// The CID at the start of the path.
     pub(super) root: Cid,
-    /// The names that lead on from there.
+    /// Decoded path segments after the CID.
     pub(super) names: Vec<String>,
     /// The path as it was sent.
     pub(super) path: &'a str,
@@ -29,18 +29,18 @@ pub(super) struct IpfsRequest<'a> {
     download: Download,
 }
 
-/// In which form content is wanted.
+/// The requested response format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Format {
-    /// As the file that it is.
+    /// The assembled file.
     File,
-    /// As the block that the CID names.
+    /// The CID's raw block.
     Block,
-    /// In another one.
+    /// An unsupported format.
     Other,
 }
 
-/// Folders between a CID and what is below it.
+/// Maximum number of path segments after the CID.
 const MAX_DEPTH: usize = 64;
 
 /// The media type of a single block.
@@ -52,13 +52,13 @@ const OTHER_FORMATS: [&str; 2] = ["application/vnd.ipld.", "application/vnd.ipfs
 const SERVICE_WORKER: HeaderName = HeaderName::from_static("service-worker");
 
 impl<'a> IpfsRequest<'a> {
-    /// Reads a path of either kind, and what the query says; parameters that mean nothing here are left alone.
+    /// Parses an `/ipfs/` or `/cdn/` path and its query. Unknown parameters are ignored.
     ///
     /// # Errors
     /// [`Code::InvalidId`], [`Code::InvalidIdentifier`].
     pub(super) fn read(sent: &'a PathAndQuery) -> Result<Self, ServeError> {
         let (path, query) = (sent.path(), sent.query());
-        // The path has something before the CID, and something that says which kind it is.
+        // Skip the leading slash and the `ipfs` or `cdn` segment.
         let below = path.splitn(3, '/').last().unwrap_or_default();
         let (root, names) = below.split_once('/').unwrap_or((below, ""));
         let root = id_in(root).parse::<Cid>();
@@ -87,11 +87,10 @@ impl<'a> IpfsRequest<'a> {
         if self.has_format_parameter { self } else { Self { format: accepted(headers), ..self } }
     }
 
-    /// Whether it makes sense.
+    /// Validates the request.
     ///
     /// # Errors
-    /// For formats that are not offered; and for service workers that would see what others publish here, since they are for
-    /// whatever lies beside them.
+    /// If the format is unsupported, or a service worker's scope would cover other publishers' content.
     pub(super) fn check(&self, headers: &HeaderMap) -> Result<(), ServeError> {
         let is_for_all = self.names.is_empty() && !self.path.ends_with('/');
         if is_for_all && headers.get(SERVICE_WORKER).is_some_and(|value| value == "script") {
@@ -106,13 +105,13 @@ impl<'a> IpfsRequest<'a> {
         Ok(())
     }
 
-    /// What tells the type of a file, if its bytes do not.
+    /// Returns the file name, used to determine the media type.
     pub(super) fn name(&self) -> &str {
         let named = self.download.filename.as_ref().or(self.names.last());
         named.map_or("", String::as_str)
     }
 
-    /// What a browser is to do with a file, and what to call it, if the URL says so (RFC 6266).
+    /// Returns the `Content-Disposition` (RFC 6266), if the query asks for one.
     pub(super) fn disposition(&self) -> Option<String> {
         self.download.disposition(self.name())
     }

@@ -1,4 +1,4 @@
-//! The way from a CID to what a path below it names, paid for by whoever asks.
+//! Resolves a path below a CID. Fetches count against the client's rate limits.
 
 use std::sync::Arc;
 
@@ -22,23 +22,23 @@ use crate::{
     ipfs,
 };
 
-/// Looks blocks up for one request.
+/// Path resolver for one request.
 pub(super) struct Walk<'a> {
     edge: &'a Edge,
     account: &'a Account,
-    /// Whether nothing may be fetched for it.
+    /// Whether the request has `Cache-Control: only-if-cached`.
     pub(super) is_only_if_cached: bool,
     until: Instant,
 }
 
-/// What a CID names.
+/// The kind of content that a CID identifies.
 pub(super) enum Thing {
     File,
-    /// A folder, or the first part of a large one.
+    /// A folder, or the root shard of a large one.
     Folder(Arc<Node>),
 }
 
-/// Shards from the first one of a folder to an entry: the hash of a name leads no further.
+/// Maximum depth of a sharded folder, limited by the length of a name's hash.
 const MAX_SHARDS: usize = 32;
 
 impl<'a> Walk<'a> {
@@ -52,16 +52,16 @@ impl<'a> Walk<'a> {
         Self { edge, account: asked.account(), is_only_if_cached, until }
     }
 
-    /// The CIDs on a path, that of its beginning first and that of its end last.
+    /// Resolves a path to the CID of each segment, starting with `root`.
     ///
     /// # Errors
-    /// [`Code::IpfsNotFound`] where a name is in no folder.
+    /// [`Code::IpfsNotFound`] if a segment does not exist.
     pub(super) async fn along(&self, root: &Cid, names: &[String]) -> Result<Vec<Cid>, ServeError> {
         let (mut cids, mut here) = (vec![root.clone()], root.clone());
         for name in names {
             let entry = match here.codec() {
                 Codec::DagPb => self.entry(self.node(&here).await?, name).await?,
-                // Below others there is nothing.
+                // Other codecs have no children.
                 Codec::Raw | Codec::Other(_) => None,
             };
             here = entry.ok_or_else(|| {
@@ -72,7 +72,7 @@ impl<'a> Walk<'a> {
         Ok(cids)
     }
 
-    /// What a folder has under a name; `None` where it has nothing, or is none.
+    /// Looks up `name` in a folder. Returns `None` if it is missing or the node is not a folder.
     pub(super) async fn entry(
         &self,
         mut folder: Arc<Node>,
@@ -97,10 +97,10 @@ impl<'a> Walk<'a> {
         Ok(None)
     }
 
-    /// What a CID names.
+    /// Determines whether a CID is a file or a folder.
     ///
     /// # Errors
-    /// [`Code::NotAcceptable`] for what is neither file nor folder.
+    /// [`Code::NotAcceptable`] if it is neither.
     pub(super) async fn thing(&self, cid: &Cid) -> Result<Thing, ServeError> {
         let is_file = match cid.codec() {
             Codec::Raw => true,
@@ -128,13 +128,13 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Whether some of it is here as a body.
+    /// Returns whether the CID's body or length is cached, which shows that it is a file.
     pub(super) fn is_known_file(&self, cid: &Cid) -> bool {
         let (cache, id) = (&self.edge.cache, ipfs::id(cid));
         matches!(cache.lookup(&blob_key(id)), Lookup::Hit(_)) || length::known(cache, id).is_some()
     }
 
-    /// A node, at the cost of whoever asks unless it is known.
+    /// Returns a node from the cache, or fetches it and charges the client.
     async fn node(&self, cid: &Cid) -> Result<Arc<Node>, ServeError> {
         let Self { edge, account, until, .. } = self;
         verifiable(cid)?;
@@ -168,7 +168,7 @@ pub(super) fn verifiable(cid: &Cid) -> Result<(), ServeError> {
     })
 }
 
-/// What was asked for only if it needs no fetching does.
+/// Returns the error for an `only-if-cached` request that misses the cache.
 pub(super) fn not_cached() -> ServeError {
     ServeError::new(
         Code::PreconditionFailed,

@@ -1,6 +1,6 @@
-//! Who is shown what names in a vault lead to: everybody, whoever has a key that may read it, or whoever has a link.
+//! Authorization for named URLs: public access, API keys and signed URLs.
 //!
-//! It is decided before any name in the vault is looked up, so that nobody is told whether there is a file who may not have it.
+//! Access is checked before any file lookup, so that unauthorized clients cannot learn whether a file exists.
 
 use std::{borrow::Cow, ops::ControlFlow};
 
@@ -18,25 +18,25 @@ use crate::{
     names::{Known, Names, Vault},
 };
 
-/// For whom a response is.
+/// The audience that a response is authorized for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Admitted {
-    /// Everybody.
+    /// Any client.
     Everybody,
-    /// Whoever asked, until then: Unix time in milliseconds.
+    /// Only the requesting client, until this Unix time in milliseconds.
     Until(u64),
 }
 
-/// Why nothing is shown.
+/// Reason that access was denied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(in crate::edge) enum Refused {
-    /// Nothing was shown that could admit.
+    /// The request has no credentials.
     #[error(
         "this vault requires authentication; send an API key with read access in the x-api-key header, or use a \
         signed URL"
     )]
     NoKey,
-    /// The same where keys do not admit.
+    /// The request has no signed URL, and the vault does not accept API keys.
     #[error(
         "this vault is private and requires a signed URL; request one from the vault's owner, or create one with \
         `wcdn link VAULT/NAME`"
@@ -45,13 +45,13 @@ pub(in crate::edge) enum Refused {
     /// The key may not read the vault.
     #[error("this API key does not have read access to the vault")]
     Key,
-    /// The link does not admit.
+    /// The signed URL was rejected.
     #[error(transparent)]
     Link(LinkRefused),
     /// The signed URL has a valid signature, but expired at this time.
     #[error("the signed URL expired at {0}; request a new one")]
     Expired(Timestamp),
-    /// The vault is for people of whom this program does not know.
+    /// The vault has an access mode that this version does not support.
     #[error(
         "this edge does not support the vault's access mode; the operator must upgrade the edge"
     )]
@@ -59,7 +59,7 @@ pub(in crate::edge) enum Refused {
 }
 
 impl Refused {
-    /// What was shown, as metrics have it.
+    /// Returns the kind of credential presented, as a metric label.
     fn shown(self) -> &'static str {
         match self {
             Self::NoKey | Self::NoLink | Self::Nobody => "nothing",
@@ -83,7 +83,7 @@ impl Refused {
 }
 
 impl Admitted {
-    /// How long whoever is admitted may keep a response.
+    /// Returns the `Cache-Control` header for this audience.
     pub(super) fn cache_control(
         self,
         vault: &Vault,
@@ -100,10 +100,10 @@ impl Admitted {
     }
 }
 
-/// For whom the answer to a request is; or a key of which has to be asked first whether it may read the vault.
+/// Authorizes a request. Returns its audience, or `Break` with an API key whose permissions must be looked up first.
 ///
 /// # Errors
-/// [`Refused`], or that links or keys cannot be checked yet.
+/// [`Refused`], or an error if signed URLs or API keys cannot be verified yet.
 pub(super) fn admit(
     visit: &Visit<'_>,
     vault: &Vault,
@@ -173,7 +173,7 @@ fn check_issuer(
     })
 }
 
-/// Whether a link is good for a path.
+/// Verifies a signed URL for the request's path.
 fn check(
     visit: &Visit<'_>,
     vault: &Vault,
@@ -187,7 +187,7 @@ fn check(
     Ok(SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)))
 }
 
-/// The same by what was shown; the key is looked at only where it matters.
+/// Decides access from the presented credentials. Calls `key` only if it affects the result.
 fn decide(
     access: Access,
     link: Option<Result<Link, LinkRefused>>,

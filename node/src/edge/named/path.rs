@@ -1,4 +1,4 @@
-//! The path of a file that is asked for by its name: `/cdn/n/{vault}/{name}`, or `/cdn/l/{link}/{vault}/{name}`.
+//! Parsing of named URLs, `/cdn/n/{vault}/{name}`, and signed URLs, `/cdn/l/{link}/{vault}/{name}`.
 
 use std::borrow::Cow;
 
@@ -10,28 +10,28 @@ use wcdn_proto::{
 
 use crate::edge::path::PathError;
 
-/// What such a path names, decoded once. Most need no copy for that.
+/// The parts of a named or signed URL, percent-decoded once. Usually borrowed from the path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct NamedPath<'a> {
-    /// The link by which it is asked for.
+    /// The token of a signed URL.
     pub(super) link: Option<Cow<'a, str>>,
-    /// The vault, by its id or its name.
+    /// The vault's ID or name.
     pub(super) vault: Cow<'a, str>,
-    /// What is asked for in it, composed. A folder ends with "/", and that of all is empty; `None` where there is not even a
-    /// slash behind the vault.
+    /// The path within the vault, in Unicode NFC. A folder ends with "/" and the root is empty. `None` if no slash
+    /// follows the vault.
     pub(super) name: Option<Cow<'a, str>>,
-    /// The path as far as the vault, as it was sent.
+    /// The raw path up to and including the vault.
     pub(super) base: &'a str,
 }
 
-/// Bytes of the longest name, as control planes take them, and of what a vault may be called.
+/// Maximum length of a file or vault name in bytes. Matches the control plane's limit for file names.
 const MAX_NAME: usize = 1_024;
 
 impl<'a> NamedPath<'a> {
-    /// Reads a path.
+    /// Parses a URL path.
     ///
     /// # Errors
-    /// [`PathError::Unknown`] if it names no vault, [`PathError::Identifier`] if no file can be called so.
+    /// [`PathError::Unknown`] if it names no vault, [`PathError::Identifier`] if the file name is invalid.
     pub(super) fn parse(path: &'a str) -> Result<Self, PathError> {
         let (link, rest) = match path.strip_prefix("/cdn/l/") {
             Some(rest) => {
@@ -55,7 +55,7 @@ impl<'a> NamedPath<'a> {
         Ok(Self { link, vault, name, base })
     }
 
-    /// The name as links are signed for it, and as rules see it.
+    /// Returns the name used for signatures and website rules.
     pub(super) fn name(&self) -> &str {
         self.name.as_deref().unwrap_or_default()
     }
@@ -79,7 +79,7 @@ impl<'a> NamedPath<'a> {
     }
 }
 
-/// The version that a query asks for. What is no number, as pages put it behind names to have them fetched anew, says nothing.
+/// Returns the version that the query selects. Non-numeric values, which pages use for cache busting, are ignored.
 pub(super) fn version(query: Option<&str>) -> Option<u32> {
     let mut versions = query?.split('&').filter_map(|pair| pair.strip_prefix("version="));
     versions.find_map(|text| {
@@ -97,16 +97,17 @@ fn decoded(text: &str) -> Result<Cow<'_, str>, PathError> {
     Ok(composed(&text).into_owned().into())
 }
 
-/// Why no file has a name with such a part.
+/// Error for a name with an empty, "." or ".." segment.
 pub(super) const UNFIT: PathError =
     PathError::Identifier("has a path segment that is empty, \".\" or \"..\"");
 
-/// Whether a part is empty, as in "a//b". No file is called so; but a website has a page for whoever asks for what is not there.
+/// Returns whether a segment is empty, as in "a//b". No file has such a name, but a website can still serve its
+/// fallback page.
 pub(super) fn has_empty_part(name: &str) -> bool {
     name.starts_with('/') || name.contains("//")
 }
 
-/// Whether there may be a file or a folder of this name, but for parts that are empty.
+/// Validates a file or folder name. Empty segments are allowed here.
 fn check(name: &str) -> Result<(), PathError> {
     if name.len() > MAX_NAME {
         return Err(PathError::Identifier("is longer than 1,024 bytes"));

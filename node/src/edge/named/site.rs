@@ -1,4 +1,4 @@
-//! Vaults that are websites: which file answers a path, by the rules in `_redirects` and `_headers` of the vault.
+//! Website vaults: selects the file for a path using the vault's `_redirects` and `_headers` rules.
 
 use std::sync::Arc;
 
@@ -18,21 +18,21 @@ use crate::{
     site::{HEADERS, MAX_FILE, REDIRECTS, Rules, Search, Step},
 };
 
-/// The files with rules. They are read, and not served.
+/// Names of the rule files, which are parsed but never served.
 pub(super) const RULES: [&str; 2] = [REDIRECTS, HEADERS];
 
-/// What those of a website are on Walrus, as far as it has them, and nobody withholds them.
+/// Content IDs of a website's rule files; `None` for a file that is missing or blocked.
 pub(super) type RuleFiles = [Option<ContentId>; 2];
 
-/// Rules that were read lately: as long as the files are the same, so are they.
+/// Cache of parsed rules, keyed by the content IDs of the rule files.
 #[derive(Debug)]
 pub(crate) struct Sites(Cache<RuleFiles, Arc<Rules>, foldhash::fast::RandomState>);
 
-/// Bytes of the longest name.
+/// Maximum length of a file name in bytes.
 const MAX_NAME: usize = 1_024;
 
 impl Sites {
-    /// None yet, and no more than find room.
+    /// Creates an empty cache with the configured memory limit.
     pub(crate) fn new(config: &config::Names) -> Self {
         let weight =
             |_: &RuleFiles, rules: &Arc<Rules>| u32::try_from(rules.size()).unwrap_or(u32::MAX);
@@ -40,17 +40,17 @@ impl Sites {
         Self(cache.build_with_hasher(foldhash::fast::RandomState::default()))
     }
 
-    /// What these files say, if that is kept.
+    /// Returns the cached rules for these files.
     pub(super) fn find(&self, files: &RuleFiles) -> Option<Arc<Rules>> {
         self.0.get(files)
     }
 }
 
-/// What a website answers.
+/// Routes a request to a website vault.
 pub(super) fn decide(open: Open<'_>) -> Result<Decision, ServeError> {
     let (visit, query) = (open.visit, open.visit.query());
     let Some(path) = &visit.path.name else {
-        // What a page names beside itself is found only behind a slash.
+        // Relative links resolve correctly only after a trailing slash.
         let query = query.map_or_else(String::new, |query| format!("?{query}"));
         return open.redirect(&format!("/{query}"), StatusCode::TEMPORARY_REDIRECT);
     };
@@ -102,10 +102,10 @@ fn is_served(name: &str) -> bool {
     !name.is_empty() && name.len() <= MAX_NAME && !has_empty_part(name) && !RULES.contains(&name)
 }
 
-/// Reads the rules of a website, and keeps them.
+/// Loads, parses and caches a website's rules.
 ///
 /// # Errors
-/// Why the bytes of a file cannot be had. One that Walrus does not have says nothing.
+/// If a rule file cannot be fetched. A file that is not on Walrus counts as empty.
 pub(super) async fn read(
     edge: &Edge,
     asked: &Asked,
@@ -117,7 +117,7 @@ pub(super) async fn read(
         match entry(edge, asked.account(), content).await {
             Ok(Some(entry)) if is_readable(&entry) => *bytes = entry.slices().concat(),
             Ok(_) => {}
-            // It may be there in a moment.
+            // The file may appear shortly, so do not cache these rules.
             Err(error) if error.is_absence() => are_there = false,
             Err(error) => return Err(error),
         }
@@ -142,7 +142,7 @@ pub(crate) async fn rule_file(edge: &Edge, content: ContentId) -> Option<Vec<u8>
     }
 }
 
-/// What an id names, if it is no larger than rules may be: more than its beginning is not waited for.
+/// Fetches a rule file. Returns `None`, without waiting for the whole body, if it exceeds the size limit.
 async fn entry(
     edge: &Edge,
     account: &Account,

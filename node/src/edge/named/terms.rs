@@ -1,5 +1,5 @@
-//! What a response by a name says in the place of what one by an id does: for how long it may be kept and by whom, what the
-//! bytes are, what tells versions apart, and that a link goes no further.
+//! Headers that differ when content is served by name rather than by ID: `Cache-Control`, media type, `ETag`, and the
+//! referrer policy that keeps signed URLs from leaking.
 
 use std::sync::Arc;
 
@@ -16,53 +16,53 @@ use crate::{
     site::Rules,
 };
 
-/// A file that a name leads to, and for whom.
+/// The file that a name resolves to, and the audience it is served to.
 #[derive(Debug)]
 pub(in crate::edge) struct Lead {
     pub(super) vault: Arc<Vault>,
     pub(super) file: Arc<File>,
-    /// As a website answers with it.
+    /// The response status, which website rules can change.
     pub(super) status: StatusCode,
     pub(super) admitted: Admitted,
     pub(super) is_by_link: bool,
     pub(super) said: Option<Box<Said>>,
 }
 
-/// What the owner of a website says of a path.
+/// Response headers that override the defaults for one path, mainly from a site's `_headers` file.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Said {
-    /// All but what has a place of its own here.
+    /// All overrides except those in the fields below.
     pub(super) headers: HeaderMap,
     cache_control: Option<HeaderValue>,
     pub(super) media: Option<MediaType>,
 }
 
-/// What a response by a name says.
+/// Status and headers of a response to a named URL.
 #[derive(Debug, Clone)]
 pub(in crate::edge) struct Terms {
     file: Arc<File>,
     status: StatusCode,
     cache_control: HeaderValue,
-    /// The validator, where it is not that of the bytes.
+    /// Opaque `ETag` that replaces the content's own, if the vault is not public.
     sealed: Option<Box<HeaderValue>>,
     sandbox: &'static str,
     is_by_link: bool,
     said: Option<Box<Said>>,
 }
 
-/// Under which validators follow that do not tell what bytes they are of.
+/// Key derivation context for `ETag` values that do not reveal the content ID.
 const SEAL_CONTEXT: &str = "wcdn 2026 validators of vaults";
 
-/// What browsers must keep to in websites, whose pages do what pages do, each in an origin of its own: those of one customer
-/// never act on another's. What they open in a tab of its own keeps to what its own response says.
+/// CSP sandbox for websites. Pages can run scripts, but each has its own opaque origin, so that one tenant's pages
+/// cannot act on another's. A page opened in a new tab follows its own response's policy.
 const SITE_SANDBOX: &str = "sandbox allow-scripts allow-forms allow-modals allow-popups \
      allow-popups-to-escape-sandbox allow-downloads";
 
 impl Lead {
-    /// The validator of bytes that have this one by their id.
+    /// Returns the `ETag` to send, given the content's own `ETag`.
     ///
-    /// In a vault that is not for everybody it must not be the id: by that, whoever had a link would get the bytes for ever.
-    /// All edges have the same one, since it follows from what sessions tell them alike.
+    /// A non-public vault must not reveal the content ID, which would give the holder of a signed URL permanent access.
+    /// All edges derive the same value, because they receive the same secret from control planes.
     pub(super) fn validator(&self, names: &Names, of_bytes: &HeaderValue) -> HeaderValue {
         match self.admitted {
             Admitted::Everybody => of_bytes.clone(),
@@ -77,7 +77,7 @@ impl Lead {
         }
     }
 
-    /// How long a response may be kept. That is for a website to say only where everybody may have it, and it is checked.
+    /// Returns the `Cache-Control` header. A website can override it only for public, verified content.
     pub(super) fn cache_control(&self, names: &Names, is_checked: bool) -> HeaderValue {
         let said = self.said.as_ref().and_then(|said| said.cache_control.as_ref());
         match said.filter(|_| is_checked && self.admitted == Admitted::Everybody) {
@@ -86,7 +86,7 @@ impl Lead {
         }
     }
 
-    /// What is said with bytes that have this validator by their id.
+    /// Builds the status and headers of the response, given the content's own `ETag`.
     pub(in crate::edge) fn terms(
         self,
         names: &Names,
@@ -103,7 +103,7 @@ impl Lead {
 }
 
 impl Said {
-    /// What rules say of a path, if anything.
+    /// Returns the overrides that the rules set for `path`, if any.
     pub(super) fn of(rules: &Rules, path: &str) -> Option<Box<Self>> {
         let (mut headers, media) = (rules.headers(path), rules.media_type(path).cloned());
         if media.is_none() && headers.is_empty() {
@@ -116,15 +116,15 @@ impl Said {
         Some(Box::new(Self { headers, cache_control, media }))
     }
 
-    /// The same of a page that stands in for a file. For how long the file may be kept is not said of that: while a site is
-    /// uploaded, a page may ask for a script that comes a moment later, and browsers would keep for a year that there is none.
+    /// Caps the cache lifetime for a fallback page. During a deploy, a page may request a script that is not uploaded
+    /// yet, and browsers would otherwise cache the fallback for the script's lifetime, such as a year.
     pub(super) fn of_stand_in(mut self: Box<Self>, vault: &Vault) -> Box<Self> {
         self.cache_control = self.cache_control.take().and_then(|said| shortened(said, vault));
         self
     }
 }
 
-/// What may be kept no longer than a vault says; none where the vault's own words do.
+/// Caps `Cache-Control` at the vault's maximum age. Returns `None` if the vault's default applies.
 fn shortened(cache_control: HeaderValue, vault: &Vault) -> Option<HeaderValue> {
     let text = cache_control.to_str().ok()?.to_ascii_lowercase();
     let words: Vec<&str> = text.split(',').map(str::trim).collect();
@@ -137,22 +137,22 @@ fn shortened(cache_control: HeaderValue, vault: &Vault) -> Option<HeaderValue> {
 }
 
 impl Terms {
-    /// The status of a response with all of the bytes.
+    /// Returns the status of a full, non-range response.
     pub(in crate::edge) fn status(&self) -> StatusCode {
         self.status
     }
 
-    /// How long the response may be kept.
+    /// Returns the `Cache-Control` header.
     pub(in crate::edge) fn cache_control(&self) -> &HeaderValue {
         &self.cache_control
     }
 
-    /// The validator, quoted; empty if there is none.
+    /// Returns the quoted `ETag`, or an empty value if there is none.
     pub(in crate::edge) fn validator<'t>(&'t self, of_bytes: &'t HeaderValue) -> &'t HeaderValue {
         self.sealed.as_deref().unwrap_or(of_bytes)
     }
 
-    /// What the bytes are, if anybody says so.
+    /// Returns the declared media type, if any.
     pub(in crate::edge) fn media(&self) -> Option<&MediaType> {
         let said = self.said.as_ref().and_then(|said| said.media.as_ref());
         said.or(self.file.media.as_ref())
@@ -163,23 +163,24 @@ impl Terms {
         self.said.as_ref().is_some_and(|said| said.headers.contains_key(CONTENT_ENCODING))
     }
 
-    /// What browsers must keep to that may run it.
+    /// Returns the CSP sandbox directive for content that browsers can execute.
     pub(in crate::edge) fn sandbox(&self) -> &'static str {
         self.sandbox
     }
 
-    /// What browsers are to tell the next page of this one. Whoever has the address of a link is let in, and all vaults share a
-    /// host: to its pages browsers tell addresses as a whole, unless they are asked not to.
+    /// Returns the `Referrer-Policy`. A signed URL is a credential, and all vaults share one host, so by default
+    /// browsers would send the full URL to other vaults' pages.
     pub(in crate::edge) fn referrer_policy(&self) -> Option<HeaderValue> {
         self.is_by_link.then(|| HeaderValue::from_static("no-referrer"))
     }
 
-    /// Whether a website says nothing beyond.
+    /// Returns whether there are no extra header overrides.
     pub(in crate::edge) fn are_plain(&self) -> bool {
         self.said.as_ref().is_none_or(|said| said.headers.is_empty())
     }
 
-    /// Adds what a website says. Its policies hold beside the edge's, and none gives a link away.
+    /// Applies the header overrides. A site's CSP adds to the edge's, and a site cannot change a signed URL's referrer
+    /// policy.
     pub(in crate::edge) fn say(&self, headers: &mut HeaderMap) {
         let Some(said) = &self.said else { return };
         let is_heard = |name: &HeaderName| *name != REFERRER_POLICY || !self.is_by_link;

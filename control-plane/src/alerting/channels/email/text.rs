@@ -5,7 +5,7 @@ use mail_builder::{MessageBuilder, headers::raw::Raw};
 
 use super::Message;
 
-/// Characters of a subject.
+/// Maximum characters in a subject.
 const MAX_SUBJECT: usize = 200;
 
 pub(super) fn compose(message: &Message, from: &Address, to: &[Address]) -> Vec<u8> {

@@ -1,4 +1,4 @@
-//! The headers of tus.
+//! Names and parsers of the tus headers.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use http::{
@@ -23,25 +23,25 @@ pub(super) const UPLOAD_METADATA: HeaderName = HeaderName::from_static("upload-m
 pub(super) const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
 const UPLOAD_CHECKSUM: HeaderName = HeaderName::from_static("upload-checksum");
 
-/// The version that is spoken.
+/// The supported protocol version.
 pub(super) const VERSION: HeaderValue = HeaderValue::from_static("1.0.0");
 
-/// What bytes of an upload say to be.
+/// The content type of upload data.
 pub(super) const BYTES: &str = "application/offset+octet-stream";
 
-/// Whether an upload is of others.
+/// An upload's role in the concatenation extension.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Concat {
-    /// It is for itself.
+    /// A standalone upload.
     None,
-    /// One of those that others are made of.
+    /// A part of a later concatenation.
     Partial,
-    /// Made of these, by their ids.
+    /// The concatenation of the uploads with these IDs.
     Final(Vec<String>),
 }
 
 /// # Errors
-/// If another version is spoken, or another protocol.
+/// If `Tus-Resumable` is missing or names another version.
 pub(super) fn check_version(headers: &HeaderMap) -> Result<(), Problem> {
     if headers.get(TUS_RESUMABLE) == Some(&VERSION) {
         return Ok(());
@@ -52,13 +52,13 @@ pub(super) fn check_version(headers: &HeaderMap) -> Result<(), Problem> {
     Err(Problem::PreconditionFailed { message })
 }
 
-/// A header as text; empty if there is none.
+/// Returns a header as text, or an empty string if it is absent.
 pub(super) fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<&'a str, Refusal> {
     let Some(value) = headers.get(name) else { return Ok("") };
     value.to_str().map_err(|_| Refusal::invalid(name.as_str(), "must contain only printable ASCII"))
 }
 
-/// A header that is a number, if there is one.
+/// Parses an optional numeric header.
 pub(super) fn number(headers: &HeaderMap, name: &HeaderName) -> Result<Option<u64>, Refusal> {
     let text = text(headers, name)?;
     if text.is_empty() {
@@ -72,7 +72,7 @@ pub(super) fn number(headers: &HeaderMap, name: &HeaderName) -> Result<Option<u6
     number.map(Some).ok_or_else(wrong)
 }
 
-/// The length of an upload that begins; none if it is told later.
+/// Returns the length of a new upload, or `None` if it is deferred.
 pub(super) fn length(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
     match (number(headers, &UPLOAD_LENGTH)?, text(headers, &UPLOAD_DEFER_LENGTH)?) {
         (Some(length), "") => Ok(Some(length)),
@@ -85,7 +85,7 @@ pub(super) fn length(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
     }
 }
 
-/// What an upload that begins has to do with others.
+/// Parses `Upload-Concat`.
 pub(super) fn concat(headers: &HeaderMap) -> Result<Concat, Refusal> {
     let text = text(headers, &UPLOAD_CONCAT)?;
     let wrong = || Refusal::invalid("Upload-Concat", "must be \"partial\" or \"final;URL URL …\"");
@@ -93,7 +93,7 @@ pub(super) fn concat(headers: &HeaderMap) -> Result<Concat, Refusal> {
         None if text.is_empty() => Ok(Concat::None),
         None if text == "partial" => Ok(Concat::Partial),
         Some(("final", urls)) => {
-            // Absolute or not: the last part is the id.
+            // The last path segment is the ID, in both absolute and relative URLs.
             let id =
                 |url: &str| url.trim_end_matches('/').rsplit('/').next().unwrap_or("").to_owned();
             let ids: Vec<String> = urls.split_whitespace().map(id).collect();
@@ -103,7 +103,7 @@ pub(super) fn concat(headers: &HeaderMap) -> Result<Concat, Refusal> {
     }
 }
 
-/// What the bytes of a request must be, if that is said.
+/// Parses the optional `Upload-Checksum`.
 pub(super) fn checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal> {
     let text = text(headers, &UPLOAD_CHECKSUM)?;
     if text.is_empty() {
@@ -120,10 +120,10 @@ pub(super) fn checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal>
     checksum.map(Some).ok_or_else(wrong)
 }
 
-/// Whether a request brings bytes of an upload.
+/// Whether the request body is upload data.
 ///
 /// # Errors
-/// If it brings something else.
+/// If there is a body of another content type.
 pub(super) fn brings_bytes(headers: &HeaderMap) -> Result<bool, Problem> {
     let kind = text(headers, &CONTENT_TYPE)?.split(';').next().unwrap_or_default();
     if kind.trim().eq_ignore_ascii_case(BYTES) {
@@ -136,7 +136,7 @@ pub(super) fn brings_bytes(headers: &HeaderMap) -> Result<bool, Problem> {
     }
 }
 
-/// A time as HTTP writes it: of Unix time in milliseconds.
+/// Formats Unix time in milliseconds as an HTTP date.
 pub(super) fn date(unix_ms: u64) -> Option<HeaderValue> {
     let time = Timestamp::from_millisecond(i64::try_from(unix_ms).ok()?).ok()?;
     HeaderValue::try_from(DateTimePrinter::new().timestamp_to_rfc9110_string(&time).ok()?).ok()

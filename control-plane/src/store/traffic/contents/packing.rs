@@ -1,4 +1,4 @@
-//! Contents and names of hours that are over, packed: the first of each region and vault stay.
+//! Compaction of the content and name rows of past hours. The top entries of each region and vault are kept.
 
 use std::collections::BTreeMap;
 
@@ -17,23 +17,23 @@ use crate::store::{
     },
 };
 
-/// How long nodes may take to tell of an hour that is over.
+/// Grace period for node reports about an hour that has ended.
 const LATE_MS: u64 = 10 * 60_000;
 
-/// Rows of young hours: where there are more, they are packed before their time.
+/// Number of uncompacted rows that triggers an early compaction.
 const ROOM: i64 = 500_000;
 
-/// Rows that are read, and deleted, at once.
+/// Batch sizes for reading and deleting rows.
 const READ: i64 = 10_000;
 const DELETED: i64 = 5_000;
 
-/// What stays: the first so many by requests, and as many by bytes. While a day goes on there are more, since what comes later may
-/// make others the first.
+/// Number of entries kept: this many by requests, plus this many by bytes. The current day keeps more, because later
+/// traffic can change the ranking.
 const OF_REGION: usize = 500;
 const OF_TODAY: usize = 2_500;
 const OF_VAULT: usize = 20;
 
-/// Contents of one place that are held before some are left out.
+/// Maximum number of entries buffered for one row before the list is trimmed.
 const HELD: usize = 20_000;
 
 from_row! {
@@ -48,15 +48,15 @@ from_row! {
     }
 }
 
-/// Where a row is in the order of its table: its batch, hour, region and content.
+/// A row's sort key: batch, hour, region and content.
 type InOrder = (i64, i64, String, Vec<u8>);
 
-/// What closed batches have, by where it goes.
+/// The entries of closed batches, grouped by destination row.
 #[derive(Debug, Default)]
 struct Gathered(BTreeMap<Place, Tops>);
 
 impl Store {
-    /// Packs contents of hours that are over, and forgets the rest.
+    /// Compacts the top entries of past hours, and deletes the rest.
     pub(crate) async fn pack_contents(&self, now_ms: u64, fence: Fence) -> Result<(), StoreError> {
         let Head { open_ms, packed_ms, .. } = self.close_batches(now_ms, fence).await?;
         if packed_ms < open_ms {
@@ -70,7 +70,7 @@ impl Store {
         Ok(())
     }
 
-    /// Has nothing more come to batches whose hour is over.
+    /// Closes the batches whose hour has ended.
     async fn close_batches(&self, now_ms: u64, fence: Fence) -> Result<Head, StoreError> {
         let count: i64 = sqlx::query_scalar(
             "SELECT COUNT(*) FROM (SELECT hour FROM traffic_contents \
@@ -102,7 +102,7 @@ impl Store {
         .await
     }
 
-    /// Reads closed batches, which nobody changes.
+    /// Reads the closed batches, which are immutable.
     async fn gather(&self, packed_ms: u64, open_ms: u64) -> Result<Gathered, StoreError> {
         let mut gathered = Gathered::default();
         for table in Table::ALL {
@@ -159,7 +159,7 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
-    /// Deletes some rows that are packed. Says whether there may be more.
+    /// Deletes one batch of compacted rows. Returns whether more may remain.
     async fn forget_packed(&self, table: Table, fence: Fence) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
@@ -182,7 +182,7 @@ impl Store {
     }
 }
 
-/// A day is over: the first of its contents and names stay.
+/// Trims a finished day to its top contents and names.
 pub(in crate::store::traffic) async fn end_day(tx: &mut Tx, day_ms: u64) -> Result<(), StoreError> {
     let (mut places, mut all) = (Vec::new(), Vec::new());
     for subject in Subject::ONE_BY_ONE {
@@ -222,7 +222,7 @@ impl Gathered {
         }
     }
 
-    /// What regions were asked for in an hour counts for its day, too.
+    /// Adds each region's hourly entries to their day.
     fn add_days(&mut self) {
         let mut days = BTreeMap::<Place, Tops>::new();
         for (hour, tops) in &self.0 {

@@ -1,4 +1,4 @@
-//! What webhooks are told of files.
+//! Webhook events about files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,10 +30,10 @@ from_row! {
     }
 }
 
-/// A version of a file, as it is in a transaction.
+/// A snapshot of a file version, read within a transaction.
 pub(super) struct FileFacts(Row);
 
-/// Selects versions `r` of files `f`, whose bytes are `b`.
+/// Selects versions `r` with their files `f` and blobs `b`.
 macro_rules! select {
     ($rest:literal) => {
         concat!(
@@ -47,7 +47,7 @@ macro_rules! select {
 }
 
 impl FileFacts {
-    /// A file with the version that it is.
+    /// Reads the current version of a file.
     pub(super) async fn of_file(tx: &mut Tx, id: &str) -> Result<Option<Self>, StoreError> {
         let row: Option<Row> = sqlx::query_as(select!("f.id = $1 AND r.number = f.current"))
             .bind(id)
@@ -56,7 +56,7 @@ impl FileFacts {
         Ok(row.map(Self))
     }
 
-    /// Every version that is one of these blobs.
+    /// Reads every version that uses one of these blobs.
     pub(super) async fn of_blobs(
         tx: &mut Tx,
         blobs: Vec<Vec<u8>>,
@@ -71,7 +71,7 @@ impl FileFacts {
         Ok(files)
     }
 
-    /// Those of these versions that are still there.
+    /// Reads those of these versions that still exist.
     pub(super) async fn of_versions(
         tx: &mut Tx,
         involved: &[Involved],
@@ -83,7 +83,7 @@ impl FileFacts {
         let versions: BTreeSet<(String, i64)> = versions.collect();
         let (versions, mut files) = (Vec::from_iter(versions), Vec::new());
         for versions in versions.chunks(ROWS) {
-            // A file may have thousands of others.
+            // Filter by number too, because a file may have thousands of other versions.
             let ids: BTreeSet<&String> = versions.iter().map(|(id, _)| id).collect();
             let numbers: BTreeSet<i64> = versions.iter().map(|(_, number)| *number).collect();
             let mut select = Statement::new(tx, select!("r.file IN "));
@@ -96,12 +96,12 @@ impl FileFacts {
         Ok(files)
     }
 
-    /// Whether Walrus has it.
+    /// Returns whether the version is certified on Walrus.
     pub(super) fn is_certified(&self) -> bool {
         self.0.state == i64::from(i32::from(VersionState::Certified))
     }
 
-    /// As an event of this type.
+    /// Builds an event of type `kind` about this version.
     pub(super) fn told(&self, kind: &str, draft: &Draft) -> Told {
         let Row { id, name, vault, vault_name, owner, number, media_type, length, .. } = &self.0;
         let content = ContentId::try_from(&self.0.content[..]).ok();
@@ -117,7 +117,7 @@ impl FileFacts {
             "by": draft.author.name,
         });
         if kind == "file.updated" {
-            // What was done: "update", "use", "trash" or "restore".
+            // The operation: "update", "use", "trash" or "restore".
             data["change"] = json!(draft.action.split('.').nth(1));
         }
         if kind == "file.served" {
@@ -136,7 +136,7 @@ impl FileFacts {
     }
 }
 
-/// Files that were deleted, whose vaults are still there.
+/// Builds the events for deleted files. Their vaults still exist at this point.
 pub(super) async fn gone(tx: &mut Tx, draft: &Draft) -> Result<Vec<Told>, StoreError> {
     let gone = draft.files.iter().filter_map(|file| match file {
         Involved::Gone { id, vault, name } => Some((id, vault, name)),

@@ -1,4 +1,4 @@
-//! Columns of a blob against their hashes: files of quilts lie in whole columns, and are proved without the
+//! Verifies columns against their hashes. A file in a quilt occupies whole columns, so it can be verified without the
 //! rest of the quilt.
 
 use std::ops::Range;
@@ -11,26 +11,24 @@ use super::{
 };
 use crate::rope::Rope;
 
-/// A column that is not the blob's.
+/// An error for a column that does not match the blob's hashes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("part of the blob (column {column}) failed verification against the blob ID")]
 pub struct ColumnMismatch {
-    /// The column.
+    /// Column index.
     pub column: u16,
 }
 
 impl SliverHashes {
-    /// Bytes of a column of the source.
+    /// Returns the length of a source column in bytes.
     pub fn column_len(&self) -> usize {
         usize::from(self.encoding.rows()) * self.symbol_len()
     }
 
-    /// Checks columns of the source. `bytes` are theirs, read down the first one, then the next; what is
-    /// missing at the end is zero.
+    /// Verifies source columns. `bytes` holds them in column-major order; missing trailing bytes count as zero.
     ///
     /// # Errors
-    /// The first column that differs; also one that the source does not have, or behind which there are more
-    /// bytes.
+    /// Returns the first column that does not match, is out of range, or is followed by excess bytes.
     pub fn check_columns(
         &self,
         columns: Range<u16>,
@@ -39,10 +37,10 @@ impl SliverHashes {
         self.check_columns_by(Engine::best(self.encoding), columns, bytes)
     }
 
-    /// As [`Self::check_columns`], by a particular engine.
+    /// Like [`Self::check_columns`], but with a specific engine.
     ///
     /// # Errors
-    /// As of [`Self::check_columns`].
+    /// See [`Self::check_columns`].
     pub fn check_columns_by(
         &self,
         engine: Engine,

@@ -1,4 +1,4 @@
-//! The trees of some rows or columns, and what they add to the trees of those that cross them.
+//! Builds the Merkle trees of a batch of rows or columns, and their subtrees in the trees of the crossing lines.
 
 use super::{
     CODE,
@@ -7,51 +7,50 @@ use super::{
 };
 use crate::{lanes::Lanes, merkle::Digest};
 
-/// Rows or columns of a step: a power of two, so that the nodes over them are whole subtrees.
+/// Number of rows or columns per step. A power of two, so that each step forms complete subtrees.
 pub(super) const PART: usize = 64;
 
-/// Levels of a tree up to the nodes over a part.
+/// Height of the subtree that covers one part.
 pub(super) const PART_LEVEL: usize = PART.ilog2() as usize;
 
-/// Squares of symbols that are hashed without a pause: some 50 microseconds, where symbols are short.
+/// Number of symbol tiles hashed between pauses: about 50 microseconds for short symbols.
 pub(super) const SQUARES: usize = 8;
 
-/// What became of the rows or columns of a step.
+/// The hashes computed for the rows or columns of one step.
 #[derive(Debug)]
 pub(super) struct Part<L: Lanes> {
-    /// Their own.
+    /// Merkle roots of the step's own lines.
     pub(super) roots: Vec<Digest>,
-    /// The nodes over them in those that cross them, which stand in lanes.
+    /// Roots of the subtrees that cover this step in the crossing lines, packed in SIMD lanes.
     pub(super) across: Vec<Node<L>>,
 }
 
-/// Trees of those that cross a part, which get as many leaves at a time as there are lanes.
+/// An incremental builder for the trees of the lines that cross a part. Each push adds one leaf per SIMD lane.
 ///
-/// Like a binary counter: a level holds one finished subtree or none, and two of them make one of the
-/// next level.
+/// It works like a binary counter: each level holds at most one finished subtree, and two merge into the next level.
 pub(super) struct Growing<'a, L: Lanes> {
     trees: &'a Trees<L>,
     /// The first line that is hashed here; a multiple of [`PART`].
     from: usize,
     levels: Vec<Vec<Node<L>>>,
-    /// How often leaves came.
+    /// Number of pushes so far.
     count: usize,
     roots: Vec<Digest>,
 }
 
 impl<'a, L: Lanes> Growing<'a, L> {
-    /// Levels within a square.
+    /// Number of tree levels within a tile.
     const BASE: usize = L::N.ilog2() as usize;
 
-    /// For the lines from `from` on: those before are hashed by somebody else.
+    /// Creates a builder for the lines starting at `from`. Earlier lines are hashed elsewhere.
     pub(super) fn new(trees: &'a Trees<L>, from: usize) -> Self {
         let level = vec![trees.zero(0); (CODE - from) / L::N];
         let levels = vec![level; PART_LEVEL - Self::BASE + 1];
         Self { trees, from, levels, count: 0, roots: Vec::with_capacity(PART) }
     }
 
-    /// Adds the rows or columns that are in the cells from a lane on; zeros, if there are none. `before` are their nodes
-    /// over the lines that are not hashed here, one for each part.
+    /// Adds the rows or columns in the cells, starting at a lane, or zeros if `symbols` is `None`. `before` holds their
+    /// subtree roots for the lines that are hashed elsewhere, one per part.
     pub(super) fn push(
         &mut self,
         symbols: Option<(&Cells, usize)>,
@@ -80,7 +79,7 @@ impl<'a, L: Lanes> Growing<'a, L> {
         self.roots.extend(trees.digests(trees.root(PART_LEVEL, &mut before)));
     }
 
-    /// With the nodes over all that came, as far up as over a whole part.
+    /// Completes the subtrees up to the height of a whole part.
     pub(super) fn end(mut self) -> Part<L> {
         let top = PART_LEVEL - Self::BASE;
         if self.count >> top == 1 {

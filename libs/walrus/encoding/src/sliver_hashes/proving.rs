@@ -1,4 +1,4 @@
-//! Rows of a blob checked against its hashes, in steps that threads may share.
+//! Verifies a blob's rows against its hashes, in steps that several threads can share.
 
 use std::{
     ops::Range,
@@ -19,34 +19,34 @@ use super::{
 };
 use crate::rope::Rope;
 
-/// Rows of a step: as many as are extended at once where symbols are shortest.
+/// Number of rows per step: as many as are extended at once when symbols are shortest.
 const STEP: u16 = 32;
 
-/// No row.
+/// Sentinel for no row.
 const NONE: u16 = u16::MAX;
 
-/// A part of a blob, or all of it, that is being checked: what takes 4 million hashes without those of the
-/// blob takes two thousand for each row with them, and rows without data none.
+/// A verification in progress for all or part of a blob. With the sliver hashes known, it takes 2,000 hashes per row
+/// that holds data, instead of 4 million for the blob.
 #[derive(Debug)]
 pub struct Proving {
     hashes: Arc<SliverHashes>,
     engine: Engine,
-    /// Those that hold data.
+    /// The rows that hold data.
     rows: Range<u16>,
     /// The bytes of those rows.
     rope: Rope,
     taken: AtomicUsize,
     done: AtomicUsize,
-    /// The first row that differs, so far.
+    /// The lowest mismatching row found so far.
     wrong: AtomicU16,
 }
 
 impl Proving {
-    /// The rows that `range` lies in, of which `slices` are the bytes: [`SliverHashes::rows_of`] tells
-    /// where they begin, and they end with the last row or the blob.
+    /// Starts verifying the rows that cover `range`. `slices` holds their bytes, from the first row in
+    /// [`SliverHashes::rows_of`] to the end of the last row or of the blob.
     ///
     /// # Errors
-    /// Their first row, when the slices are not as long as they.
+    /// Returns the first row if the slices have the wrong total length.
     pub fn new(
         hashes: Arc<SliverHashes>,
         range: &Range<u64>,
@@ -71,13 +71,13 @@ impl Proving {
         Ok(Self { hashes, engine, rows, rope, taken, done, wrong })
     }
 
-    /// Takes the next step, if there is one; calls `pause` between rows that are checked together. Whoever
-    /// takes the last one learns the first row that differs.
+    /// Runs the next step, if any, and calls `pause` between batches of rows. The caller that finishes the last step
+    /// receives the result, with the first mismatching row.
     pub fn turn(&self, pause: &mut dyn FnMut()) -> Turn<Result<(), RowMismatch>> {
         let steps = self.rows.len().div_ceil(STEP.into()).max(1);
         let step = self.taken.fetch_add(1, AcqRel);
         if step >= steps {
-            // Far from its end, however often threads come in vain.
+            // Clamp the counter, so that repeated calls cannot overflow it.
             self.taken.store(steps, Release);
             return Turn::Wait;
         }
@@ -98,7 +98,7 @@ impl Proving {
         })
     }
 
-    /// Takes all steps.
+    /// Runs all steps.
     pub(super) fn finish(&self) -> Result<(), RowMismatch> {
         loop {
             if let Turn::Done(found) = self.turn(&mut || {}) {
