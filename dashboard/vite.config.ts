@@ -3,7 +3,7 @@ import { tanstackRouter } from "@tanstack/router-plugin/vite";
 import react from "@vitejs/plugin-react";
 import { defineConfig } from "vitest/config";
 import { precompress, sizeBudget } from "./scripts/build-plugins.ts";
-import { prepaintScript } from "./scripts/first-script.ts";
+import { prepaintScript } from "./scripts/prepaint-script.ts";
 
 /** The control plane that `npm run dev` proxies to. Defaults to the one that `make run` starts. */
 const control = process.env.WCDN_CONTROL ?? "http://127.0.0.1:4500";

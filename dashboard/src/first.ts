@@ -4,8 +4,8 @@
  */
 
 import "./api/take-link-key";
-import { storedKey } from "./api/kept-key";
 import { isTrustedHost, linkKey } from "./api/link-key";
+import { storedKey } from "./api/stored-key";
 import { applyTheme } from "./shell/theme";
 
 applyTheme();

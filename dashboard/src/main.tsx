@@ -8,11 +8,11 @@ import { createRoot } from "react-dom/client";
 import { queryClient } from "./api/queries";
 import { shareSession } from "./api/tabs";
 import { router } from "./router";
-import { runPrefetches } from "./ui/ahead";
+import { runPrefetches } from "./ui/prefetch";
 
 // The demo uses a mock control plane. Production builds omit this code.
 if (import.meta.env.MODE === "demo") {
-  const { startDemo } = await import("./demo/begin");
+  const { startDemo } = await import("./demo/start");
   await startDemo();
 }
 

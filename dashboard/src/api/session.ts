@@ -2,12 +2,12 @@
 
 import { Client, type Key, OPERATIONS, type Operations } from "@wcdn/client";
 import { create } from "zustand";
-import { clearStoredKey, invalidateStoredKeys, storeKey } from "./kept-key";
 import { clearLinkKey } from "./link-key";
-import { staggeredFetch } from "./one-by-one";
 import { hasScope } from "./scopes";
+import { staggeredFetch } from "./staggered-fetch";
+import { clearStoredKey, invalidateStoredKeys, storeKey } from "./stored-key";
 
-export { storedKey } from "./kept-key";
+export { storedKey } from "./stored-key";
 
 export type Operation = keyof Operations;
 

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { mockControlPlane } from "@/demo/control-plane";
-import { invalidateStoredKeys } from "./kept-key";
 import { takeLinkKey } from "./link-key";
 import { setApiFetch, signIn, signOut, signOutAllTabs, storedKey, useSession } from "./session";
+import { invalidateStoredKeys } from "./stored-key";
 import { CHANNEL, shareSession, type TabMessage } from "./tabs";
 
 let otherTab: BroadcastChannel;

@@ -8,15 +8,15 @@ import { queryClient } from "@/api/queries";
 import { setApiFetch, signIn } from "@/api/session";
 import { routeTree } from "@/routeTree.gen";
 import { type MockHandlers, mockControlPlane } from "./control-plane";
-import { resetMockState } from "./memory";
+import { resetMockState } from "./mock-state";
 
 // Import lazily loaded modules up front, so that tests do not wait for them on a busy host.
-import "@/shell/key-sheet";
+import "@/shell/shortcuts-dialog";
 import "@/shell/menu-sheet";
 import "@/shell/palette";
 import "@/ui/chart/plot";
 import "@/ui/picker/choices";
-import "@/ui/toast/shown";
+import "@/ui/toast/viewport";
 
 /** Renders a page and waits for its heading. Operations without a handler in `answers` use the demo's. */
 export async function visit(path: string, answers: MockHandlers = {}) {

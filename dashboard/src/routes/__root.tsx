@@ -11,7 +11,7 @@ import { Compass } from "lucide-react";
 import { useDeferredValue } from "react";
 import { useSession } from "@/api/session";
 import { parseView, type View } from "@/api/view";
-import { AppLayout } from "@/shell/frame";
+import { AppLayout } from "@/shell/layout";
 import { SignIn } from "@/shell/sign-in";
 import { words } from "@/shell/words";
 import { button } from "@/ui/button";

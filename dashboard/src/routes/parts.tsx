@@ -8,5 +8,5 @@ export const Route = createFileRoute("/parts")({
     if (import.meta.env.MODE === "production") throw notFound();
   },
   component:
-    import.meta.env.MODE === "production" ? () => null : lazy(() => import("@/demo/parts")),
+    import.meta.env.MODE === "production" ? () => null : lazy(() => import("@/demo/gallery")),
 });

@@ -1,4 +1,4 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { KioskView } from "@/pages/overview/wall";
+import { KioskView } from "@/pages/overview/kiosk";
 
 export const Route = createFileRoute("/wall")({ component: KioskView });

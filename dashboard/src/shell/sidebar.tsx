@@ -5,7 +5,7 @@ import { KeyRound, LogOut } from "lucide-react";
 import { type Operation, scopesAllow, signOutAllTabs, useSession } from "@/api/session";
 import { Button } from "@/ui/button";
 import { GROUPS, type Section } from "./sections";
-import { SidebarWarning } from "./trouble";
+import { SidebarWarning } from "./sidebar-warning";
 import { words } from "./words";
 
 /** Returns the sections that a key with these scopes may view. */

@@ -2,7 +2,7 @@
 
 import { Check, Copy } from "lucide-react";
 import { useEffect, useState } from "react";
-import { escapeInvisible } from "@/format/visible";
+import { escapeInvisible } from "@/format/escape";
 import { translated } from "@/format/words";
 import { cn } from "./classes";
 import { toast } from "./toast";

@@ -5,7 +5,7 @@ import { translated } from "@/format/words";
 import { Button } from "./button";
 import { CopyLine } from "./copy";
 import { Dialog } from "./dialog";
-import { ErrorNotice } from "./refused";
+import { ErrorNotice } from "./error-notice";
 
 type CliCommand = string | ((fields: FormData) => string);
 

@@ -2,8 +2,8 @@
 
 import { ChevronDown, type LucideIcon } from "lucide-react";
 import { lazy, type ReactNode, Suspense, useCallback, useRef, useState } from "react";
-import { prefetch } from "./ahead";
 import { Button } from "./button";
+import { prefetch } from "./prefetch";
 
 /** Loaded lazily, because the menu code is large and is not needed immediately. */
 const Choices = lazy(prefetch(() => import("./picker/choices")));

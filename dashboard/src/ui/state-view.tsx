@@ -8,7 +8,7 @@ import { translated } from "@/format/words";
 import { Button } from "./button";
 import { cn } from "./classes";
 import { CopyLine } from "./copy";
-import { RequestId } from "./refused";
+import { RequestId } from "./error-notice";
 
 const words = translated({
   en: {

@@ -3,7 +3,7 @@
 import { ApiError } from "@wcdn/client";
 import type { ComponentType } from "react";
 import { create } from "zustand";
-import { prefetch } from "./ahead";
+import { prefetch } from "./prefetch";
 
 /** A button in a toast, such as undo or a link to details. */
 interface Action {
@@ -34,7 +34,7 @@ export const useToastStore = create<ToastStore>(() => ({ said: [] }));
  * initial content.
  */
 const load = prefetch(async () => {
-  const { default: Shown } = await import("./toast/shown");
+  const { default: Shown } = await import("./toast/viewport");
   useToastStore.setState({ Shown });
 });
 

@@ -2,8 +2,8 @@
 
 import type { Alert, AlertChannel, AlertRule, Silence } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { mockState } from "../memory";
-import { ago, EJECTED_AT, MINUTE, NODE_LOST_AT } from "../night";
+import { mockState } from "../mock-state";
+import { ago, EJECTED_AT, MINUTE, NODE_LOST_AT } from "../scenario";
 
 const HOSTILE = `"><img src=x onerror=alert(1)> \u202egnp.exe`;
 

@@ -2,7 +2,7 @@
 
 import type { Top, Usage } from "@wcdn/client";
 import type { MockHandlers } from "../control-plane";
-import { NODES, NOW, REGIONS } from "../night";
+import { NODES, NOW, REGIONS } from "../scenario";
 
 const CONTENTS: readonly (readonly [file: string, requests: number, bytes: number])[] = [
   ["releases/2026-12/desktop-4.2.dmg", 8_316_000, 1.18e12],

@@ -3,7 +3,7 @@
 import type { AuditEntry } from "@wcdn/client";
 import { digest } from "@/pages/audit/chain";
 import type { MockHandlers } from "../control-plane";
-import { MINUTE, NODE_LOST_AT, NOW } from "../night";
+import { MINUTE, NODE_LOST_AT, NOW } from "../scenario";
 import { HOSTILE } from "./keys";
 
 interface EntrySpec {

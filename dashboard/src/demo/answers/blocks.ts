@@ -3,8 +3,8 @@
 import type { Block } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { HOSTILE } from "../hostile";
-import { mockState } from "../memory";
-import { ago, MINUTE } from "../night";
+import { mockState } from "../mock-state";
+import { ago, MINUTE } from "../scenario";
 import { commit } from "./purges";
 
 const idOf = (at: number) =>

@@ -3,7 +3,7 @@
 import type { Explanation, Holding, NodeHolding } from "@wcdn/client";
 import { setEdgeFetch } from "@/pages/explorer/edges";
 import type { MockHandlers } from "../control-plane";
-import { ago, MINUTE, NODES } from "../night";
+import { ago, MINUTE, NODES } from "../scenario";
 import { isBlocked } from "./blocks";
 import { isPinned } from "./pins";
 

@@ -2,9 +2,9 @@
 
 import type { File, Vault, Version } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { DAY, mockFile, VAULTS, vault } from "../holdings";
-import { mockState } from "../memory";
-import { ago, NOW, REGIONS } from "../night";
+import { DAY, mockFile, VAULTS, vault } from "../fixtures";
+import { mockState } from "../mock-state";
+import { ago, NOW, REGIONS } from "../scenario";
 
 const expiringSoon = { endsAt: new Date(NOW + 9 * DAY).toISOString() };
 

@@ -2,8 +2,8 @@
 
 import type { Key, NewKey } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { mockState } from "../memory";
-import { ago, MINUTE } from "../night";
+import { mockState } from "../mock-state";
+import { ago, MINUTE } from "../scenario";
 
 const DAY = 1_440 * MINUTE;
 

@@ -2,8 +2,8 @@
 
 import type { Node } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { mockState } from "../memory";
-import { NODES } from "../night";
+import { mockState } from "../mock-state";
+import { NODES } from "../scenario";
 
 const HEAD = "1795733607446:8851";
 

@@ -2,8 +2,8 @@
 
 import type { Cell, Origin, OriginHealth, Probe } from "@wcdn/client";
 import type { MockHandlers } from "../control-plane";
-import { mockState } from "../memory";
-import { ago, EJECTED_AT, MINUTE, NOW } from "../night";
+import { mockState } from "../mock-state";
+import { ago, EJECTED_AT, MINUTE, NOW } from "../scenario";
 
 const NAMES = [
   "baltic",

@@ -2,7 +2,7 @@
 
 import type { LiveTraffic, Traffic } from "@wcdn/client";
 import { type MockHandlers, type MockStreams, sleep } from "../control-plane";
-import { MINUTE, NODES, NOW, REGIONS, type Region, sumMetrics, trafficMetrics } from "../night";
+import { MINUTE, NODES, NOW, REGIONS, type Region, sumMetrics, trafficMetrics } from "../scenario";
 
 const HEAD = "1795733607446:8851";
 

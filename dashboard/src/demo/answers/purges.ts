@@ -3,8 +3,8 @@
 import type { AuditEntry, NodeReceipt, Receipt } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { HOSTILE } from "../hostile";
-import { mockState } from "../memory";
-import { ago, MINUTE, NODES, noise } from "../night";
+import { mockState } from "../mock-state";
+import { ago, MINUTE, NODES, noise } from "../scenario";
 import { answers as log } from "./audit";
 
 const BLOBS = [

@@ -5,8 +5,8 @@ import { useSession } from "@/api/session";
 import { add, pause, useUploads } from "@/pages/uploads/queue";
 import { setTransport } from "@/pages/uploads/send";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { mockFile, VAULTS } from "../holdings";
-import { REGIONS } from "../night";
+import { mockFile, VAULTS } from "../fixtures";
+import { REGIONS } from "../scenario";
 
 const TICK_MS = 200;
 const BYTES_PER_TICK = 7_600_000;

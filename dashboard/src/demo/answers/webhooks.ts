@@ -2,8 +2,8 @@
 
 import type { Delivery, Webhook } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { mockState } from "../memory";
-import { ago, MINUTE } from "../night";
+import { mockState } from "../mock-state";
+import { ago, MINUTE } from "../scenario";
 import { HOSTILE } from "./keys";
 
 const webhook = (id: string, name: string, more: Partial<Webhook> = {}): Webhook => ({

@@ -5,8 +5,8 @@ import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { Field, Input, Select, TextArea } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { LabeledCheckbox } from "@/ui/tick";
-import { channelCommand } from "./line";
+import { LabeledCheckbox } from "@/ui/labeled-checkbox";
+import { channelCommand } from "./commands";
 import { SEVERITIES } from "./severity";
 import { words } from "./words";
 

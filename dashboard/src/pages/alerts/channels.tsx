@@ -8,11 +8,11 @@ import { useCanCall } from "@/api/session";
 import { Badge, Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { UntrustedText } from "@/ui/foreign";
 import { Menu, MenuItem } from "@/ui/menu";
 import { Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { ChannelDialog } from "./channel-dialog";
 import { words } from "./words";
 

@@ -4,9 +4,9 @@ import { Link } from "@tanstack/react-router";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
 /** Actor name of self-healing actions in the audit log. */

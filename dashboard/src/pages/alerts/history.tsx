@@ -5,7 +5,7 @@ import type { Alert } from "@wcdn/client";
 import { formatDuration } from "@/format/times";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { severityName } from "./severity";
 import { words } from "./words";
 

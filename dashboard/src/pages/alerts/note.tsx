@@ -1,7 +1,7 @@
 /** Renders a rule's runbook note, with text between backticks as code. */
 
-import { escapeInvisible } from "@/format/visible";
-import { UntrustedText } from "@/ui/foreign";
+import { escapeInvisible } from "@/format/escape";
+import { UntrustedText } from "@/ui/untrusted-text";
 
 export function Note({ children }: { children: string }) {
   const parts = escapeInvisible(children).split("`");

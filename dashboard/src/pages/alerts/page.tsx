@@ -16,8 +16,8 @@ import { Healing } from "./healing";
 import { History } from "./history";
 import { AlertItem } from "./item";
 import { Rules } from "./rules";
-import { alertsStatus } from "./sentence";
 import { SilenceDialog, Silences } from "./silences";
+import { alertsStatus } from "./status";
 import { words } from "./words";
 
 export function Alerts() {

@@ -5,9 +5,9 @@ import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { Field, Input, Select, TextArea } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { LabeledCheckbox } from "@/ui/tick";
+import { LabeledCheckbox } from "@/ui/labeled-checkbox";
+import { ruleCommand } from "./commands";
 import { ruleFromForm } from "./condition";
-import { ruleCommand } from "./line";
 import { SEVERITIES, severityName } from "./severity";
 import { words } from "./words";
 

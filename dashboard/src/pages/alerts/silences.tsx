@@ -4,15 +4,15 @@ import type { Alert, Silence } from "@wcdn/client";
 import { Plus } from "lucide-react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { escapeInvisible } from "@/format/visible";
+import { escapeInvisible } from "@/format/escape";
 import { Button } from "@/ui/button";
 import { Field, Input, Select } from "@/ui/field";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
 import { FormDialog } from "@/ui/form-dialog";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
-import { silenceCommand } from "./line";
+import { UntrustedText } from "@/ui/untrusted-text";
+import { silenceCommand } from "./commands";
 import { words } from "./words";
 
 const INVALIDATES = { outdates: ["listSilences" as const, "listAlerts" as const] };

@@ -5,7 +5,7 @@ import { useState } from "react";
 import type { ParamsOf } from "@/api/calls";
 import { useSession } from "@/api/session";
 import { Button } from "@/ui/button";
-import { downloadFile } from "@/ui/save";
+import { downloadFile } from "@/ui/download";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 

@@ -11,7 +11,7 @@ import { Value } from "@/ui/figure";
 import { Panel } from "@/ui/panel";
 import { Skeleton } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
-import { METRICS, type Metric, type MetricName } from "./measures";
+import { METRICS, type Metric, type MetricName } from "./metrics";
 import { words } from "./words";
 
 interface Region {

@@ -4,7 +4,7 @@ import type { AuditEntry } from "@wcdn/client";
 import { Badge } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { TargetName } from "./target-name";
 import { words } from "./words";
 

@@ -4,7 +4,7 @@ import { X } from "lucide-react";
 import { useId } from "react";
 import { Button } from "@/ui/button";
 import { Input, Select } from "@/ui/field";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { type Field, type Filter, isFiltered } from "./filter";
 import { words } from "./words";
 

@@ -4,7 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { AuditEntry } from "@wcdn/client";
 import { createContext, useContext, useEffect, useState } from "react";
 import { request } from "@/api/calls";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { targetOf } from "./target";
 import { words } from "./words";
 

@@ -6,7 +6,7 @@ import { Button } from "@/ui/button";
 import { Id } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
 /** Returns the columns, with an Unblock button in each row if `unblock` is given. */

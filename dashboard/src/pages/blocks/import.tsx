@@ -5,15 +5,15 @@ import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { formatInteger } from "@/format/numbers";
 import { wcdn } from "@/format/shell";
-import { useReceiptToast } from "@/pages/purges/told";
+import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
+import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, TextArea } from "@/ui/field";
-import { UntrustedText } from "@/ui/foreign";
-import { ErrorNotice } from "@/ui/refused";
-import { LabeledCheckbox } from "@/ui/tick";
+import { LabeledCheckbox } from "@/ui/labeled-checkbox";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
 /** Largest list that the control plane accepts in one request. */

@@ -12,12 +12,12 @@ import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { Actions } from "./actions";
+import { useBlobFiles } from "./blob-files";
+import { CacheStatus } from "./cache-status";
 import { urlOf } from "./edges";
 import { BlobFacts } from "./facts";
-import { CacheStatus } from "./holdings";
 import { RequestPaths } from "./paths";
-import { explorerStatus } from "./sentence";
-import { useBlobFiles } from "./stored";
+import { explorerStatus } from "./status";
 import { words } from "./words";
 
 interface Props {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { NODES } from "@/demo/night";
+import { NODES } from "@/demo/scenario";
 import { parseEdgeTime, setEdgeFetch, probeEdge as testEdge, urlOf } from "./edges";
 import { targetOf } from "./target";
 

@@ -11,12 +11,12 @@ import { words as fileWords } from "@/pages/files/words";
 import { useIsPublic } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
 import { CopyButton, CopyLine, Id } from "@/ui/copy";
-import { DescriptionList } from "@/ui/facts";
+import { DescriptionList } from "@/ui/description-list";
 import { Bytes, Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
-import { summarizeCache } from "./held";
-import { type BlobFiles, isStoredIn } from "./stored";
+import { UntrustedText } from "@/ui/untrusted-text";
+import { type BlobFiles, isStoredIn } from "./blob-files";
+import { summarizeCache } from "./cache-summary";
 import { words } from "./words";
 
 interface Props {

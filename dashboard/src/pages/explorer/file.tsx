@@ -1,7 +1,7 @@
 /** Explorer view of a file, found by ID or name. Shows the blob of its current version. */
 
 import { useApiQuery } from "@/api/calls";
-import { inlineName } from "@/format/visible";
+import { inlineName } from "@/format/escape";
 import { words as frame } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";

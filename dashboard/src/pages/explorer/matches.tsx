@@ -4,15 +4,15 @@ import { Link } from "@tanstack/react-router";
 import type { File } from "@wcdn/client";
 import { SearchX } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
-import { inlineName } from "@/format/visible";
+import { inlineName } from "@/format/escape";
 import { words as frame } from "@/shell/words";
 import { button } from "@/ui/button";
 import { Bytes } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
 const COLUMNS: readonly Column<File>[] = [

@@ -1,7 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { DAY, mockFile } from "@/demo/holdings";
+import { DAY, mockFile } from "@/demo/fixtures";
 import { HOSTILE } from "@/demo/hostile";
 import { statusLine, visit } from "@/demo/visit";
 

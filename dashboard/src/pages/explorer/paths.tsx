@@ -11,9 +11,9 @@ import { Button } from "@/ui/button";
 import { Value } from "@/ui/figure";
 import { Panel } from "@/ui/panel";
 import { EmptyState, Skeleton } from "@/ui/state-view";
-import { ProbeResponse } from "./answer";
 import { type ProbeResult, probeEdge, TIERS, urlOf } from "./edges";
 import { Hop } from "./hop";
+import { ProbeResponse } from "./probe-response";
 import { words } from "./words";
 
 interface Props {

@@ -3,8 +3,8 @@
 import { useMutation } from "@tanstack/react-query";
 import type { File } from "@wcdn/client";
 import { useState } from "react";
+import { escapeInvisible } from "@/format/escape";
 import { wcdn } from "@/format/shell";
-import { escapeInvisible } from "@/format/visible";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { toast } from "@/ui/toast";

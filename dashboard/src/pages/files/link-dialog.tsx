@@ -5,16 +5,16 @@ import type { File } from "@wcdn/client";
 import { useState } from "react";
 import { type RequestError, type ResponseOf, request } from "@/api/calls";
 import { useView } from "@/api/view";
+import { escapeInvisible } from "@/format/escape";
 import { wcdn } from "@/format/shell";
 import { formatTimestamp, withZone } from "@/format/times";
-import { escapeInvisible } from "@/format/visible";
 import { copyLinks, urlForRegion } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
 import { CopyButton, CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
+import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, Select } from "@/ui/field";
-import { UntrustedText } from "@/ui/foreign";
-import { ErrorNotice } from "@/ui/refused";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
 interface Target {

@@ -3,14 +3,14 @@
 import type { File } from "@wcdn/client";
 import { useState } from "react";
 import { useApiList } from "@/api/calls";
+import { escapeInvisible } from "@/format/escape";
 import { wcdn } from "@/format/shell";
-import { escapeInvisible } from "@/format/visible";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, Select } from "@/ui/field";
 import { moveFiles } from "./change";
-import { splitPath } from "./parted";
+import { splitPath } from "./split-path";
 import { words } from "./words";
 
 interface Props {

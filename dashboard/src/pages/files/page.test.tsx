@@ -1,7 +1,7 @@
 import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { mockFile } from "@/demo/holdings";
+import { mockFile } from "@/demo/fixtures";
 import { visit } from "@/demo/visit";
 
 const hostile = `<img src=x onerror="alert(1)">\u202e${"x".repeat(200)}`;

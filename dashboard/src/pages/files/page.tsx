@@ -15,7 +15,7 @@ import { Browser, SearchNames } from "./browser";
 import { FilePanel } from "./file-panel";
 import { showsFolders } from "./folders";
 import { type FilesSearch, useUpdateSearch } from "./search";
-import { filesStatus } from "./sentence";
+import { filesStatus } from "./status";
 import { VaultDialog } from "./vault-dialog";
 import { VaultPanel } from "./vault-panel";
 import { VaultList, Vaults } from "./vaults";

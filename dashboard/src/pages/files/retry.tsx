@@ -4,7 +4,7 @@ import type { File } from "@wcdn/client";
 import { RotateCw } from "lucide-react";
 import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { escapeInvisible } from "@/format/visible";
+import { escapeInvisible } from "@/format/escape";
 import { Button } from "@/ui/button";
 import { FILE_QUERIES } from "./change";
 import { words } from "./words";

@@ -4,15 +4,15 @@ import type { Invitation, Member, Vault } from "@wcdn/client";
 import { X } from "lucide-react";
 import { type FormEvent, type ReactNode, useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
+import { escapeInvisible } from "@/format/escape";
 import { shellQuote } from "@/format/shell";
 import { formatDate } from "@/format/times";
-import { escapeInvisible } from "@/format/visible";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Input, Select } from "@/ui/field";
-import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
 export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault }) {

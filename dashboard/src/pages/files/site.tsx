@@ -7,7 +7,7 @@ import { useView } from "@/api/view";
 import { urlForRegion } from "@/pages/uploads/links";
 import { button } from "@/ui/button";
 import { CopyButton } from "@/ui/copy";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
 /** Derives a vault's root URL from the named URL of one of its files. */

@@ -9,12 +9,12 @@ import { formatDate } from "@/format/times";
 import { isStalled, regionsOf } from "@/pages/uploads/upload";
 import { Badge, Tag } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { BulkActions } from "./bulk";
 import { FolderBulk } from "./folder-bulk";
 import { type Folder, isFile, type Row, showsFolders } from "./folders";
-import { splitPath } from "./parted";
 import { type FilesSearch, useUpdateSearch } from "./search";
+import { splitPath } from "./split-path";
 import { words } from "./words";
 
 const idOf = (row: Row) => (isFile(row) ? row.id : row.name);

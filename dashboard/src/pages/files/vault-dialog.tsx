@@ -3,11 +3,11 @@
 import type { Vault } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { escapeInvisible } from "@/format/visible";
+import { escapeInvisible } from "@/format/escape";
 import { CopyLine } from "@/ui/copy";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { LabeledCheckbox } from "@/ui/tick";
+import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { toast } from "@/ui/toast";
 import { FILE_QUERIES } from "./change";
 import { Retention } from "./retention";
@@ -18,7 +18,7 @@ import {
   createVaultCommand,
   updateVaultCommand,
   type VaultFormValues,
-} from "./vault-line";
+} from "./vault-commands";
 import { words } from "./words";
 
 const GIB = 2 ** 30;

@@ -6,8 +6,8 @@ import { Folder, Lock } from "lucide-react";
 import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Meter } from "@/ui/facts";
-import { UntrustedText } from "@/ui/foreign";
+import { Meter } from "@/ui/description-list";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { useUpdateSearch } from "./search";
 import { words } from "./words";
 

@@ -4,9 +4,9 @@ import type { Key } from "@wcdn/client";
 import { Badge, Tag } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { minimalScopes } from "./scopes";
-import { expiresSoon, isRevokedOrExpired, isRotationOverdue } from "./sentence";
+import { expiresSoon, isRevokedOrExpired, isRotationOverdue } from "./status";
 import { words } from "./words";
 
 const { columns } = words;

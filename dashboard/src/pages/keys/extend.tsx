@@ -3,11 +3,11 @@
 import type { Key } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { inlineName } from "@/format/visible";
+import { inlineName } from "@/format/escape";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
 import { daysFromNow } from "./draft";
-import { DurationOptions } from "./spans";
+import { DurationOptions } from "./duration-options";
 import { words } from "./words";
 
 const { extend } = words;

@@ -4,7 +4,7 @@ import type { Key, MadeKey } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { signIn, useSession } from "@/api/session";
-import { inlineName } from "@/format/visible";
+import { inlineName } from "@/format/escape";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
 import { toast } from "@/ui/toast";

@@ -1,6 +1,6 @@
 /** An identifier such as `cache:purge`, with its description below. */
 
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 
 export function ScopeLabel({ name, children }: { name: string; children: string | undefined }) {
   return (

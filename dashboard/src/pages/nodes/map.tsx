@@ -1,8 +1,8 @@
 /** World map of the regions. The regions table shows the same data in more detail. */
 
 import { cn } from "@/ui/classes";
-import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelFoot } from "@/ui/panel";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { HEIGHT, LAND_PATH, toMapPoint, WIDTH } from "./land";
 import { locateRegion, type Place } from "./places";
 import { summarizeRegions } from "./regions";

@@ -1,7 +1,7 @@
 import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it } from "vitest";
-import { NODES } from "@/demo/night";
+import { NODES } from "@/demo/scenario";
 import { visit } from "@/demo/visit";
 
 const HOSTILE = `"><img src=x onerror=alert(1)> \u202egnp.exe 'a' ${"long".repeat(60)}`;

@@ -10,9 +10,9 @@ import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Value } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { CordonButton } from "./cordon";
-import { describeNodeState, versionCounts } from "./standing";
+import { describeNodeState, versionCounts } from "./node-state";
 import { words } from "./words";
 
 export interface NodeRow {

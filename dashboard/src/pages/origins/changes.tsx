@@ -3,8 +3,8 @@
 import type { OriginHealth, StateChange } from "@wcdn/client";
 import { Check, CircleX, TriangleAlert } from "lucide-react";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
 /** Maximum number of changes shown. The audit log has the rest. */

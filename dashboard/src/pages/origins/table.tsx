@@ -8,9 +8,9 @@ import { formatRelative } from "@/format/times";
 import { Badge, type Tone } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Value } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { EjectOrRestoreButton } from "./eject";
-import { isUnavailable } from "./sentence";
+import { isUnavailable } from "./status";
 import { ProbeStrip } from "./strip";
 import { words } from "./words";
 

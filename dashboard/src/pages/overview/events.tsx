@@ -20,11 +20,11 @@ import { useCanCall } from "@/api/session";
 import { formatClock, useZone } from "@/format/times";
 import { hasApplied, useReceipt } from "@/pages/purges/receipt";
 import { cn } from "@/ui/classes";
-import { UntrustedText } from "@/ui/foreign";
 import { Panel } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { useBlobName } from "./blob-name";
-import { blobOf, describeEvent, type EventContext } from "./happened";
+import { blobOf, describeEvent, type EventContext } from "./describe-event";
 import { useTargetName } from "./target-name";
 import { words } from "./words";
 

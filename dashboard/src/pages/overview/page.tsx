@@ -8,12 +8,12 @@ import { words as frame } from "@/shell/words";
 import { button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns } from "@/ui/panel";
-import { NeedsAttention } from "./decisions";
+import { useOverviewData } from "./data";
 import { RecentEvents } from "./events";
-import { KeyMetrics } from "./key-figures";
-import { useOverviewData } from "./known";
-import { RegionTimeline } from "./recorder";
-import type { OverviewStatus } from "./sentence";
+import { KeyMetrics } from "./key-metrics";
+import { NeedsAttention } from "./needs-attention";
+import { RegionTimeline } from "./region-timeline";
+import type { OverviewStatus } from "./status";
 import { TopFiles } from "./top";
 import { words } from "./words";
 

@@ -4,7 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { AuditEntry } from "@wcdn/client";
 import { request } from "@/api/calls";
 import { canCall } from "@/api/session";
-import { recordedName } from "./happened";
+import { recordedName } from "./describe-event";
 
 function lookupFor({ action, outcome, target }: AuditEntry) {
   if (outcome !== "done" || !target) return undefined;

@@ -3,7 +3,7 @@
 import type { Top } from "@wcdn/client";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { isStoredIn } from "@/pages/explorer/stored";
+import { isStoredIn } from "@/pages/explorer/blob-files";
 import { words } from "./words";
 
 /** Shows the row's version if its file is listed more than once, or its short ID if the version is unknown. */

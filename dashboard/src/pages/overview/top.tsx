@@ -7,10 +7,10 @@ import { useApiQuery } from "@/api/calls";
 import { RANGES, useView } from "@/api/view";
 import { count } from "@/format/numbers";
 import { Bytes, Value } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { TopVersion } from "./top-version";
 import { words } from "./words";
 

@@ -7,8 +7,8 @@ import { Badge } from "@/ui/badge";
 import { Id } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
-import { needsAttention } from "./sentence";
+import { UntrustedText } from "@/ui/untrusted-text";
+import { needsAttention } from "./status";
 import { words } from "./words";
 
 export const COLUMNS: readonly Column<Pin>[] = [

@@ -2,12 +2,12 @@
 
 import { useState } from "react";
 import { wcdnWithIds } from "@/format/shell";
-import { parseIds } from "@/pages/purges/typed";
+import { parseIds } from "@/pages/purges/form-state";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, TextArea } from "@/ui/field";
-import { MAX_BULK_PINS, useBulkPinChange } from "./each";
+import { MAX_BULK_PINS, useBulkPinChange } from "./bulk";
 import { words } from "./words";
 
 export function PinDialog({ isOpen, close }: { isOpen: boolean; close: () => void }) {

@@ -3,7 +3,7 @@ import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { HOSTILE } from "@/demo/hostile";
 import { visit } from "@/demo/visit";
-import { escapeInvisible } from "@/format/visible";
+import { escapeInvisible } from "@/format/escape";
 
 const pin = (id: string, note: string) => ({ id, note, by: "ops" });
 

@@ -15,11 +15,11 @@ import { Select } from "@/ui/field";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
+import { useBulkPinChange } from "./bulk";
 import { COLUMNS } from "./columns";
-import { useBulkPinChange } from "./each";
+import { PinDetails } from "./details";
 import { PinDialog } from "./form";
-import { PinDetails } from "./one";
-import { needsAttention, pinsStatus } from "./sentence";
+import { needsAttention, pinsStatus } from "./status";
 import { words } from "./words";
 
 const route = getRouteApi("/pins");

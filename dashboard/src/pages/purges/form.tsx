@@ -9,12 +9,18 @@ import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
+import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, TextArea } from "@/ui/field";
+import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { Notice } from "@/ui/notice";
-import { ErrorNotice } from "@/ui/refused";
 import { SegmentedControl } from "@/ui/segments";
-import { LabeledCheckbox } from "@/ui/tick";
-import { EMPTY_FORM, hasSelection, type PurgeForm, toCliCommand, toInvalidation } from "./typed";
+import {
+  EMPTY_FORM,
+  hasSelection,
+  type PurgeForm,
+  toCliCommand,
+  toInvalidation,
+} from "./form-state";
 import { words } from "./words";
 
 const { form } = words;

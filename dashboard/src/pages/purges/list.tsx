@@ -8,10 +8,10 @@ import { Badge } from "@/ui/badge";
 import { Id } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Time, Value } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
 import { Panel } from "@/ui/panel";
 import { EmptyState, Skeleton, StateView } from "@/ui/state-view";
-import type { PurgeSummary } from "./asked";
+import { UntrustedText } from "@/ui/untrusted-text";
+import type { PurgeSummary } from "./audit-entry";
 import { slowestUs, unappliedNodes, useReceipt } from "./receipt";
 import { words } from "./words";
 

@@ -6,7 +6,7 @@ import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { count, formatInteger, formatQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
-import { DescriptionList } from "@/ui/facts";
+import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { words } from "./words";

@@ -2,15 +2,15 @@
 
 import { Link } from "@tanstack/react-router";
 import { signOutAllTabs, useCanCall, useSession } from "@/api/session";
-import { KeyProperties } from "@/pages/keys/about";
+import { KeyProperties } from "@/pages/keys/properties";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { ControlPlane } from "./control";
 import { ApiExamples } from "./developers";
-import { settingsStatus } from "./sentence";
-import { Preferences } from "./shown";
+import { Preferences } from "./preferences";
+import { settingsStatus } from "./status";
 import { words } from "./words";
 
 export function Settings() {

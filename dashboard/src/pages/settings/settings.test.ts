@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { example, LANGUAGES, type Task } from "./examples";
-import { settingsStatus } from "./sentence";
+import { settingsStatus } from "./status";
 
 const NOW = Date.parse("2026-12-22T03:12:00Z");
 const key = {

@@ -2,7 +2,7 @@
 
 import type { Vault } from "@wcdn/client";
 import { useView } from "@/api/view";
-import { inlineName } from "@/format/visible";
+import { inlineName } from "@/format/escape";
 import { siteUrl, VisitSite } from "@/pages/files/site";
 import { Notice } from "@/ui/notice";
 import { stageOf, type Upload } from "./upload";

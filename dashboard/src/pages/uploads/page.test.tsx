@@ -1,12 +1,12 @@
 import { fireEvent, screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { mockFile } from "@/demo/holdings";
+import { mockFile } from "@/demo/fixtures";
 import { visit } from "@/demo/visit";
 import { withoutTopFolder } from "./dropped";
-import { loadUploads } from "./kept";
 import { remove, useUploads } from "./queue";
 import { type Listener, setTransport, type Target } from "./send";
+import { loadUploads } from "./storage";
 
 /** What is being sent, for tests to decide how it ends. */
 const sending = new Map<string, Listener & { to: Target }>();

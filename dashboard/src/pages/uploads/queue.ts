@@ -2,8 +2,8 @@
 
 import { create } from "zustand";
 import { useSession } from "@/api/session";
-import { loadUploads, type SavedUploads, saveUploads } from "./kept";
 import { transport } from "./send";
+import { loadUploads, type SavedUploads, saveUploads } from "./storage";
 import { addSample, type Sample, speed, type Upload } from "./upload";
 
 const MAX_CONCURRENT_UPLOADS = 4;

@@ -1,10 +1,10 @@
 /** Lists the sensitive files of a selection before anything is uploaded. */
 
 import { useState } from "react";
-import { escapeInvisible } from "@/format/visible";
+import { escapeInvisible } from "@/format/escape";
 import { Button } from "@/ui/button";
 import { Dialog } from "@/ui/dialog";
-import { LabeledCheckbox } from "@/ui/tick";
+import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { add, type SelectedFile } from "./queue";
 import type { Finding } from "./sensitive";
 import { words } from "./words";

@@ -2,20 +2,20 @@
 
 import { CircleDashed, FileUp, Pause, Play, RotateCw, X } from "lucide-react";
 import { useMemo } from "react";
+import { escapeInvisible } from "@/format/escape";
 import { bytes, formatQuantity } from "@/format/numbers";
-import { escapeInvisible } from "@/format/visible";
-import { splitPath } from "@/pages/files/parted";
 import { RetryButton } from "@/pages/files/retry";
+import { splitPath } from "@/pages/files/split-path";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
-import { UntrustedText } from "@/ui/foreign";
 import { toast } from "@/ui/toast";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { ChooseButton } from "./choose";
 import { CopyLinks } from "./copy-links";
+import { describeUpload } from "./describe-upload";
 import { pause, remove, resume, resumeWithFile, updateUploads } from "./queue";
-import { describeUpload } from "./told";
 import { isFailedOrExpired, stageOf, type Upload } from "./upload";
 import { words } from "./words";
 

@@ -2,7 +2,7 @@
 
 import { Send } from "lucide-react";
 import { Badge } from "@/ui/badge";
-import type { State } from "./sentence";
+import type { State } from "./status";
 import { words } from "./words";
 
 export function StateBadge({ of }: { of: State }) {

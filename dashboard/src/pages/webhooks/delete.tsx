@@ -2,8 +2,8 @@
 
 import type { Webhook } from "@wcdn/client";
 import { useApiMutation } from "@/api/calls";
+import { inlineName } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
-import { inlineName } from "@/format/visible";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { words } from "./words";
 

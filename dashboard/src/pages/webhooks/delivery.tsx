@@ -3,13 +3,13 @@
 import type { Delivery } from "@wcdn/client";
 import type { ReactNode } from "react";
 import { useApiMutation } from "@/api/calls";
-import { escapeInvisible, inlineName } from "@/format/visible";
+import { escapeInvisible, inlineName } from "@/format/escape";
 import { Button } from "@/ui/button";
 import { CopyButton, Id } from "@/ui/copy";
+import { DescriptionList } from "@/ui/description-list";
 import { Dialog } from "@/ui/dialog";
-import { DescriptionList } from "@/ui/facts";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { ProgressBadge } from "./badges";
 import { words } from "./words";
 

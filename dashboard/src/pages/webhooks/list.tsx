@@ -3,9 +3,9 @@
 import type { Webhook } from "@wcdn/client";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Time } from "@/ui/figure";
-import { UntrustedText } from "@/ui/foreign";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { StateBadge } from "./badges";
-import { stateOf } from "./sentence";
+import { stateOf } from "./status";
 import { words } from "./words";
 
 const { columns } = words;

@@ -5,20 +5,20 @@ import type { MadeWebhook } from "@wcdn/client";
 import { Plus, Webhook as WebhookIcon } from "lucide-react";
 import { useState } from "react";
 import { useApiQuery } from "@/api/calls";
-import { inlineName } from "@/format/visible";
+import { inlineName } from "@/format/escape";
 import { words as frame } from "@/shell/words";
-import { ListDetailLayout } from "@/ui/beside";
 import { Button } from "@/ui/button";
+import { ListDetailLayout } from "@/ui/list-detail-layout";
+import { OneTimeSecretDialog } from "@/ui/one-time-secret";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { OneTimeSecretDialog } from "@/ui/shown-once";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { Deliveries } from "./deliveries";
+import { WebhookDetails } from "./details";
+import { WebhookForm } from "./form";
 import { PurgeHooks } from "./hooks";
 import { WebhookList } from "./list";
-import { WebhookForm } from "./make";
-import { WebhookDetails } from "./opened";
-import { webhooksStatus } from "./sentence";
+import { webhooksStatus } from "./status";
 import { words } from "./words";
 
 export function Webhooks() {

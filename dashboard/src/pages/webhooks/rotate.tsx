@@ -3,10 +3,10 @@
 import type { Webhook } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { inlineName } from "@/format/visible";
+import { inlineName } from "@/format/escape";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
-import { OneTimeSecretDialog } from "@/ui/shown-once";
+import { OneTimeSecretDialog } from "@/ui/one-time-secret";
 import { words } from "./words";
 
 const { rotate, once } = words;

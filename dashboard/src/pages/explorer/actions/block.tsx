@@ -3,7 +3,7 @@
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { wcdn } from "@/format/shell";
-import { useReceiptToast } from "@/pages/purges/told";
+import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Input } from "@/ui/field";

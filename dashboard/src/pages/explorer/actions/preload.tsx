@@ -4,7 +4,7 @@ import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { Button } from "@/ui/button";
 import { type ActionProps, ActionRow } from "../actions";
-import { summarizeCache } from "../held";
+import { summarizeCache } from "../cache-summary";
 import { words } from "../words";
 
 export function PreloadAction({ explanation }: ActionProps) {

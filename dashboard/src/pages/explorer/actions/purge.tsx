@@ -3,11 +3,11 @@
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
-import { useReceiptToast } from "@/pages/purges/told";
+import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { type ActionProps, ActionRow } from "../actions";
-import { summarizeCache } from "../held";
+import { summarizeCache } from "../cache-summary";
 import { words } from "../words";
 
 export function PurgeAction({ explanation, isPatch }: ActionProps) {

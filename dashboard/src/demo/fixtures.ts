@@ -1,0 +1,78 @@
+/** Vault and file fixtures for mock handlers and tests. */
+
+import type { File, Vault } from "@wcdn/client";
+import { ago, MINUTE, NOW, REGIONS } from "./scenario";
+
+export const DAY = 1_440 * MINUTE;
+
+export const vault = (
+  name: string,
+  files: number,
+  bytes: number,
+  more: Partial<Vault> = {},
+): Vault => ({
+  id: `vlt_${name.replace(/\W/g, "").slice(0, 12)}`,
+  name,
+  owner: "media",
+  access: "public",
+  batch: false,
+  bytes,
+  files,
+  encrypted: false,
+  epochs: 26,
+  maxAge: 300,
+  maxBytes: null,
+  renew: true,
+  site: false,
+  tags: [],
+  createdAt: ago(90 * DAY),
+  createdBy: "ops-oncall",
+  ...more,
+});
+
+export const VAULTS: Vault[] = [
+  vault("backups", 214, 4.1e11, { access: "private", encrypted: true, owner: "ops" }),
+  vault("docs", 907, 2.4e9, { site: true, access: "public" }),
+  vault("maps", 64_002, 1.9e11, { batch: true, tags: ["tiles"] }),
+  vault("releases", 18, 2.61e10, { maxBytes: 2.8e10, renew: false }),
+  vault("talks", 38, 7.7e10, { access: "key" }),
+  vault(`<b onclick="alert('1')">O'Neill & "Söhne"</b> \u202etxt.exe ${"x".repeat(32)}`, 1, 310),
+];
+
+/** Builds a file that every region serves. `more` overrides its fields. */
+export function mockFile(at: number, name: string, size: number, more: Partial<File> = {}): File {
+  const blobId = `${String(at).padStart(4, "0")}PZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8`;
+  const edges = REGIONS.map((region) => [region.name, `https://${region.name}.cdn.example.com`]);
+  const leading = (path: string) =>
+    Object.fromEntries(edges.map(([region, edge]) => [region, `${edge}${path}`]));
+  const vault = more.vault ?? "releases";
+  return {
+    id: `fil_${String(at).padStart(24, "0")}`,
+    vaultId: `vlt_${vault}`,
+    vault,
+    name,
+    tags: [],
+    metadata: {},
+    version: 1,
+    versions: 1,
+    blobId,
+    status: "certified",
+    problem: null,
+    size,
+    contentType: "application/octet-stream",
+    cid: null,
+    urls: leading(`/cdn/${blobId}`),
+    urlsByName: leading(`/cdn/n/${vault}/${encodeURI(name)}`),
+    served: REGIONS.map((region) => region.name),
+    endEpoch: 55,
+    endsAt: new Date(NOW + 83 * DAY).toISOString(),
+    costFrost: 184_000_000,
+    publisher: "main",
+    uploadedAt: ago(at * 9 * 60 * MINUTE),
+    uploadedBy: "ci-deploy",
+    createdAt: ago(at * 9 * 60 * MINUTE + 3 * DAY),
+    changedAt: ago(at * 9 * 60 * MINUTE),
+    trashedAt: null,
+    ...more,
+  };
+}

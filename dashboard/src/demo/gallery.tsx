@@ -1,0 +1,293 @@
+/** Gallery of the shared UI components in each of their states. */
+
+import { ApiError } from "@wcdn/client";
+import { Ellipsis, Plus, Webhook } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { bytes, micros, percent, rate } from "@/format/numbers";
+import { Badge, Tag } from "@/ui/badge";
+import { Button } from "@/ui/button";
+import { Chart } from "@/ui/chart";
+import { ConfirmDialog } from "@/ui/confirm-dialog";
+import { CopyLine, Id } from "@/ui/copy";
+import { type Column, DataTable } from "@/ui/data-table";
+import { DescriptionList, Meter } from "@/ui/description-list";
+import { Checkbox, Field, Input, SearchField, Select } from "@/ui/field";
+import { Bytes, Time, Value } from "@/ui/figure";
+import { Menu, MenuItem } from "@/ui/menu";
+import { Notice } from "@/ui/notice";
+import { PageHeader } from "@/ui/page-header";
+import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
+import { SegmentedControl } from "@/ui/segments";
+import { Stat, Stats } from "@/ui/stat";
+import { EmptyState, LoadError, RowsLoading } from "@/ui/state-view";
+import { toast } from "@/ui/toast";
+import { MINUTE, NOW, noise } from "./scenario";
+
+const ID = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
+const TIMES = Array.from({ length: 60 }, (_, at) => NOW - (60 - at) * MINUTE);
+const P95 = TIMES.map((_, at) => (at > 35 && at < 41 ? null : 25_000 + 4_000 * noise(at / 6)));
+const P50 = TIMES.map((_, at) => 2_900 + 200 * noise(at / 3));
+const SERIES = [
+  { name: "p95", values: P95 },
+  { name: "p50", values: P50, kind: "other" as const },
+];
+const MARKS = [{ at: NOW - 12 * MINUTE, name: "node unreachable" }];
+
+interface Row {
+  id: string;
+  size: number;
+  requests: number;
+}
+const ROWS: Row[] = Array.from({ length: 100_000 }, (_, at) => ({
+  id: `file-${at}.webm`,
+  size: Math.round(1e8 * (1 + noise(at))),
+  requests: Math.round(500 * (1 + noise(at, 3))),
+}));
+const COLUMNS: Column<Row>[] = [
+  { id: "name", head: "File", sort: ({ id }) => id, cell: ({ id }) => id },
+  {
+    id: "size",
+    head: "Size",
+    isFigure: true,
+    rank: 2,
+    sort: ({ size }) => size,
+    cell: ({ size }) => <Bytes of={size} />,
+  },
+  {
+    id: "requests",
+    head: "Requests",
+    isFigure: true,
+    sort: (row) => row.requests,
+    cell: (row) => <Value of={rate(row.requests)} />,
+  },
+];
+
+export default function ComponentGallery() {
+  const [measure, setMeasure] = useState("hits");
+  return (
+    <>
+      <PageHeader
+        name="Components"
+        tone="warn"
+        sentence="Shared UI components in each of their states"
+        detail="Reuse these components before you add a new one."
+        actions={<Button kind="main">Primary action</Button>}
+      />
+      <Notice tone="warn" action={<Button>Retry now</Button>}>
+        <b>A notice.</b> Notices apply to the whole page.
+      </Notice>
+      <Stats label="Key metrics">
+        <Stat
+          name="Hit rate"
+          value={percent(0.948)}
+          change="−0.9 pt"
+          since="from 95.7 %"
+          warn
+          points={P95}
+        />
+        <Stat
+          name="Requests"
+          value={rate(18_400)}
+          change="+7 %"
+          since="from 17.2 k/s"
+          points={P50}
+          past={P50.map((it) => it - 90)}
+        />
+        <Stat name="TTFB (p95)" value={micros(31_000)} />
+        <Stat name="Loading" value={undefined} />
+      </Stats>
+      <div className="grid grid-cols-[minmax(0,1fr)] gap-4 lg:grid-cols-2">
+        <Panel title="Chart" note="missing data is shown as a gap">
+          <Chart label="TTFB" times={TIMES} series={SERIES} format={micros} marks={MARKS} />
+        </Panel>
+        <Panel title="Badges, values and buttons" aside={<ToastMenu />}>
+          <PanelBody className="grid gap-3">
+            <Line>
+              <Badge>served</Badge> <Badge tone="warn">unreachable</Badge>{" "}
+              <Badge tone="bad">failed</Badge>
+              <Tag>pinned</Tag>
+            </Line>
+            <Line>
+              <Id of={ID} /> <Bytes of={48_200_000} /> <Time at={new Date(NOW)} />{" "}
+              <Time at={new Date(NOW - 9e6)} ago />
+            </Line>
+            <CopyLine>{`wcdn purge ${ID} --wait`}</CopyLine>
+            <Line>
+              <Button>Plain</Button> <Button kind="main">Main</Button>{" "}
+              <Button kind="bare">Bare</Button>
+              <Button kind="risk">Risk…</Button> <Button kind="harm">Harm</Button>{" "}
+              <Button disabled>Disabled</Button>
+            </Line>
+            <SegmentedControl
+              label="Metric"
+              value={measure}
+              change={setMeasure}
+              of={[
+                ["hits", "Hit rate"],
+                ["errors", "Errors"],
+              ]}
+            />
+            <DescriptionList
+              of={[
+                ["Size", <Bytes key="size" of={1e9} />],
+                ["Region", "eu-west"],
+              ]}
+            />
+            <Meter label="Cache" value={61} most={100} />
+            <ConfirmExamples />
+          </PanelBody>
+          <PanelFoot>The footer explains the panel.</PanelFoot>
+        </Panel>
+        <Panel title="Fields">
+          <PanelBody className="grid gap-3">
+            <SearchField aria-label="Search" placeholder="Search, or press /" />
+            <Field label="Name" hint="Unique among all keys.">
+              {(control) => <Input {...control} />}
+            </Field>
+            <Field label="Network" problem="10.0.0.0/40 is not a valid CIDR range">
+              {(control) => <Input {...control} defaultValue="10.0.0.0/40" />}
+            </Field>
+            <Line>
+              <Select aria-label="Kind">
+                <option>slack</option>
+                <option>email</option>
+              </Select>
+              <Checkbox aria-label="Confirm" />
+            </Line>
+          </PanelBody>
+        </Panel>
+        <Panel title="Loading">
+          <RowsLoading />
+        </Panel>
+        <Panel>
+          <EmptyState
+            icon={Webhook}
+            title="No webhooks yet"
+            line="wcdn webhooks create"
+            actions={
+              <Button kind="main">
+                <Plus /> Create webhook
+              </Button>
+            }
+          >
+            Webhooks notify your systems when an upload is available or a purge completes.
+          </EmptyState>
+        </Panel>
+        <Panel>
+          <LoadError
+            what="the audit log"
+            retry={() => {}}
+            error={
+              new ApiError(
+                "OVERDUE",
+                504,
+                "the database did not respond within 5 s",
+                "tfgzfh0k3m5p7r9tvx2ah4d1",
+                [],
+                undefined,
+              )
+            }
+          />
+        </Panel>
+      </div>
+      <Panel title="100,000 rows" note="j and k move, x selects, Enter opens">
+        <DataTable
+          label="Files"
+          items={ROWS}
+          columns={COLUMNS}
+          idOf={({ id }) => id}
+          isUrgent={({ id }) => id === "file-77.webm"}
+          open={({ id }) => toast.done(`${id} opened`)}
+          bulk={(items, clear) => (
+            <Button kind="bare" onClick={clear}>
+              Clear {items.length}
+            </Button>
+          )}
+        />
+      </Panel>
+    </>
+  );
+}
+
+function Line({ children }: { children: ReactNode }) {
+  return <div className="flex flex-wrap items-center gap-3">{children}</div>;
+}
+
+function ToastMenu() {
+  return (
+    <Menu
+      trigger={
+        <Button size="icon" aria-label="More">
+          <Ellipsis />
+        </Button>
+      }
+    >
+      <MenuItem run={() => toast.done("Link copied", { label: "Undo", run: () => {} })}>
+        Show success toast
+      </MenuItem>
+      <MenuItem
+        run={() =>
+          toast.failed("Could not pin hero.avif", new Error("us-west has reached its memory limit"))
+        }
+      >
+        Show error toast
+      </MenuItem>
+    </Menu>
+  );
+}
+
+function ConfirmExamples() {
+  const [open, setOpen] = useState<"one" | "some" | "all">();
+  const close = () => setOpen(undefined);
+  return (
+    <Line>
+      <Button onClick={() => setOpen("one")}>Eject…</Button>
+      <Button kind="risk" onClick={() => setOpen("some")}>
+        Purge 3 files…
+      </Button>
+      <Button kind="risk" onClick={() => setOpen("all")}>
+        Purge everything…
+      </Button>
+      <ConfirmDialog
+        isOpen={open === "one"}
+        close={close}
+        title="Eject sierra?"
+        action="Eject"
+        run={close}
+      >
+        This origin handles 6 % of fetches, which will move to the other 7 origins.
+      </ConfirmDialog>
+      <ConfirmDialog
+        isOpen={open === "some"}
+        close={close}
+        title="Purge 3 files?"
+        action="Purge 3 files"
+        run={close}
+        harms
+        reach={[
+          ["Copies", "31"],
+          ["Bytes", <Bytes key="b" of={1.02e9} />],
+          ["Nodes", "14"],
+        ]}
+        line="wcdn purge --from-file - --wait"
+      >
+        One file is pinned and will be fetched again. A purge does not clear browser caches.
+      </ConfirmDialog>
+      <ConfirmDialog
+        isOpen={open === "all"}
+        close={close}
+        title="Purge everything?"
+        action="Purge everything"
+        run={close}
+        harms
+        typed="purge production"
+        reach={[
+          ["Bytes", <Value key="b" of={bytes(6.71e12)} />],
+          ["Nodes", "14"],
+        ]}
+      >
+        This empties the cache in every region.
+      </ConfirmDialog>
+    </Line>
+  );
+}

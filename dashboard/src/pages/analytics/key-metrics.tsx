@@ -1,0 +1,56 @@
+/** Key metrics, compared with the previous period. Clicking one shows it in the chart. */
+
+import { Link } from "@tanstack/react-router";
+import type { Traffic } from "@wcdn/client";
+import { formatChange, timeSeries } from "@/format/change";
+import { formatQuantity } from "@/format/numbers";
+import { Stat, Stats } from "@/ui/stat";
+import { METRIC_NAMES, METRICS, type Metric, type MetricName } from "./metrics";
+import { words } from "./words";
+
+interface Props {
+  traffic: Traffic | undefined;
+  past: Traffic | undefined;
+}
+
+export function KeyMetrics({ traffic, past }: Props) {
+  return (
+    <Stats label={words.figures}>
+      {METRIC_NAMES.map((name) => (
+        <MetricStat key={name} name={name} traffic={traffic} past={past} />
+      ))}
+    </Stats>
+  );
+}
+
+function MetricStat({ name, traffic, past }: Props & { name: MetricName }) {
+  const { of, format, kind, isWorse }: Metric = METRICS[name];
+  const seconds = traffic ? Math.max(1, traffic.points.length * traffic.stepS) : 1;
+  const now = traffic ? of(traffic.total, seconds) : null;
+  const before = traffic ? of(traffic.before, seconds) : null;
+  const changed = formatChange(now, before, kind, format);
+  const since = before !== null && changed ? words.from(formatQuantity(format(before))) : undefined;
+  const lines = (it: Traffic | undefined) =>
+    timeSeries(it, (figures) => of(figures, it?.stepS ?? 1));
+  return (
+    <Stat
+      name={words.measures[name]}
+      value={traffic && (now === null ? { value: "–", unit: "" } : format(now))}
+      change={changed}
+      since={since ?? (name === "viewers" && now !== null ? words.networks : undefined)}
+      warn={now !== null && before !== null && isWorse?.(now, before) === true}
+      points={lines(traffic)}
+      past={lines(past)}
+      link={(inside) => (
+        <Link
+          to="/analytics"
+          search={(search) => ({ ...search, measure: name })}
+          resetScroll={false}
+          replace
+        >
+          {inside}
+        </Link>
+      )}
+    />
+  );
+}

@@ -1,0 +1,100 @@
+import { describe, expect, it } from "vitest";
+import { REGIONS, sumMetrics, trafficMetrics } from "@/demo/scenario";
+import { activeFilter, availableRankings } from "./filter";
+import { isFinal, monthName, recentMonths, usageRows } from "./months";
+import { analyticsStatus } from "./status";
+import { countryName } from "./top";
+import { formatWal } from "./usage";
+
+const [region] = REGIONS;
+if (!region) throw new Error("the demo has regions");
+const some = {
+  ...sumMetrics([trafficMetrics(region, 0, 60)]),
+  requests: 1_000,
+  memoryHits: 900,
+  redisHits: 0,
+};
+const total = { ...some, misses: 100, serverErrors: 1, bytes: 4_000_000, originBytes: 400_000 };
+
+describe("the sentence of analytics", () => {
+  it("compares requests with those before", () => {
+    expect(analyticsStatus({ total, before: { ...total, requests: 800 } }, "1h")).toEqual({
+      tone: "ok",
+      sentence: "1 k requests in the last hour, up 25 % from the previous period",
+      detail:
+        "The cache hit rate was 90.0 %. Edges served 3.81 MiB and fetched 391 KiB from origins.",
+    });
+    expect(analyticsStatus({ total, before: { ...total, requests: 2_000 } }, "7d").sentence).toBe(
+      "1 k requests in the last 7 days, down 50 % from the previous period",
+    );
+    expect(analyticsStatus({ total, before: { ...total, requests: 0 } }, "24h").sentence).toBe(
+      "1 k requests in the last 24 hours",
+    );
+  });
+
+  it("says first that requests fail", () => {
+    const said = analyticsStatus({ total: { ...total, serverErrors: 80 }, before: total }, "1h");
+    expect(said).toMatchObject({ tone: "bad", sentence: "8.0 % of requests are failing" });
+  });
+
+  it("tells silence from a sudden one", () => {
+    const nothing = { ...total, requests: 0 };
+    expect(analyticsStatus({ total: nothing, before: nothing }, "1h").tone).toBe("ok");
+    expect(analyticsStatus({ total: nothing, before: total }, "1h")).toEqual({
+      tone: "warn",
+      sentence: "No requests in the last hour",
+      detail: "The previous period had 1 k requests.",
+    });
+  });
+});
+
+describe("what is counted", () => {
+  it("is one thing, the narrowest", () => {
+    expect(activeFilter({ vault: "photos", region: "eu-west" })).toEqual(["vault", "photos"]);
+    expect(activeFilter({ region: undefined })).toBeUndefined();
+  });
+
+  it("is ranked by what edges tell of it", () => {
+    expect(availableRankings("vault", false)).toEqual(["content", "name"]);
+    expect(availableRankings("region", false)).not.toContain("vault");
+    expect(availableRankings(undefined, true)).toEqual(["content", "name", "vault"]);
+  });
+});
+
+describe("a month", () => {
+  it("is one of UTC, over the turn of a year", () => {
+    expect(recentMonths(3, new Date("2026-01-31T23:59:00Z"))).toEqual([
+      "2026-01",
+      "2025-12",
+      "2025-11",
+    ]);
+    expect(monthName("2026-12")).toBe("December 2026");
+    expect(monthName("<b>")).toBe("<b>");
+  });
+
+  it("is final once all edges have told up to its end", () => {
+    const month = { month: "2026-12", usages: [] };
+    expect(isFinal({ ...month, completeUntil: "2026-12-31T23:59:59Z" })).toBe(false);
+    expect(isFinal({ ...month, completeUntil: "2027-01-01T00:00:00Z" })).toBe(true);
+    expect(isFinal({ ...month, completeUntil: null })).toBe(false);
+  });
+
+  it("has the sum of each owner above its vaults", () => {
+    const one = { owner: "shop", vault: "a", requests: 2, bytes: 5, uploads: 1 };
+    const rest = { uploadBytes: 0, storedBytes: 7, costFrost: 180_100_000 };
+    const [sum, ...vaults] = usageRows([
+      { ...one, ...rest },
+      { ...one, ...rest, vault: "b" },
+    ]);
+    expect(sum).toMatchObject({ owner: "shop", vaults: 2, requests: 4, storedBytes: 14 });
+    expect(vaults.map(({ vault }) => vault)).toEqual(["a", "b"]);
+    expect(formatWal(sum?.costFrost ?? 0)).toBe("0.3602 WAL");
+  });
+});
+
+describe("a country", () => {
+  it("has a name if it is one", () => {
+    expect(countryName("DE")).toBe("Germany (DE)");
+    expect(countryName("<b>")).toBeUndefined();
+  });
+});

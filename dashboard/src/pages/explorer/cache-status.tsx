@@ -1,0 +1,127 @@
+/** Panel with a blob's cache status on each node, grouped by region. */
+
+import { Link } from "@tanstack/react-router";
+import type { Explanation, NodeHolding } from "@wcdn/client";
+import { CircleDashed } from "lucide-react";
+import { useView } from "@/api/view";
+import { Badge } from "@/ui/badge";
+import { cn } from "@/ui/classes";
+import { Panel } from "@/ui/panel";
+import { hasCachedCopy, summarizeCache } from "./cache-summary";
+import { words } from "./words";
+
+/** Maximum number of nodes listed per region. The rest are only counted. */
+const MAX_NODES_SHOWN = 8;
+
+export function CacheStatus({ explanation }: { explanation: Explanation }) {
+  const { region } = useView();
+  const nodes = explanation.nodes.filter((node) => !region || node.region === region);
+  const regions = [...new Set(nodes.map((node) => node.region))].sort();
+  const { inMemory } = summarizeCache({ nodes });
+  return (
+    <Panel title={words.where} note={words.whereNote(inMemory, nodes.length)}>
+      <div className="grid grid-cols-[repeat(auto-fit,minmax(150px,1fr))] gap-px overflow-hidden rounded-b-md bg-border">
+        {regions.map((name) => (
+          <Region key={name} name={name} nodes={nodes.filter((node) => node.region === name)} />
+        ))}
+      </div>
+    </Panel>
+  );
+}
+
+function Region({ name, nodes }: { name: string; nodes: NodeHolding[] }) {
+  const shown = [...nodes].sort((a, b) => rank(a) - rank(b)).slice(0, MAX_NODES_SHOWN);
+  const hasRedis = nodes.some(({ holding }) => holding?.tier === "redis");
+  return (
+    <section aria-label={name} className="bg-card px-4 py-2.5 max-sm:px-3">
+      <h3 className="flex items-baseline justify-between gap-2 text-sm">
+        {name}
+        {hasRedis && <Badge className="text-xs font-normal">{words.inRedis}</Badge>}
+      </h3>
+      <ul className="mt-1.5 grid gap-1">
+        {shown.map((node) => (
+          <NodeItem key={node.node} of={node} />
+        ))}
+      </ul>
+      {nodes.length > shown.length && (
+        <p className="mt-1.5 text-xs text-muted-foreground">
+          {words.others(nodes.length - shown.length)}
+        </p>
+      )}
+    </section>
+  );
+}
+
+/** Returns a sort key: nodes with the blob in memory first, then nodes with a problem. */
+function rank(node: NodeHolding): number {
+  if (node.holding?.tier === "memory") return 0;
+  if (node.unanswered || pinProblem(node)) return 1;
+  return node.holding?.tier ? 2 : 3;
+}
+
+function pinProblem({ pin }: NodeHolding): string | undefined {
+  return pin ? words.keeping[pin.keeping] : undefined;
+}
+
+function NodeItem({ of: node }: { of: NodeHolding }) {
+  const isFilling = node.holding?.tier === "filling";
+  return (
+    <li
+      className={cn(
+        "min-w-0 border-l-[3px] pl-2",
+        hasCachedCopy(node) && node.holding?.tier === "memory" && "border-chart-1",
+        isFilling && "border-dotted border-chart-1",
+        (node.unanswered || pinProblem(node)) && "border-dashed border-warn-line",
+      )}
+    >
+      <Link to="/nodes" search={{ node: node.node }} className="block truncate hover:underline">
+        {node.node}
+      </Link>
+      <State of={node} />
+    </li>
+  );
+}
+
+function State({ of: node }: { of: NodeHolding }) {
+  const { held } = words;
+  const { holding, unanswered, pin } = node;
+  const small = "text-xs whitespace-normal";
+  if (unanswered) {
+    return (
+      <span title={unanswered}>
+        <Badge tone="warn" className={small}>
+          {held.unanswered}
+        </Badge>
+      </span>
+    );
+  }
+  const problem = pinProblem(node);
+  if (problem) {
+    return (
+      <span title={pin?.reason ?? undefined}>
+        <Badge tone="warn" className={small}>
+          {problem}
+        </Badge>
+      </span>
+    );
+  }
+  switch (holding?.tier) {
+    case "memory":
+      return (
+        <Badge className={small}>
+          {held.memory}
+          {holding.verified && `, ${words.verified[holding.verified] ?? holding.verified}`}
+        </Badge>
+      );
+    case "filling":
+      return (
+        <Badge icon={CircleDashed} className={small}>
+          {held.filling}
+        </Badge>
+      );
+    case "redis":
+      return <span className="text-xs text-muted-foreground">{held.redis}</span>;
+    default:
+      return <span className="text-xs text-muted-foreground">{held.none}</span>;
+  }
+}

@@ -1,7 +1,0 @@
-import { expect, it } from "vitest";
-import { splitPath } from "./parted";
-
-it("a name has folders before its last part", () => {
-  expect(splitPath("2026/12/a.txt")).toEqual(["2026/12/", "a.txt"]);
-  expect(splitPath("a.txt")).toEqual(["", "a.txt"]);
-});

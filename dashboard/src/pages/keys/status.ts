@@ -1,0 +1,73 @@
+/** Status line of the API keys page: the number of active keys, and any that need attention. */
+
+import type { Key } from "@wcdn/client";
+import { inlineName } from "@/format/escape";
+import { formatDuration } from "@/format/times";
+import type { PageStatus } from "@/ui/page-header";
+import { words } from "./words";
+
+const DAY = 86_400_000;
+
+/** How long before a key expires the page starts to warn, in milliseconds. */
+const EXPIRY_WARNING_MS = 14 * DAY;
+
+/** Time without use after which a key is reported as possibly unneeded, in milliseconds. */
+const IDLE_THRESHOLD_MS = 90 * DAY;
+
+export function isRevokedOrExpired({ revokedAt, expiresAt }: Key, now = Date.now()): boolean {
+  return Boolean(revokedAt) || (Boolean(expiresAt) && Date.parse(expiresAt ?? "") <= now);
+}
+
+export function isRotationOverdue(key: Key, now = Date.now()): boolean {
+  return (
+    !isRevokedOrExpired(key, now) && Boolean(key.rotateAt) && Date.parse(key.rotateAt ?? "") <= now
+  );
+}
+
+export function expiresSoon(key: Key, now = Date.now()): boolean {
+  if (isRevokedOrExpired(key, now) || !key.expiresAt) return false;
+  return Date.parse(key.expiresAt) - now < EXPIRY_WARNING_MS;
+}
+
+function isIdle(key: Key, now: number): boolean {
+  const since = key.usedAt ?? key.createdAt;
+  return Boolean(since) && now - Date.parse(since ?? "") > IDLE_THRESHOLD_MS;
+}
+
+const { say } = words;
+
+export function keysStatus(keys: readonly Key[], now = Date.now()): PageStatus {
+  const good = keys.filter((key) => !isRevokedOrExpired(key, now));
+  if (good.length === 0) return { tone: "warn", sentence: say.none };
+  const ending = describeExpiring(good, now);
+  const overdue = describeOverdue(good, now);
+  const idle = good.filter((key) => isIdle(key, now)).length;
+  const detail = [ending && say.endingDetail, idle > 0 && say.unused(idle)]
+    .filter(Boolean)
+    .join(" ");
+  return {
+    tone: ending || overdue ? "warn" : "ok",
+    sentence: [say.good(good.length), ending, overdue].filter(Boolean).join(", "),
+    ...(detail && { detail }),
+  };
+}
+
+function describeExpiring(good: readonly Key[], now: number): string | undefined {
+  const [first, ...others] = good.filter((key) => expiresSoon(key, now));
+  if (!first) return undefined;
+  if (others.length > 0) return say.someEnding(others.length + 1);
+  return say.ending(
+    inlineName(first.name),
+    formatDuration(Date.parse(first.expiresAt ?? "") - now),
+  );
+}
+
+function describeOverdue(good: readonly Key[], now: number): string | undefined {
+  const [first, ...others] = good.filter((key) => isRotationOverdue(key, now));
+  if (!first) return undefined;
+  if (others.length > 0) return say.someOverdue(others.length + 1);
+  return say.overdue(
+    inlineName(first.name),
+    formatDuration(now - Date.parse(first.rotateAt ?? "")),
+  );
+}

@@ -1,0 +1,102 @@
+/** Panel of issues that need an operator: unreachable nodes, ejected origins and unsilenced alerts. */
+
+import { Link } from "@tanstack/react-router";
+import type { Node, OriginHealth } from "@wcdn/client";
+import { TriangleAlert } from "lucide-react";
+import { memo, type ReactNode } from "react";
+import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { isUnreachable } from "@/format/nodes";
+import { formatClock, formatRelative, withZone } from "@/format/times";
+import { button } from "@/ui/button";
+import { cn } from "@/ui/classes";
+import { Panel, PanelBody } from "@/ui/panel";
+import { UntrustedText } from "@/ui/untrusted-text";
+import { words } from "./words";
+
+interface AttentionItem {
+  id: string;
+  title: string;
+  detail: string;
+  isBad?: boolean;
+  open: ReactNode;
+}
+
+/** Alert rules that are skipped here, because the affected nodes are listed individually. */
+const NODE_ALERT_RULES = ["node-lost", "node-behind"];
+
+interface Props {
+  nodes: readonly Node[];
+  origins: readonly OriginHealth[];
+}
+
+export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: Props) {
+  const { data } = useApiQuery("listAlerts", {}, { every: 30, enabled: useCanCall("listAlerts") });
+  const alerts =
+    data?.items.filter((it) => !it.silenced && !NODE_ALERT_RULES.includes(it.rule)) ?? [];
+  const decisions: AttentionItem[] = [
+    ...nodes.filter(isUnreachable).map(({ node, confirmedAgoMs }) => ({
+      id: node,
+      title: words.isSilent(node),
+      detail: words.silentDetail(withZone(formatClock(new Date(Date.now() - confirmedAgoMs)))),
+      open: (
+        <Link to="/nodes" search={{ node }} className={button()}>
+          {words.open}
+        </Link>
+      ),
+    })),
+    ...origins
+      .filter(({ state }) => state === "ejected")
+      .map(({ name, reason }) => ({
+        id: name,
+        title: words.isEjected(name),
+        detail: reason ?? "",
+        open: (
+          <Link to="/origins" search={{ name }} className={button()}>
+            {words.open}
+          </Link>
+        ),
+      })),
+    ...alerts.map(({ id, summary, rule, beganAt, severity }) => ({
+      id,
+      title: summary,
+      detail: `${rule}, ${beganAt ? formatRelative(new Date(beganAt)) : ""}`,
+      isBad: severity === "critical",
+      open: (
+        <Link to="/alerts" search={{ id }} className={button()}>
+          {words.open}
+        </Link>
+      ),
+    })),
+  ];
+  return (
+    <Panel
+      title={words.decisions}
+      aside={<span className="text-xs">{decisions.length || ""}</span>}
+    >
+      {decisions.length === 0 && (
+        <PanelBody className="text-muted-foreground">{words.nothing}</PanelBody>
+      )}
+      <ul className="divide-y">
+        {decisions.map(({ id, title, detail, isBad, open }) => (
+          <li
+            key={id}
+            className="grid grid-cols-[16px_minmax(0,1fr)_auto] items-center gap-x-2 py-2 pr-3 pl-4 max-sm:px-3"
+          >
+            <TriangleAlert
+              aria-hidden
+              className={cn("mt-0.5 self-start text-warn", isBad && "text-destructive")}
+            />
+            <span className="break-words">
+              <UntrustedText of={title} />
+              <small className="block text-xs text-muted-foreground">
+                <UntrustedText of={detail} />
+              </small>
+            </span>
+            {open}
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  );
+});

@@ -1,0 +1,80 @@
+/** Input for a list of values that are added one at a time, such as vaults or IP ranges. */
+
+import { X } from "lucide-react";
+import { useId, useState } from "react";
+import { translated } from "@/format/words";
+import { Button } from "./button";
+import { Field, Input } from "./field";
+import { UntrustedText } from "./untrusted-text";
+
+const words = translated({ en: { add: "Add", remove: (name: string) => `Remove ${name}` } });
+
+interface Props {
+  label: string;
+  hint: string;
+  problem?: string | undefined;
+  value: readonly string[];
+  change: (value: string[]) => void;
+  /** Autocomplete suggestions. */
+  known?: readonly string[];
+}
+
+export function MultiValueInput({ label, hint, problem, value, change, known = [] }: Props) {
+  const [text, setText] = useState("");
+  const list = useId();
+  const add = () => {
+    const name = text.trim();
+    if (name && !value.includes(name)) change([...value, name]);
+    setText("");
+  };
+  return (
+    <div className="grid gap-1.5">
+      <Field label={label} hint={hint} problem={problem}>
+        {(control) => (
+          <div className="flex gap-2">
+            <Input
+              {...control}
+              list={list}
+              value={text}
+              onChange={(event) => setText(event.target.value)}
+              // Add the typed value even if the user does not press the button.
+              onBlur={add}
+              onKeyDown={(event) => {
+                if (event.key !== "Enter" || text.trim() === "") return;
+                event.preventDefault();
+                add();
+              }}
+              autoComplete="off"
+              spellCheck={false}
+            />
+            <Button onClick={add}>{words.add}</Button>
+          </div>
+        )}
+      </Field>
+      <datalist id={list}>
+        {known
+          .filter((name) => !value.includes(name))
+          .map((name) => (
+            <option key={name} value={name} />
+          ))}
+      </datalist>
+      {value.length > 0 && (
+        <ul className="flex flex-wrap gap-1.5">
+          {value.map((name) => (
+            <li key={name} className="flex max-w-full items-center rounded-sm border bg-card pl-2">
+              <UntrustedText fit="lines" of={name} />
+              <button
+                type="button"
+                aria-label={words.remove(name)}
+                onClick={() => change(value.filter((it) => it !== name))}
+                className="grid size-6 flex-none place-items-center text-muted-foreground hover:text-foreground"
+              >
+                <X className="size-3" />
+              </button>
+            </li>
+          ))}
+        </ul>
+      )}
+    </div>
+  );
+}
