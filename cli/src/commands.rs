@@ -30,11 +30,11 @@ mod keys;
 mod links;
 mod login;
 mod members;
-mod moved;
 mod nodes;
 mod origins;
 mod pins;
 mod preload;
+mod propagation;
 mod purge;
 mod secrets;
 mod stats;
@@ -61,7 +61,7 @@ pub(crate) async fn run(
         // What can be wrong with the arguments is told before there is a connection.
         Command::Upload(args) => {
             let asked = upload::Upload::read(*args)?;
-            asked.make(&mut connect().await?, output).await
+            asked.execute(&mut connect().await?, output).await
         }
         Command::Files(args) => files::run(&mut connect().await?, output, *args).await,
         Command::Vaults(args) => vaults::run(&mut connect().await?, output, *args).await,
@@ -70,17 +70,17 @@ pub(crate) async fn run(
         Command::Download(args) => download::run(&mut connect().await?, output, args).await,
         // Nobody is asked.
         Command::Identity => identity::show(output),
-        Command::Link(args) => links::make(&mut connect().await?, output, args).await,
+        Command::Link(args) => links::create(&mut connect().await?, output, args).await,
         Command::Links(args) => links::run(&mut connect().await?, output, args).await,
         Command::Import(args) => {
-            let asked = import::Asked::read(args)?;
-            asked.make(&mut connect().await?, output).await
+            let asked = import::ImportAction::read(args)?;
+            asked.execute(&mut connect().await?, output).await
         }
         Command::Export(args) => export::run(&mut connect().await?, output, args).await,
         Command::Purge(args) => {
             let asked = purge::Purge::read(*args)?;
             asked.confirm()?;
-            asked.make(&mut connect().await?, output).await
+            asked.execute(&mut connect().await?, output).await
         }
         Command::Block(args) => {
             let asked = Asked::block(&args)?;

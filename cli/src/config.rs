@@ -325,7 +325,7 @@ impl ApiKey {
 
     /// Reads a key from a file, and warns if every user can read the file.
     pub(crate) fn read(path: &Path) -> Result<Self, ConfigError> {
-        if files::is_open_to_others(path) {
+        if files::is_world_readable(path) {
             complain(&format!(
                 "{0} is readable by every user; restrict it with chmod o= {0}",
                 path.display()

@@ -1,8 +1,8 @@
 //! What went wrong, in one line for people and one number for scripts.
 
+mod encryption;
 mod fetch;
 mod pool;
-mod secrecy;
 #[cfg(test)]
 mod tests;
 mod transport;
@@ -15,9 +15,9 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
 pub(crate) use self::{
+    encryption::EncryptionError,
     fetch::{FetchError, Restriction},
     pool::PoolError,
-    secrecy::SecrecyError,
     upload::UploadError,
     verify::VerifyError,
 };
@@ -37,7 +37,7 @@ pub(crate) enum Failure {
     #[error(transparent)]
     Fetch(#[from] FetchError),
     #[error(transparent)]
-    Secrecy(#[from] SecrecyError),
+    Secrecy(#[from] EncryptionError),
     #[error(transparent)]
     Upload(#[from] UploadError),
     #[error(transparent)]

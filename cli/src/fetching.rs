@@ -17,27 +17,27 @@ use http::Uri;
 use tokio::{net::TcpStream, task::spawn_blocking, time::timeout};
 use wcdn_proto::pb::admin::v1::{File, VersionState};
 
-pub(crate) use self::signed::Signing;
+pub(crate) use self::signed::SigningScope;
 use self::{
-    remote::{Http, Remote, is_restricted},
+    remote::{EdgeReader, Http, is_restricted},
     signed::Signer,
     verify::Verifier,
 };
 use crate::{
     client::Client,
+    encryption::{VaultKey, unlock_with_identity},
     failure::{Failure, FetchError},
-    secrecy::{Opened, mine},
 };
 
 /// Connect timeout when probing for the nearest edge.
-const NEAR: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Read buffer size: one chunk of an encrypted file.
-const PIECE: usize = 64 << 10;
+const BUFFER_SIZE: usize = 64 << 10;
 
 /// The byte range to download.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Wanted {
+pub(crate) enum DownloadRange {
     All,
     /// From `from` up to `to` (exclusive), or to the end of the file.
     Part {
@@ -51,7 +51,7 @@ pub(crate) enum Wanted {
 pub(crate) struct Fetcher {
     http: Http,
     /// Cached keys by vault ID; `None` for unencrypted vaults.
-    keys: HashMap<String, Option<Vec<Opened>>>,
+    keys: HashMap<String, Option<Vec<VaultKey>>>,
     /// The region whose edge accepted a connection first.
     nearest: Option<String>,
     verifier: Verifier,
@@ -62,7 +62,7 @@ pub(crate) struct Fetcher {
 
 impl Fetcher {
     /// Creates a fetcher that keeps large downloads in the folder `scratch` until they are verified.
-    pub(crate) fn new(scratch: PathBuf, signing: Signing) -> Self {
+    pub(crate) fn new(scratch: PathBuf, signing: SigningScope) -> Self {
         let http = remote::client();
         let verifier = Verifier::new(http.clone(), scratch);
         let signer = Signer::new(signing);
@@ -79,13 +79,13 @@ impl Fetcher {
         &mut self,
         client: &mut Client,
         file: &File,
-        wanted: Wanted,
+        wanted: DownloadRange,
         mut into: W,
     ) -> Result<W, Failure> {
         let name = format!("{}/{}", file.vault, file.name);
         let current = file.current.clone().unwrap_or_default();
         if !self.keys.contains_key(&file.vault_id) {
-            let keys = mine(client, &file.vault_id).await?;
+            let keys = unlock_with_identity(client, &file.vault_id).await?;
             self.keys.insert(file.vault_id.clone(), keys);
         }
         let keys = self.keys.get(&file.vault_id).cloned().flatten();
@@ -114,14 +114,18 @@ impl Fetcher {
             let attempt = spawn_blocking(move || {
                 // Decryption authenticates every chunk, so a range does not need the rest of the file. It does not
                 // identify the version, though, and a name may resolve to another one.
-                let can_stream = !is_signed && (wanted != Wanted::All || current.digest.is_empty());
+                let can_stream =
+                    !is_signed && (wanted != DownloadRange::All || current.digest.is_empty());
                 let done = match keys {
-                    Some(keys) if can_stream => {
-                        unsealed(Remote::new(http, urls, current.size), &keys, wanted, &mut into)
-                    }
+                    Some(keys) if can_stream => decrypt_range(
+                        EdgeReader::new(http, urls, current.size),
+                        &keys,
+                        wanted,
+                        &mut into,
+                    ),
                     keys => verifier.download(urls, &current).and_then(|bytes| match keys {
-                        Some(keys) => unsealed(bytes, &keys, wanted, &mut into),
-                        None => copied(bytes, wanted, &mut into),
+                        Some(keys) => decrypt_range(bytes, &keys, wanted, &mut into),
+                        None => copy_range(bytes, wanted, &mut into),
                     }),
                 };
                 (done.map(drop), into)
@@ -129,7 +133,7 @@ impl Fetcher {
             let done;
             (done, into) = attempt.await.expect("fetching does not panic, and is not aborted");
             match done {
-                Err(Trouble::Broken(cause)) if !is_signed && is_restricted(&cause) => {
+                Err(AttemptError::Broken(cause)) if !is_signed && is_restricted(&cause) => {
                     is_signed = true
                 }
                 done => break done,
@@ -137,20 +141,20 @@ impl Fetcher {
         };
         self.needs_signing |= is_signed && done.is_ok();
         done.map(|()| into).map_err(|trouble| match trouble {
-            Trouble::Unwritable(cause) => Failure::Output(cause),
+            AttemptError::Unwritable(cause) => Failure::Output(cause),
             // For a file that is not stored yet, edges report only that the blob does not exist.
-            Trouble::Broken(_) if is_to_come => {
+            AttemptError::Broken(_) if is_to_come => {
                 FetchError::NotServed { file: name, problem }.into()
             }
             // The name still resolves to the previous version.
-            Trouble::Mismatch if is_to_come && is_signed => {
+            AttemptError::Mismatch if is_to_come && is_signed => {
                 FetchError::NotServed { file: name, problem }.into()
             }
-            Trouble::Broken(cause) if is_signed => signed::explain(file, Some(cause)).into(),
-            Trouble::Mismatch if is_signed => signed::explain(file, None).into(),
-            Trouble::Broken(cause) => FetchError::Broken { file: name, cause }.into(),
-            Trouble::Mismatch => FetchError::Mismatch { file: name }.into(),
-            Trouble::Locked(error) => {
+            AttemptError::Broken(cause) if is_signed => signed::explain(file, Some(cause)).into(),
+            AttemptError::Mismatch if is_signed => signed::explain(file, None).into(),
+            AttemptError::Broken(cause) => FetchError::Broken { file: name, cause }.into(),
+            AttemptError::Mismatch => FetchError::Mismatch { file: name }.into(),
+            AttemptError::Locked(error) => {
                 FetchError::Locked { file: name, problem: error.to_string() }.into()
             }
         })
@@ -165,7 +169,7 @@ impl Fetcher {
 }
 
 /// The failure of one download attempt.
-enum Trouble {
+enum AttemptError {
     Broken(io::Error),
     /// The bytes do not match the file's digest or blob ID.
     Mismatch,
@@ -174,45 +178,45 @@ enum Trouble {
     Unwritable(io::Error),
 }
 
-fn unsealed<W: Write>(
+fn decrypt_range<W: Write>(
     sealed: impl Read + Seek,
-    keys: &[Opened],
-    wanted: Wanted,
+    keys: &[VaultKey],
+    wanted: DownloadRange,
     into: W,
-) -> Result<W, Trouble> {
-    let opened = Decryptor::new_buffered(BufReader::with_capacity(PIECE, sealed))
+) -> Result<W, AttemptError> {
+    let opened = Decryptor::new_buffered(BufReader::with_capacity(BUFFER_SIZE, sealed))
         .and_then(|file| file.decrypt(keys.iter().map(|opened| opened.key.as_identity())));
     match opened {
-        Ok(plain) => copied(plain, wanted, into),
-        Err(age::DecryptError::Io(cause)) => Err(Trouble::Broken(cause)),
-        Err(error) => Err(Trouble::Locked(error)),
+        Ok(plain) => copy_range(plain, wanted, into),
+        Err(age::DecryptError::Io(cause)) => Err(AttemptError::Broken(cause)),
+        Err(error) => Err(AttemptError::Locked(error)),
     }
 }
 
-fn copied<W: Write>(
+fn copy_range<W: Write>(
     mut source: impl Read + Seek,
-    wanted: Wanted,
+    wanted: DownloadRange,
     mut into: W,
-) -> Result<W, Trouble> {
+) -> Result<W, AttemptError> {
     let (from, to) = match wanted {
-        Wanted::All => (0, None),
-        Wanted::Part { from, to } => (from, to),
+        DownloadRange::All => (0, None),
+        DownloadRange::Part { from, to } => (from, to),
     };
     if from > 0 {
-        source.seek(SeekFrom::Start(from)).map_err(Trouble::Broken)?;
+        source.seek(SeekFrom::Start(from)).map_err(AttemptError::Broken)?;
     }
     let mut source = source.take(to.map_or(u64::MAX, |to| to.saturating_sub(from)));
-    let mut piece = vec![0; PIECE];
+    let mut piece = vec![0; BUFFER_SIZE];
     loop {
         let read = match source.read(&mut piece) {
             Ok(0) => break,
             Ok(read) => read,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(Trouble::Broken(error)),
+            Err(error) => return Err(AttemptError::Broken(error)),
         };
-        into.write_all(&piece[..read]).map_err(Trouble::Unwritable)?;
+        into.write_all(&piece[..read]).map_err(AttemptError::Unwritable)?;
     }
-    into.flush().map_err(Trouble::Unwritable)?;
+    into.flush().map_err(AttemptError::Unwritable)?;
     Ok(into)
 }
 
@@ -225,7 +229,7 @@ async fn nearest(urls: &HashMap<String, String>) -> Option<String> {
             let is_encrypted = uri.scheme_str() == Some("https");
             let port = uri.port_u16().unwrap_or(if is_encrypted { 443 } else { 80 });
             let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-            let connected = timeout(NEAR, TcpStream::connect((host, port))).await;
+            let connected = timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await;
             connected.map_err(drop)?.map_err(drop)?;
             Ok::<_, ()>(region)
         })
@@ -245,9 +249,9 @@ mod tests {
     #[test]
     fn what_cannot_be_written_is_not_taken_for_what_does_not_come() {
         let (source, mut room) = (Cursor::new("some bytes"), [0; 4]);
-        let full = copied(source.clone(), Wanted::All, &mut room[..]);
-        assert!(matches!(full, Err(Trouble::Unwritable(_))));
-        let part = copied(source, Wanted::Part { from: 5, to: Some(7) }, Vec::new());
+        let full = copy_range(source.clone(), DownloadRange::All, &mut room[..]);
+        assert!(matches!(full, Err(AttemptError::Unwritable(_))));
+        let part = copy_range(source, DownloadRange::Part { from: 5, to: Some(7) }, Vec::new());
         assert!(part.is_ok_and(|part| part == b"by"));
     }
 }

@@ -27,7 +27,7 @@ pub(crate) fn text(path: &Path, most: u64) -> io::Result<String> {
 }
 
 /// Returns whether a file is world-readable.
-pub(crate) fn is_open_to_others(path: &Path) -> bool {
+pub(crate) fn is_world_readable(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|about| about.permissions().mode() & 0o004 != 0)
 }
 

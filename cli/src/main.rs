@@ -10,6 +10,7 @@ mod args;
 mod client;
 mod commands;
 mod config;
+mod encryption;
 mod failure;
 mod fetching;
 mod files;
@@ -19,7 +20,6 @@ mod outcome;
 mod output;
 mod progress;
 mod receipt;
-mod secrecy;
 mod table;
 mod text;
 

@@ -6,28 +6,28 @@
 //! - `metrics`, `readings`, `sources`: the available metrics, their current values, and their data sources
 //! - `rule`, `defaults`: rule definitions, and the built-in rules
 //! - `state`, `trend`, `baseline`, `history`: the firing state machine, trend forecasts, and anomaly baselines
-//! - `evaluator`, `words`: evaluation of all rules, and alert summaries
+//! - `evaluator`, `summary`: evaluation of all rules, and alert summaries
 //! - `message`, `channels`: notifications, and their format for each channel
 //! - `outbox`: which recipient still needs which alert, and when to retry
 //! - `notify`: notification delivery and failure handling
 //! - `job`: the singleton job that runs all of this
 
-pub(crate) mod book;
+mod baseline;
 pub(crate) mod channels;
 mod defaults;
-pub(crate) mod figures;
+pub(crate) mod evaluator;
 mod history;
+mod job;
 mod message;
+pub(crate) mod metrics;
+mod notify;
 mod outbox;
 mod readings;
 pub(crate) mod rule;
 mod sources;
-mod standing;
-mod telling;
+mod state;
+mod summary;
 mod trend;
-mod turn;
-mod usual;
-mod words;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -39,18 +39,18 @@ use wcdn_proto::{
 
 pub(crate) use self::sources::Sources;
 use self::{
-    channels::{Relay, Settings, Way},
+    channels::{Notifier, Relay, Settings},
+    job::AlertJob,
     message::{Item, Message},
     rule::Rule,
-    turn::Turn,
 };
 use crate::{
     config,
     jobs::Jobs,
-    model::{alert::Moment, audit::Draft, sealing::Sealer},
+    model::{alert::AlertTimes, audit::AuditDraft, sealing::Sealer},
     records::Records,
     refusal::Violation,
-    sending::Courier,
+    sending::OutboundClient,
     store::{StoreError, alerts::Channel, now_ms},
 };
 
@@ -62,7 +62,7 @@ pub(crate) struct Alerting(Arc<Shared>);
 struct Shared {
     records: Records,
     sealer: Sealer,
-    courier: Courier,
+    courier: OutboundClient,
     relay: Relay,
     /// Interval between rule evaluations.
     interval: Duration,
@@ -74,20 +74,20 @@ struct Shared {
 
 /// The dependencies of the alerting service.
 #[derive(Debug)]
-pub(crate) struct Parts {
+pub(crate) struct AlertingDeps {
     pub(crate) records: Records,
     pub(crate) sources: Sources,
     pub(crate) sealer: Sealer,
-    pub(crate) courier: Courier,
+    pub(crate) courier: OutboundClient,
 }
 
 /// The result of a channel test: the provider's response, or a description of the failure.
-pub(crate) type Tried = Result<String, String>;
+pub(crate) type ChannelTestResult = Result<String, String>;
 
 impl Alerting {
     /// Starts the alerting job, which runs on one control plane at a time.
-    pub(crate) fn start(config: &config::Alerts, parts: Parts, jobs: &Jobs) -> Self {
-        let Parts { records, sources, sealer, courier } = parts;
+    pub(crate) fn start(config: &config::Alerts, parts: AlertingDeps, jobs: &Jobs) -> Self {
+        let AlertingDeps { records, sources, sealer, courier } = parts;
         let relay = Relay::new(config.private_relay);
         let [interval, gather, retention] =
             [config.interval, config.gather, config.retention].map(Span::duration);
@@ -95,7 +95,7 @@ impl Alerting {
         let (alerting, sources) = (Self(Arc::new(shared)), Arc::new(sources));
         let of_turns = alerting.clone();
         jobs.run_as_singleton("alerts", move |fence| {
-            let turn = Turn::new(of_turns.clone(), Arc::clone(&sources), fence);
+            let turn = AlertJob::new(of_turns.clone(), Arc::clone(&sources), fence);
             async move { turn.run().await }
         });
         alerting
@@ -128,7 +128,7 @@ impl Alerting {
     /// Decrypts a channel's settings; `None` if their encryption key is no longer available.
     pub(crate) fn settings(&self, channel: &Channel) -> Option<Settings> {
         let opened = self.0.sealer.open(&channel.name, &channel.settings)?;
-        Settings::of_bytes(&opened.bytes)
+        Settings::from_bytes(&opened.bytes)
     }
 
     /// Validates and encrypts the settings of the channel `name`.
@@ -141,12 +141,16 @@ impl Alerting {
         kind: ChannelKind,
         settings: &Settings,
     ) -> Result<Vec<u8>, Vec<Violation>> {
-        Way::parse(kind, settings)?;
+        Notifier::parse(kind, settings)?;
         Ok(self.0.sealer.seal(name, &settings.to_bytes()))
     }
 
     /// Sends a test notification now, and records the channel's status. Returns the provider's response or the failure.
-    pub(crate) async fn test(&self, channel: &Channel, by: &str) -> Result<Tried, StoreError> {
+    pub(crate) async fn test(
+        &self,
+        channel: &Channel,
+        by: &str,
+    ) -> Result<ChannelTestResult, StoreError> {
         let now = now_ms();
         let alert = |ended_at_ms| Alert {
             id: format!("test-{now}"),
@@ -164,7 +168,7 @@ impl Alerting {
         };
         let item = |alert| Item { alert, note: String::new() };
         let message = Message { items: alerts.into_iter().map(item).collect() };
-        let tried = match self.way(channel) {
+        let tried = match self.notifier(channel) {
             Ok(way) => way.send(&message, &self.0.courier, &self.0.relay).await,
             Err(problem) => Err(problem),
         };
@@ -175,28 +179,28 @@ impl Alerting {
         };
         let problem = tried.as_ref().err().map_or("", String::as_str);
         let store = &self.0.records.store;
-        store.in_time(store.channel_did(&channel.name, failing_since_ms, problem)).await?;
+        store.in_time(store.set_channel_health(&channel.name, failing_since_ms, problem)).await?;
         Ok(tried)
     }
 
     /// Decrypts and parses a channel's settings.
-    fn way(&self, channel: &Channel) -> Result<Way, String> {
+    fn notifier(&self, channel: &Channel) -> Result<Notifier, String> {
         const LOST: &str = "the channel's settings cannot be decrypted because the cluster key changed; enter the settings again";
         let settings = self.settings(channel).ok_or_else(|| LOST.to_owned())?;
-        let way = Way::parse(channel.kind, &settings);
+        let way = Notifier::parse(channel.kind, &settings);
         way.map_err(|_| {
             "the channel's stored settings are invalid; enter the settings again".to_owned()
         })
     }
 
-    fn moment(&self) -> Moment {
+    fn timestamps(&self) -> AlertTimes {
         let (now_ms, gather) = (now_ms(), u64::try_from(self.0.gather.as_millis()));
-        Moment { now_ms, tell_ms: now_ms.saturating_add(gather.unwrap_or(u64::MAX)) }
+        AlertTimes { now_ms, tell_ms: now_ms.saturating_add(gather.unwrap_or(u64::MAX)) }
     }
 
     /// Records a channel's permanent failure in the audit log.
-    fn note_failure(&self, channel: &str, problem: &str) {
+    fn audit_channel_failure(&self, channel: &str, problem: &str) {
         let detail = json!({"problem": problem});
-        self.0.records.audit.note(Draft::system("alert_channel.fail", channel, detail));
+        self.0.records.audit.note(AuditDraft::system("alert_channel.fail", channel, detail));
     }
 }

@@ -8,4 +8,4 @@ mod daily;
 mod live;
 mod work;
 
-pub(crate) use self::{live::Live, work::start};
+pub(crate) use self::{live::LiveTrafficStats, work::start};

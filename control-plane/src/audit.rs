@@ -18,7 +18,7 @@ use self::tamper::LastSeen;
 pub(crate) use self::{recorder::Recorder, tamper::Rewritten, writer::Writer};
 use crate::{
     metrics::Metrics,
-    model::audit::Draft,
+    model::audit::AuditDraft,
     store::{Store, StoreError, audit::Ends, now_ms},
 };
 
@@ -48,12 +48,12 @@ impl AuditLog {
     }
 
     /// To be written down.
-    pub(crate) fn note(&self, draft: Draft) {
+    pub(crate) fn note(&self, draft: AuditDraft) {
         self.recorder.note(draft);
     }
 
     /// To be written down, if it is the first of its kind for a minute, or else to be counted.
-    pub(crate) fn note_often(&self, draft: Draft, now: Instant) {
+    pub(crate) fn note_often(&self, draft: AuditDraft, now: Instant) {
         self.recorder.note_often(draft, now);
     }
 

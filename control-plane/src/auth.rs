@@ -13,7 +13,7 @@ mod reach;
 mod uses;
 
 pub(crate) use self::{
-    access::{Access, request_id, within_budget},
+    access::{Access, check_rate_limit, request_id},
     caller::Caller,
     expiry::{Grant, expired},
     keyring::{Keyring, MAX_KEYS},

@@ -12,7 +12,7 @@ use crate::{
     config,
     log::LogError,
     metrics::Metrics,
-    model::audit::Draft,
+    model::audit::AuditDraft,
     nodes::{
         Nodes,
         tracker::{NodeStatus, State, Unsaved},
@@ -22,24 +22,24 @@ use crate::{
 };
 
 /// Interval between sweeps of nodes and receipts. A receipt settles up to this long after a lease expires.
-const SWEEP: Duration = Duration::from_millis(100);
+const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Interval between pruning passes.
-const PRUNE: Duration = Duration::from_secs(60);
+const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 
 const DAY_MS: u64 = 86_400_000;
 
 /// Maximum receipts per transaction. A batch blocks changes for a few milliseconds.
-const RECEIPTS: usize = 1_000;
+const RECEIPT_BATCH: usize = 1_000;
 
 /// Interval between flushes of buffered audit entries.
-const AUDIT: Duration = Duration::from_secs(1);
+const AUDIT_FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Interval between writes of the keys' last-used times.
-const USES: Duration = Duration::from_secs(5);
+const KEY_USAGE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Interval between reads of the nodes that registered with other control planes.
-const OTHERS: Duration = Duration::from_secs(5);
+const NODE_SYNC_INTERVAL: Duration = Duration::from_secs(5);
 
 /// State shared by the background tasks.
 #[derive(Debug, Clone)]
@@ -58,7 +58,7 @@ impl Background {
     }
 
     async fn sweep_nodes(&self, shutdown: &CancellationToken) {
-        let (mut round, mut epoch) = (every(SWEEP), self.records.log.head().epoch);
+        let (mut round, mut epoch) = (every(SWEEP_INTERVAL), self.records.log.head().epoch);
         while shutdown.run_until_cancelled(round.tick()).await.is_some() {
             if let Some(gossip) = &self.nodes.gossip {
                 gossip.confirm(&self.nodes.tracker);
@@ -67,59 +67,60 @@ impl Background {
                 let (mut tracker, now) = (self.nodes.tracker.lock(), Instant::now());
                 (tracker.sweep(now), tracker.take_vacated(), tracker.nodes(now))
             };
-            self.follow_pins(&[&lost[..], &vacated[..]].concat(), &nodes);
+            self.update_pin_status(&[&lost[..], &vacated[..]].concat(), &nodes);
             for (node, _) in &lost {
-                let draft = Draft::system("node.lost", node.to_string(), json!({}));
+                let draft = AuditDraft::system("node.lost", node.to_string(), json!({}));
                 self.records.audit.note_often(draft, Instant::now());
             }
             let head = self.records.log.head();
             if head.epoch != epoch {
                 let detail = json!({"before": epoch, "after": head.epoch});
-                self.records.audit.note(Draft::system("log.begun_anew", "", detail));
+                self.records.audit.note(AuditDraft::system("log.begun_anew", "", detail));
                 epoch = head.epoch;
             }
             self.nodes.preloads.lock().sweep(Instant::now());
-            self.measure(&nodes);
+            self.update_metrics(&nodes);
         }
     }
 
     async fn save_regularly(&self, shutdown: &CancellationToken) {
-        let (mut round, mut others, mut uses) = (every(SWEEP), every(OTHERS), every(USES));
-        let mut audit = every(AUDIT);
+        let (mut round, mut others, mut uses) =
+            (every(SWEEP_INTERVAL), every(NODE_SYNC_INTERVAL), every(KEY_USAGE_INTERVAL));
+        let mut audit = every(AUDIT_FLUSH_INTERVAL);
         loop {
             tokio::select! {
                 _ = round.tick() => self.save_tracker().await,
-                _ = uses.tick() => self.note_uses().await,
+                _ = uses.tick() => self.save_key_usage().await,
                 _ = audit.tick() => {
-                    self.report("audit", self.records.audit.write(false).await);
+                    self.log_failure("audit", self.records.audit.write(false).await);
                     // This call also reports anything unexpected that it finds in the audit log.
-                    self.report("audit", self.records.audit.ends().await.map(drop));
+                    self.log_failure("audit", self.records.audit.ends().await.map(drop));
                 }
-                _ = others.tick(), if self.records.store.is_shared() => self.learn_nodes().await,
+                _ = others.tick(), if self.records.store.is_shared() => self.sync_nodes().await,
                 () = shutdown.cancelled() => break,
             }
         }
         // Save once more, so that nodes that just registered are still awaited after a restart.
         self.save_tracker().await;
-        self.note_uses().await;
-        self.records.audit.note(Draft::system("control_plane.stop", "", json!({})));
-        self.report("audit", self.records.audit.write(true).await);
+        self.save_key_usage().await;
+        self.records.audit.note(AuditDraft::system("control_plane.stop", "", json!({})));
+        self.log_failure("audit", self.records.audit.write(true).await);
     }
 
     async fn save_tracker(&self) {
         let unsaved = self.nodes.tracker.lock().unsaved(Instant::now());
         self.save_nodes(&unsaved).await;
-        self.find_doubtful(&unsaved.doubtful).await;
-        for receipts in unsaved.done.chunks(RECEIPTS) {
+        self.find_lost_changes(&unsaved.doubtful).await;
+        for receipts in unsaved.done.chunks(RECEIPT_BATCH) {
             self.save_receipts(receipts).await;
         }
     }
 
     /// Saves when keys were last used. A failed write is not retried: the key's next use records it again.
-    async fn note_uses(&self) {
+    async fn save_key_usage(&self) {
         let uses = self.access.keyring.uses.take();
         if !uses.is_empty() {
-            self.report(
+            self.log_failure(
                 "uses",
                 self.records.store.in_time(self.records.store.note_uses(&uses)).await,
             );
@@ -127,20 +128,20 @@ impl Background {
     }
 
     /// Loads the nodes that registered with other control planes.
-    async fn learn_nodes(&self) {
+    async fn sync_nodes(&self) {
         match self.records.store.in_time(self.records.store.nodes()).await {
             Ok(nodes) => self.nodes.tracker.lock().learn(nodes, Instant::now()),
-            Err(error) => self.report("nodes", Err(error)),
+            Err(error) => self.log_failure("nodes", Err(error)),
         }
     }
 
     /// Determines which changes were lost when a new log epoch began.
-    async fn find_doubtful(&self, doubtful: &[String]) {
+    async fn find_lost_changes(&self, doubtful: &[String]) {
         let epoch = self.nodes.tracker.lock().epoch();
-        for ids in doubtful.chunks(RECEIPTS) {
+        for ids in doubtful.chunks(RECEIPT_BATCH) {
             match self.records.store.in_time(self.records.store.those_there(ids)).await {
                 Ok(there) => self.nodes.tracker.lock().found(ids, &there, epoch, Instant::now()),
-                Err(error) => return self.report("receipts", Err(error)),
+                Err(error) => return self.log_failure("receipts", Err(error)),
             }
         }
     }
@@ -156,7 +157,7 @@ impl Background {
         if kept.is_err() {
             self.nodes.tracker.lock().put_back(unsaved);
         }
-        self.report("nodes", kept);
+        self.log_failure("nodes", kept);
     }
 
     async fn save_receipts(&self, receipts: &[Receipt]) {
@@ -165,10 +166,10 @@ impl Background {
         if kept.is_ok() {
             self.nodes.tracker.lock().kept(receipts);
         }
-        self.report("receipts", kept);
+        self.log_failure("receipts", kept);
     }
 
-    fn report<E: Error + 'static>(&self, chore: &'static str, done: Result<(), E>) {
+    fn log_failure<E: Error + 'static>(&self, chore: &'static str, done: Result<(), E>) {
         if let Err(error) = done {
             self.metrics.chore_failed(chore);
             tracing::error!(
@@ -180,7 +181,7 @@ impl Background {
     }
 
     /// Updates pin status: lost nodes no longer hold pins, and all other nodes are expected to.
-    fn follow_pins(&self, lost: &[(NodeId, u64)], nodes: &[NodeStatus]) {
+    fn update_pin_status(&self, lost: &[(NodeId, u64)], nodes: &[NodeStatus]) {
         let there = nodes.iter().filter(|node| node.state != State::Lost);
         let counts = {
             let state = self.records.log.state().read();
@@ -193,7 +194,7 @@ impl Background {
         counts.named().into_iter().for_each(|(state, count)| self.metrics.pins(state, count));
     }
 
-    fn measure(&self, nodes: &[NodeStatus]) {
+    fn update_metrics(&self, nodes: &[NodeStatus]) {
         let (open, forgotten) = {
             let mut tracker = self.nodes.tracker.lock();
             (tracker.open_receipts(), tracker.forgotten())
@@ -208,14 +209,14 @@ impl Background {
 
     /// Periodically deletes old log frames, changes and audit entries.
     pub(crate) async fn prune(&self, log: config::Log, audit: config::Audit, fence: Fence) {
-        let mut round = every(PRUNE);
+        let mut round = every(PRUNE_INTERVAL);
         loop {
             round.tick().await;
             let now_ms = match self.records.store.in_time(self.records.store.head_and_time()).await
             {
                 Ok((_, now_ms)) => now_ms,
                 Err(error) => {
-                    self.report("prune", Err(error));
+                    self.log_failure("prune", Err(error));
                     continue;
                 }
             };
@@ -224,21 +225,21 @@ impl Background {
             match self.records.store.in_time(self.records.store.beyond(log.max_frames)).await {
                 Ok(upto) => {
                     let retention = Retention { before_ms, upto };
-                    self.report("prune_log", self.forget(retention, fence).await);
+                    self.log_failure("prune_log", self.prune_log(retention, fence).await);
                 }
-                Err(error) => self.report("prune_log", Err(error)),
+                Err(error) => self.log_failure("prune_log", Err(error)),
             }
-            let changes = forget_changes(&self.records.store, before_ms, now_ms, fence).await;
-            self.report("prune_changes", changes);
-            let entries = self.forget_audit(before(audit.retention), fence).await;
-            self.report("prune_audit", entries);
-            let telling = self.records.store.tell_ends_of_keys(now_ms, fence);
-            self.report("ends_of_keys", self.records.store.in_time(telling).await);
+            let changes = prune_old_changes(&self.records.store, before_ms, now_ms, fence).await;
+            self.log_failure("prune_changes", changes);
+            let entries = self.prune_audit_log(before(audit.retention), fence).await;
+            self.log_failure("prune_audit", entries);
+            let telling = self.records.store.notify_expiring_keys(now_ms, fence);
+            self.log_failure("ends_of_keys", self.records.store.in_time(telling).await);
         }
     }
 
     /// Prunes the log in small batches so that changes are not starved.
-    async fn forget(&self, retention: Retention, fence: Fence) -> Result<(), LogError> {
+    async fn prune_log(&self, retention: Retention, fence: Fence) -> Result<(), LogError> {
         let log = &self.records.log;
         loop {
             match log.paced(log.prune(retention, fence)).await? {
@@ -249,7 +250,7 @@ impl Background {
     }
 
     /// Prunes the audit log in small batches, and by whole days, because each pruning adds an entry.
-    async fn forget_audit(&self, before_ms: u64, fence: Fence) -> Result<(), StoreError> {
+    async fn prune_audit_log(&self, before_ms: u64, fence: Fence) -> Result<(), StoreError> {
         let Records { store, log, .. } = &self.records;
         let before_ms = before_ms - before_ms % DAY_MS;
         store.in_time(store.reserve_freed_names()).await?;
@@ -266,7 +267,7 @@ fn every(pause: Duration) -> Interval {
 }
 
 /// Prunes changes in small batches so that other writers are not starved.
-async fn forget_changes(
+async fn prune_old_changes(
     store: &Store,
     before_ms: u64,
     now_ms: u64,
@@ -293,8 +294,8 @@ mod tests {
         let (lost, fence) = (take().await, take().await);
         let superseded = |done| matches!(done, Err(StoreError::Superseded { job: "prune" }));
         assert!(superseded(store.prune_audit(u64::MAX, lost).await.map(drop)));
-        assert!(superseded(forget_changes(&store, u64::MAX, u64::MAX, lost).await));
+        assert!(superseded(prune_old_changes(&store, u64::MAX, u64::MAX, lost).await));
         assert!(store.prune_audit(u64::MAX, fence).await.is_ok());
-        assert!(forget_changes(&store, u64::MAX, u64::MAX, fence).await.is_ok());
+        assert!(prune_old_changes(&store, u64::MAX, u64::MAX, fence).await.is_ok());
     }
 }

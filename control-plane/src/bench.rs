@@ -11,9 +11,9 @@ use crate::{
     auth::Operation,
     calls::analytics,
     control_plane::ControlPlane,
-    model::{audit::Draft, vault::VaultId},
+    model::{audit::AuditDraft, vault::VaultId},
     services::Services,
-    store::{StoreError, now_ms, seed::SEEDED_END_EPOCH, uploaded::ends::PAGE_ROWS},
+    store::{StoreError, now_ms, seed::SEEDED_END_EPOCH, uploaded::expiry::PAGE_ROWS},
 };
 
 /// A control plane from within.
@@ -40,7 +40,7 @@ impl Internals {
 
     /// Takes in what a node tells of its viewers; the number of its last record that is in the store, unless it is refused.
     pub async fn take_traffic(&self, told: ReportTrafficRequest) -> Option<u64> {
-        let taken = analytics::take(&self.0.records, told).await;
+        let taken = analytics::ingest_report(&self.0.records, told).await;
         taken.ok().map(|taken| taken.number)
     }
 
@@ -67,9 +67,9 @@ impl Internals {
     /// When the store refuses.
     pub async fn write_entries(&self, from: u64, count: u64, nodes: u64) -> Result<(), StoreError> {
         let entry = |n: u64| {
-            Draft::system("node.registered", format!("node-{}", n % nodes), json!({"n": n}))
+            AuditDraft::system("node.registered", format!("node-{}", n % nodes), json!({"n": n}))
         };
-        let entries: Vec<Draft> = (from..from + count).map(entry).collect();
+        let entries: Vec<AuditDraft> = (from..from + count).map(entry).collect();
         self.0.records.store.write_audit("bench", from + 1, &entries).await
     }
 

@@ -83,7 +83,7 @@ pub async fn create_key(
     }
     let store = Store::open(&Location::of(store)?).await?;
     let key = ApiKey::generate();
-    let added = store.add_key(name, &key, scopes, &Author::program("command line")).await;
+    let added = store.add_key(name, &key, scopes, &Author::internal("command line")).await;
     store.close().await;
     match added? {
         true => Ok(key),

@@ -42,7 +42,7 @@ pub(crate) struct Committees {
 
 #[derive(Debug)]
 struct Shared {
-    known: watch::Sender<Known>,
+    known: watch::Sender<CommitteeState>,
     /// Error of the last refresh; empty if it succeeded.
     problem: Mutex<String>,
     allow_private: bool,
@@ -57,7 +57,7 @@ struct Shared {
 
 /// The most recently read committee and epoch.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Known {
+pub(crate) struct CommitteeState {
     /// The committee sent to edges. Its `read_at_ms` is 0 if there is nothing to send.
     pub(crate) told: edge::Committee,
     left_out: usize,
@@ -94,14 +94,15 @@ impl Committees {
         registry: &mut Registry,
         jobs: &Jobs,
     ) -> Self {
-        let source = Source::of(&config.walrus, headers.clone());
+        let source = Source::from_config(&config.walrus, headers.clone());
         let has_chain = matches!(source, Some(Source::Chain(_)));
-        let chain = if has_chain { None } else { Chain::of(&config.walrus, headers.clone()) };
+        let chain =
+            if has_chain { None } else { Chain::from_config(&config.walrus, headers.clone()) };
         let metrics = CommitteeMetrics::default();
         if source.is_some() {
             metrics.register(registry);
         }
-        let mut known = Known::default();
+        let mut known = CommitteeState::default();
         if !config.walrus.proofs {
             // An empty committee makes edges stop querying storage nodes.
             known.told.read_at_ms = now_ms();
@@ -118,10 +119,10 @@ impl Committees {
         });
         let this = Self { shared };
         if let Some(source) = source {
-            jobs.spawn(this.clone().follow(source));
+            jobs.spawn(this.clone().poll_committee(source));
         }
         if let Some(chain) = chain {
-            jobs.spawn(this.clone().follow_epochs(chain));
+            jobs.spawn(this.clone().poll_epochs(chain));
         } else if !has_chain {
             tracing::info!(
                 "the current Walrus epoch is unknown, so files will not be renewed before they expire; set \
@@ -132,13 +133,13 @@ impl Committees {
     }
 
     /// Subscribes to the committee that is sent to edges.
-    pub(crate) fn watch(&self) -> watch::Receiver<Known> {
+    pub(crate) fn watch(&self) -> watch::Receiver<CommitteeState> {
         self.shared.known.subscribe()
     }
 
     /// Returns the committee status for operators, or `None` if no source is configured.
     pub(crate) fn status(&self) -> Option<admin::Committee> {
-        let Known { told, left_out, .. } = &*self.shared.known.borrow();
+        let CommitteeState { told, left_out, .. } = &*self.shared.known.borrow();
         self.shared.is_read.then(|| admin::Committee {
             epoch: told.epoch,
             nodes: told.nodes.len() as u64,
@@ -151,7 +152,8 @@ impl Committees {
     /// Reads the committee from its source without applying it. Returns the error, if any.
     pub(crate) async fn test_source(&self) -> Option<String> {
         let (walrus, headers) = &self.shared.source;
-        let read = Source::of(walrus, headers.clone())?.read(self.shared.allow_private).await;
+        let read =
+            Source::from_config(walrus, headers.clone())?.read(self.shared.allow_private).await;
         read.err().map(|error| wcdn_daemon::with_causes(&error))
     }
 
@@ -173,18 +175,18 @@ impl Committees {
         epoch_seconds(self.shared.network).or(self.epoch().map(|_| self.shared.epoch_ms() / 1_000))
     }
 
-    async fn follow(self, mut source: Source) {
+    async fn poll_committee(self, mut source: Source) {
         let mut schedule = Schedule::default();
         loop {
             let read = source.read(self.shared.allow_private).await;
             let pause = match read {
                 Ok(read) => {
-                    let pause = schedule.after(read.ends_at_ms, now_ms());
-                    self.take(&read);
+                    let pause = schedule.after_success(read.ends_at_ms, now_ms());
+                    self.apply(&read);
                     pause
                 }
                 Err(error) => {
-                    self.fail(&error);
+                    self.record_failure(&error);
                     schedule.after_failure()
                 }
             };
@@ -193,14 +195,14 @@ impl Committees {
     }
 
     /// Polls the chain for the epoch only. Used when the committee comes from a file or is not read.
-    async fn follow_epochs(self, mut chain: Chain) {
+    async fn poll_epochs(self, mut chain: Chain) {
         let mut schedule = Schedule::default();
         loop {
             let pause = match chain.read().await {
                 Ok(read) => {
                     let epoch = self.shared.epoch_of(&read);
-                    self.shared.known.send_if_modified(|known| known.enter(epoch));
-                    schedule.after(read.ends_at_ms, now_ms())
+                    self.shared.known.send_if_modified(|known| known.set_epoch(epoch));
+                    schedule.after_success(read.ends_at_ms, now_ms())
                 }
                 Err(error) => {
                     let error = &error as &dyn Error;
@@ -215,7 +217,7 @@ impl Committees {
         }
     }
 
-    fn take(&self, read: &source::Read) {
+    fn apply(&self, read: &source::CommitteeSnapshot) {
         let Shared { known, problem, allow_private, network, metrics, .. } = &*self.shared;
         problem.lock().clear();
         self.shared.statuses.set_members(read.committee.members());
@@ -226,14 +228,14 @@ impl Committees {
             allow_private: *allow_private,
             network: network.map(|network| network.to_string()).unwrap_or_default(),
         };
-        metrics.took(&told);
+        metrics.record_read(&told);
         let (left_out, epoch) = (read.committee.left_out(), self.shared.epoch_of(read));
         // Notify edges only if the committee changed.
         let is_new = known.send_if_modified(|known| {
             let at = std::mem::replace(&mut known.told.read_at_ms, told.read_at_ms);
             let is_new = at == 0 || known.told != told;
             (known.told, known.left_out) = (told, left_out);
-            known.enter(epoch);
+            known.set_epoch(epoch);
             is_new
         });
         if is_new {
@@ -247,7 +249,7 @@ impl Committees {
         }
     }
 
-    fn fail(&self, error: &source::SourceError) {
+    fn record_failure(&self, error: &source::SourceError) {
         let error: &(dyn Error + 'static) = error;
         let causes = std::iter::successors(Some(error), |error| (*error).source());
         let told: Vec<_> = causes.map(ToString::to_string).collect();
@@ -260,9 +262,9 @@ impl Committees {
     }
 }
 
-impl Known {
+impl CommitteeState {
     /// Updates the epoch unless the source did not know it. Returns whether the number changed.
-    fn enter(&mut self, epoch: Epoch) -> bool {
+    fn set_epoch(&mut self, epoch: Epoch) -> bool {
         let before = self.epoch;
         if epoch.number > 0 {
             self.epoch = epoch;
@@ -272,7 +274,7 @@ impl Known {
 }
 
 impl Shared {
-    fn epoch_of(&self, read: &source::Read) -> Epoch {
+    fn epoch_of(&self, read: &source::CommitteeSnapshot) -> Epoch {
         // During an epoch change the end is unknown, but the epoch has only just begun.
         let ends_at_ms = read.ends_at_ms.unwrap_or(read.at_ms + self.epoch_ms());
         Epoch { number: read.epoch, ends_at_ms }
@@ -318,7 +320,7 @@ impl CommitteeMetrics {
         registry.register("committee_failures", help, self.failures.clone());
     }
 
-    fn took(&self, told: &edge::Committee) {
+    fn record_read(&self, told: &edge::Committee) {
         self.epoch.set(told.epoch.into());
         self.nodes.set(i64::try_from(told.nodes.len()).unwrap_or(i64::MAX));
         self.read.set(i64::try_from(told.read_at_ms / 1_000).unwrap_or(i64::MAX));
@@ -337,9 +339,10 @@ mod tests {
 
     #[test]
     fn a_file_that_names_storage_nodes_does_not_undo_what_the_chain_says_of_the_epoch() {
-        let (mut known, epoch) = (Known::default(), Epoch { number: 34, ends_at_ms: 1_000 });
-        assert!(known.enter(epoch) && !known.enter(Epoch { ends_at_ms: 900, ..epoch }));
-        assert!(!known.enter(Epoch { number: 0, ends_at_ms: 5 }));
+        let (mut known, epoch) =
+            (CommitteeState::default(), Epoch { number: 34, ends_at_ms: 1_000 });
+        assert!(known.set_epoch(epoch) && !known.set_epoch(Epoch { ends_at_ms: 900, ..epoch }));
+        assert!(!known.set_epoch(Epoch { number: 0, ends_at_ms: 5 }));
         assert_eq!(known.epoch, Epoch { ends_at_ms: 900, ..epoch });
     }
 

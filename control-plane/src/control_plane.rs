@@ -1,8 +1,8 @@
 //! A running control plane, and its end.
 
-mod opening;
+mod monitoring;
+mod open_store;
 mod start;
-mod watching;
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 

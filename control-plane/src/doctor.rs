@@ -84,7 +84,7 @@ impl Doctor {
         checks.extend(fleet::versions(&known));
         checks.extend(regions.skipped);
         checks.extend(regions.tested.iter().map(|edge| aggregators::read(edge, blob)));
-        checks.extend(aggregators::each(&regions.tested));
+        checks.extend(aggregators::check_each(&regions.tested));
         checks.push(storage_nodes::committee(committee));
         checks.extend(regions.tested.iter().map(|edge| storage_nodes::metadata(edge, blob)));
         checks.extend(publishers);

@@ -22,14 +22,17 @@ const FIXED_KEY: &str = "fixed";
 const CONFIGURATION: &str = "configuration";
 
 /// Ensures that an API key exists. Returns the key if this call generated it.
-pub(crate) async fn make(store: &Store, secrets: &Secrets) -> Result<Option<ApiKey>, StoreError> {
+pub(crate) async fn ensure_exists(
+    store: &Store,
+    secrets: &Secrets,
+) -> Result<Option<ApiKey>, StoreError> {
     if let Some(keys) = &secrets.fixed_keys {
         let pepper = store.pepper().await?;
         for key in keys {
             match store.presented(&pepper.hash(key.expose())).await? {
                 None => {
                     let name = format!("{FIXED_KEY}-{}", key.id());
-                    let by = Author::program(CONFIGURATION);
+                    let by = Author::internal(CONFIGURATION);
                     store.add_key(&name, key, Scopes::ALL, &by).await?;
                 }
                 Some(known) if known.key.revoked_at_ms > 0 || known.until_ms.is_some() => {
@@ -50,14 +53,14 @@ pub(crate) async fn make(store: &Store, secrets: &Secrets) -> Result<Option<ApiK
     let key = ApiKey::generate();
     // Another control plane may have just created and printed the first key.
     Ok(store
-        .add_key(FIRST_KEY, &key, Scopes::ALL, &Author::program("first start"))
+        .add_key(FIRST_KEY, &key, Scopes::ALL, &Author::internal("first start"))
         .await?
         .then_some(key))
 }
 
 /// Revokes keys that were removed from `keys.fixed_key_file`. An operator who writes a new key there means to replace
 /// the old one, which may have leaked.
-pub(crate) async fn end_former(
+pub(crate) async fn revoke_removed(
     store: &Store,
     log: &Log,
     keys: Option<&[ApiKey]>,
@@ -96,7 +99,7 @@ pub(crate) async fn end_former(
         }
         let reason = "removed from keys.fixed_key_file".to_owned();
         let change = KeyChange::Revoke { id: key.id, replaces: Replaces::Any, reason };
-        let by = Author::program(CONFIGURATION);
+        let by = Author::internal(CONFIGURATION);
         match log.append(Request { action: Action::Key(change), by, token: None }).await {
             Ok(_) => tracing::info!(
                 key = key.name,

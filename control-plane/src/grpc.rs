@@ -5,6 +5,7 @@ mod admit;
 mod alerts;
 mod analytics;
 mod audit;
+mod call_timeout;
 mod connections;
 mod doctor;
 mod edge;
@@ -17,7 +18,6 @@ mod keys;
 mod links;
 mod members;
 mod operator_api;
-mod patience;
 mod response;
 mod session;
 mod snapshot;
@@ -47,9 +47,9 @@ use wcdn_proto::pb::{
 
 pub(crate) use self::operator_api::OperatorApi;
 use self::{
-    admin::Admin, alerts::Alerts, analytics::Analytics, audit::Audit, connections::Incoming,
-    doctor::Doctor, edge::Edge, files::Files, gate::Gate, hooks::Hooks, imports::Imports,
-    keys::Keys, links::Links, members::Members, patience::Patience, vaults::Vaults,
+    admin::Admin, alerts::Alerts, analytics::Analytics, audit::Audit, call_timeout::CallTimeout,
+    connections::Incoming, doctor::Doctor, edge::Edge, files::Files, gate::Gate, hooks::Hooks,
+    imports::Imports, keys::Keys, links::Links, members::Members, vaults::Vaults,
     webhooks::Webhooks,
 };
 use crate::{limits::connections::ConnectionLimits, secrets::ServerTls, services::Services};
@@ -93,7 +93,7 @@ pub(crate) async fn serve(
     let (gated, patience) = (Arc::clone(&services), limits.call_timeout.duration());
     let mut server = Server::builder()
         .layer(layer_fn(move |service| {
-            Patience::new(patience, Gate::new(Arc::clone(&gated), service))
+            CallTimeout::new(patience, Gate::new(Arc::clone(&gated), service))
         }))
         .http2_keepalive_interval(Some(KEEP_ALIVE))
         .http2_keepalive_timeout(Some(KEEP_ALIVE_TIMEOUT))

@@ -6,13 +6,13 @@
 //!
 //! One control plane at a time runs the controller, which records each action in the audit log.
 
+mod controller;
 mod cordons;
-mod greeting;
 mod outliers;
 mod scaling;
 #[cfg(test)]
 mod simulation;
-mod turn;
+mod startup;
 mod warming;
 
 use std::sync::Arc;
@@ -24,24 +24,25 @@ use prometheus_client::{
 };
 use wcdn_proto::Region;
 
-use self::turn::Turn;
+use self::controller::HealingController;
 pub(crate) use self::{
-    cordons::{Cordons, Told},
-    greeting::greeting,
+    cordons::{CordonWatcher, Cordons},
+    startup::startup_cordon,
 };
 use crate::{
-    analytics::Live, config, jobs::Jobs, model::cordon::Cause, nodes::Nodes, records::Records,
+    analytics::LiveTrafficStats, config, jobs::Jobs, model::cordon::Cause, nodes::Nodes,
+    records::Records,
 };
 
 /// Author of self-healing actions in the audit log.
-const BY: &str = "healing";
+const AUDIT_AUTHOR: &str = "healing";
 
 /// Dependencies of self-healing.
 #[derive(Debug)]
 pub(crate) struct Parts {
     pub(crate) records: Records,
     pub(crate) nodes: Arc<Nodes>,
-    pub(crate) live: Live,
+    pub(crate) live: LiveTrafficStats,
     pub(crate) cordons: Cordons,
 }
 
@@ -50,7 +51,7 @@ struct Shared {
     config: config::Healing,
     records: Records,
     nodes: Arc<Nodes>,
-    live: Live,
+    live: LiveTrafficStats,
     cordons: Cordons,
     metrics: Metrics,
 }
@@ -67,7 +68,7 @@ struct ByRegion {
 }
 
 /// Guard that clears the autoscaler metrics on drop.
-struct Shown<'a>(&'a Metrics);
+struct MetricsGuard<'a>(&'a Metrics);
 
 /// Starts the self-healing job. It runs here only while no other control plane runs it.
 pub(crate) fn start(config: &config::Healing, parts: Parts, registry: &mut Registry, jobs: &Jobs) {
@@ -75,17 +76,17 @@ pub(crate) fn start(config: &config::Healing, parts: Parts, registry: &mut Regis
     let metrics = Metrics::default();
     let help = "Recommended number of edges in a region, based on CPU usage";
     registry.register("wanted_nodes", help, metrics.wanted.clone());
-    let config = in_force(config);
+    let config = effective_config(config);
     let shared = Arc::new(Shared { config, records, nodes, live, cordons, metrics });
     jobs.run_as_singleton("healing", move |fence| {
-        let turn = Turn::new(Arc::clone(&shared), fence);
+        let turn = HealingController::new(Arc::clone(&shared), fence);
         async move { turn.run().await }
     });
 }
 
 /// Applies the master switch to each feature. The job runs even when disabled, to lift cordons that a disabled feature
 /// left behind.
-fn in_force(config: &config::Healing) -> config::Healing {
+fn effective_config(config: &config::Healing) -> config::Healing {
     let is_on = config.enabled;
     config::Healing {
         cordon: is_on && config.cordon,
@@ -96,7 +97,7 @@ fn in_force(config: &config::Healing) -> config::Healing {
 }
 
 /// Returns whether an operator or an enabled feature is responsible for lifting cordons with this cause.
-fn looks_after(config: &config::Healing, cause: Cause) -> bool {
+fn is_managed(config: &config::Healing, cause: Cause) -> bool {
     match cause {
         Cause::Hand => true,
         Cause::Cold => config.warm,
@@ -105,11 +106,11 @@ fn looks_after(config: &config::Healing, cause: Cause) -> bool {
 }
 
 impl Metrics {
-    fn show(&self) -> Shown<'_> {
-        Shown(self)
+    fn clear_on_drop(&self) -> MetricsGuard<'_> {
+        MetricsGuard(self)
     }
 
-    fn wanted(&self, regions: &[(Region, u32)]) {
+    fn set_wanted(&self, regions: &[(Region, u32)]) {
         self.wanted.clear();
         for (region, nodes) in regions {
             let region = ByRegion { region: region.to_string() };
@@ -118,7 +119,7 @@ impl Metrics {
     }
 }
 
-impl Drop for Shown<'_> {
+impl Drop for MetricsGuard<'_> {
     fn drop(&mut self) {
         self.0.wanted.clear();
     }
@@ -131,9 +132,9 @@ mod tests {
     #[test]
     fn what_is_switched_off_does_nothing_and_leaves_no_node_without_viewers() {
         let done = |config: config::Healing| {
-            let config = in_force(&config);
+            let config = effective_config(&config);
             let causes = [Cause::Hand, Cause::Cold, Cause::Erring];
-            let is_kept = causes.map(|cause| looks_after(&config, cause));
+            let is_kept = causes.map(|cause| is_managed(&config, cause));
             ([config.warm, config.cordon, config.scale], is_kept)
         };
         let all = config::Healing::default();

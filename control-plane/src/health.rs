@@ -44,7 +44,7 @@ use crate::{
     config::{self, Config},
     jobs::Jobs,
     log::Log,
-    model::node::Registered,
+    model::node::NodeRegistration,
     origin::{
         probe::Probe,
         record::Rules,
@@ -147,7 +147,7 @@ impl Monitor {
     }
 
     /// Takes what an edge reports of its origins.
-    pub(crate) fn heard(&self, who: &Registered, origins: &[OriginTraffic], lies: &[Lie]) {
+    pub(crate) fn heard(&self, who: &NodeRegistration, origins: &[OriginTraffic], lies: &[Lie]) {
         let (claims, dropped) = self.traffic.lock().heard(who, origins, lies, Instant::now());
         self.metrics.dropped(dropped);
         for claim in claims {

@@ -41,12 +41,12 @@ use crate::{
     model::import::Import,
     nodes::Nodes,
     store::{Store, StoreError, jobs::Fence},
-    storing::{Ends, TuskyAccount, TuskyEndpoints},
+    storing::{EndEpochResolver, TuskyAccount, TuskyEndpoints},
 };
 
 /// Handle to the import service. Clones share the same state.
 #[derive(Debug, Clone)]
-pub(crate) struct Importing(Arc<Shared>);
+pub(crate) struct Importer(Arc<Shared>);
 
 /// Dependencies of the import service.
 pub(crate) struct Parts {
@@ -62,7 +62,7 @@ struct Shared {
     accounts: TuskyEndpoints,
     store: Store,
     intake: Intake,
-    ends: Ends,
+    ends: EndEpochResolver,
     committees: Committees,
     encoding: Encoding,
     /// The value of `storing.epochs`.
@@ -72,7 +72,7 @@ struct Shared {
 }
 
 /// Worker that runs imports while this control plane holds the job.
-struct Turn {
+struct ImportWorker {
     shared: Arc<Shared>,
     fence: Fence,
 }
@@ -87,26 +87,27 @@ enum Halt {
 }
 
 /// Polling interval for new imports. One started through another control plane does not wake this one.
-const LOOK: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Delay between retries of a database operation.
-const PAUSE: Duration = Duration::from_secs(1);
+const STORE_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Timeout for Tusky to start a response.
-const ANSWER: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Initial and maximum backoff after a transient error. The delay doubles each time.
-const FIRST: Duration = Duration::from_secs(1);
-const LONGEST: Duration = Duration::from_secs(60);
+const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
 /// How long Tusky may keep failing before the import fails. A new import resumes where it stopped.
-const PATIENCE: Duration = Duration::from_secs(3_600);
+const MAX_RETRY_TIME: Duration = Duration::from_secs(3_600);
 
-impl Importing {
+impl Importer {
     /// Starts the import job. It runs here only while no other control plane runs it.
     pub(crate) fn start(config: &Config, parts: Parts, jobs: &Jobs) -> Self {
         let Parts { accounts, store, intake, committees, nodes, health } = parts;
-        let (ends, sources) = (Ends::new(committees.clone()), Sources::new(nodes, health));
+        let (ends, sources) =
+            (EndEpochResolver::new(committees.clone()), Sources::new(nodes, health));
         let wake = Notify::new();
         let (encoding, default_epochs) = (config.walrus.encoding(), config.storing.epochs);
         let shared = Arc::new(Shared {
@@ -122,7 +123,7 @@ impl Importing {
         });
         let importing = Self(Arc::clone(&shared));
         jobs.run_as_singleton("importing", move |fence| {
-            let turn = Turn { shared: Arc::clone(&shared), fence };
+            let turn = ImportWorker { shared: Arc::clone(&shared), fence };
             async move { turn.run().await }
         });
         importing
@@ -139,43 +140,46 @@ impl Importing {
     }
 }
 
-impl Turn {
+impl ImportWorker {
     async fn run(self) {
         loop {
-            match self.surely(|| self.store().open_import()).await {
+            match self.retry_forever(|| self.store().next_unfinished_import()).await {
                 Some(import) => Box::pin(self.import(&import)).await,
-                None => drop(timeout(LOOK, self.shared.wake.notified()).await),
+                None => drop(timeout(POLL_INTERVAL, self.shared.wake.notified()).await),
             }
         }
     }
 
     /// Runs or resumes an import, and records its outcome.
     async fn import(&self, import: &Import) {
-        while self.surely(|| self.store().forget_imports(self.fence, import)).await {}
+        while self.retry_forever(|| self.store().prune_old_imports(self.fence, import)).await {}
         let (state, problem) = match self.shared.accounts.get(&import.publisher) {
             None => (
                 ImportState::Failed,
                 "the Tusky account is no longer in the configuration".to_owned(),
             ),
-            Some(TuskyAccount { tusky, .. }) => match self.bring(tusky, import).await {
+            Some(TuskyAccount { tusky, .. }) => match self.run_phases(tusky, import).await {
                 Ok(()) => (ImportState::Done, String::new()),
                 Err(Halt::Stopped) => return,
-                Err(Halt::Account(error)) => (ImportState::Failed, told(&error)),
+                Err(Halt::Account(error)) => (ImportState::Failed, error_chain(&error)),
             },
         };
         tracing::info!(import = %import.id, publisher = import.publisher, problem, "import finished");
-        self.surely(|| self.store().note_import(self.fence, &import.id, state, &problem)).await;
+        self.retry_forever(|| {
+            self.store().set_import_state(self.fence, &import.id, state, &problem)
+        })
+        .await;
     }
 
-    async fn bring(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
+    async fn run_phases(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
         if import.state == ImportState::Reading {
-            self.read(account, import).await?;
+            self.list_account(account, import).await?;
         }
         if import.is_dry {
             return Ok(());
         }
-        self.note(import, ImportState::Moving, "").await?;
-        self.move_all(account, import).await
+        self.record_state(import, ImportState::Moving, "").await?;
+        self.transfer_all(account, import).await
     }
 
     fn store(&self) -> &Store {
@@ -183,7 +187,7 @@ impl Turn {
     }
 
     /// Sends a request to Tusky, retrying transient errors with backoff. The import's status shows the error meanwhile.
-    async fn patiently<T, W>(
+    async fn with_backoff<T, W>(
         &self,
         import: &Import,
         state: ImportState,
@@ -192,13 +196,13 @@ impl Turn {
     where
         W: Future<Output = Result<T, TuskyError>>,
     {
-        let (begun, mut pause) = (Instant::now(), FIRST);
+        let (begun, mut pause) = (Instant::now(), INITIAL_BACKOFF);
         loop {
-            let error = match in_time(ANSWER, ask()).await {
+            let error = match in_time(RESPONSE_TIMEOUT, ask()).await {
                 Err(error) if error.may_succeed_later() => error,
                 answer => {
-                    if pause > FIRST {
-                        self.note(import, state, "").await?;
+                    if pause > INITIAL_BACKOFF {
+                        self.record_state(import, state, "").await?;
                     }
                     return match answer {
                         Err(error @ (TuskyError::Key { .. } | TuskyError::Quota { .. })) => {
@@ -208,24 +212,29 @@ impl Turn {
                     };
                 }
             };
-            if begun.elapsed() > PATIENCE {
+            if begun.elapsed() > MAX_RETRY_TIME {
                 return Err(Halt::Account(error));
             }
-            self.note(import, state, &told(&error)).await?;
-            sleep(error.retry_after().unwrap_or(pause).min(LONGEST)).await;
-            pause = (pause * 2).min(LONGEST);
+            self.record_state(import, state, &error_chain(&error)).await?;
+            sleep(error.retry_after().unwrap_or(pause).min(MAX_BACKOFF)).await;
+            pause = (pause * 2).min(MAX_BACKOFF);
         }
     }
 
     /// Records the import's state. Fails if the import was stopped.
-    async fn note(&self, import: &Import, state: ImportState, problem: &str) -> Result<(), Halt> {
-        let noting = || self.store().note_import(self.fence, &import.id, state, problem);
-        if self.surely(noting).await { Ok(()) } else { Err(Halt::Stopped) }
+    async fn record_state(
+        &self,
+        import: &Import,
+        state: ImportState,
+        problem: &str,
+    ) -> Result<(), Halt> {
+        let noting = || self.store().set_import_state(self.fence, &import.id, state, problem);
+        if self.retry_forever(noting).await { Ok(()) } else { Err(Halt::Stopped) }
     }
 
     /// Retries a database operation until it succeeds. If another control plane has taken over the job, waits here to
     /// be cancelled.
-    async fn surely<T, W>(&self, work: impl Fn() -> W) -> T
+    async fn retry_forever<T, W>(&self, work: impl Fn() -> W) -> T
     where
         W: Future<Output = Result<T, StoreError>> + Send,
     {
@@ -238,7 +247,7 @@ impl Turn {
                         error = &error as &dyn std::error::Error,
                         "database operation for an import failed; retrying"
                     );
-                    sleep(PAUSE).await;
+                    sleep(STORE_RETRY_DELAY).await;
                 }
             }
         }
@@ -246,7 +255,7 @@ impl Turn {
 }
 
 /// Formats an error with its chain of causes.
-fn told(error: &TuskyError) -> String {
+fn error_chain(error: &TuskyError) -> String {
     let mut text = error.to_string();
     let mut cause = std::error::Error::source(error);
     while let Some(error) = cause {

@@ -10,34 +10,34 @@
 //! client disconnects.
 
 mod admission;
-mod ahead;
 mod checksum;
+mod early_hashing;
 mod identity;
-mod inlet;
 mod media;
+mod resumable;
 mod scanner;
 mod share;
+mod spool_writer;
 mod sweep;
 mod writers;
-mod writing;
 
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use self::{
-    ahead::{Ahead, Paused},
-    identity::Arrived,
-    inlet::{Inlet, next},
-    media::{Detected, MediaRules},
-    scanner::{MAX_SCANNABLE, Scanner},
-    writers::Writers,
-};
 pub(crate) use self::{
     checksum::Checksum,
-    identity::Identifier,
-    inlet::Bringing,
-    writing::{NewUpload, Part, Writing},
+    identity::ContentHasher,
+    resumable::{NewUpload, Part, UploadWriter},
+    spool_writer::UploadStream,
+};
+use self::{
+    early_hashing::{EarlyHashing, PausedHashers},
+    identity::UploadProgress,
+    media::{Detected, MediaRules},
+    scanner::{MAX_SCANNABLE, Scanner},
+    spool_writer::{SpoolWriter, next_chunk},
+    writers::Writers,
 };
 use crate::{
     config::Uploads,
@@ -45,9 +45,9 @@ use crate::{
     lifecycle::Lifecycle,
     model::{
         author::Author,
+        fence::Fence,
         file::{File, FileName},
         member::is_sealed,
-        turn::Fence,
         vault::Vault,
     },
     refusal::Refusal,
@@ -60,17 +60,17 @@ use crate::{
 pub(crate) struct Intake(Arc<Shared>);
 
 /// Callback invoked when new bytes are ready to be published.
-pub(crate) type OnTaken = Box<dyn Fn() + Send + Sync>;
+pub(crate) type OnIngested = Box<dyn Fn() + Send + Sync>;
 
 /// Dependencies of the upload pipeline.
 pub(crate) struct Parts {
     pub(crate) store: Store,
     pub(crate) spool: Spool,
     pub(crate) lifecycle: Lifecycle,
-    pub(crate) identifier: Identifier,
+    pub(crate) identifier: ContentHasher,
     /// How long a client may go without sending data.
     pub(crate) patience: Duration,
-    pub(crate) on_taken: OnTaken,
+    pub(crate) on_taken: OnIngested,
 }
 
 struct Shared {
@@ -78,19 +78,19 @@ struct Shared {
     spool: Spool,
     lifecycle: Lifecycle,
     patience: Duration,
-    on_taken: OnTaken,
+    on_taken: OnIngested,
     config: Uploads,
     room: Arc<Semaphore>,
     media: MediaRules,
     scanner: Option<Scanner>,
-    identifier: Identifier,
-    paused: Paused,
+    identifier: ContentHasher,
+    paused: PausedHashers,
     writers: Arc<Writers>,
 }
 
 /// The validated description of an upload, known before its bytes arrive.
 #[derive(Debug, Clone)]
-pub(crate) struct Head {
+pub(crate) struct UploadSpec {
     pub(crate) vault: Vault,
     pub(crate) name: FileName,
     pub(crate) tags: Vec<String>,
@@ -140,7 +140,7 @@ impl Intake {
             media: MediaRules::new(config),
             scanner: Scanner::new(config),
             identifier,
-            paused: Paused::default(),
+            paused: PausedHashers::default(),
             writers: Arc::default(),
         }));
         jobs.spawn(intake.clone().sweep());
@@ -149,11 +149,11 @@ impl Intake {
 
     /// Returns the default maximum file size in bytes.
     pub(crate) fn max_file(&self) -> u64 {
-        self.largest(0)
+        self.size_limit(0)
     }
 
     /// Returns how long a client may go without sending data.
-    pub(crate) fn patience(&self) -> Duration {
+    pub(crate) fn stall_timeout(&self) -> Duration {
         self.0.patience
     }
 
@@ -162,7 +162,7 @@ impl Intake {
     ///
     /// # Errors
     /// The error of `work`, or [`Refusal::Draining`].
-    pub(crate) async fn to_its_end<T, E>(
+    pub(crate) async fn run_detached<T, E>(
         &self,
         work: impl Future<Output = Result<T, E>> + Send + 'static,
     ) -> Result<T, E>
@@ -178,15 +178,19 @@ impl Intake {
     ///
     /// # Errors
     /// The reason for the rejection.
-    pub(crate) async fn take(&self, head: &Head, mut bytes: Bringing<'_>) -> Result<File, Refusal> {
-        let _room = self.room()?;
+    pub(crate) async fn ingest(
+        &self,
+        head: &UploadSpec,
+        mut bytes: UploadStream<'_>,
+    ) -> Result<File, Refusal> {
+        let _room = self.acquire_slot()?;
         let size = head.size.unwrap_or(0);
-        self.fits(&head.vault, head.max_file, size)?;
+        self.check_size_limits(&head.vault, head.max_file, size)?;
         self.check_share(&head.vault, size).await?;
-        if self.0.spool.free().await? < size {
+        if self.0.spool.free_bytes().await? < size {
             return Err(Refusal::SpoolFull);
         }
-        let (name, mut ahead) = (Spool::name(), Ahead::Possible);
+        let (name, mut ahead) = (Spool::new_entry_name(), EarlyHashing::Possible);
         let taken = match self.receive(head, &name, &mut bytes, &mut ahead).await {
             Ok(length) => self.admit(head, &name, length, ahead.take(), None).await,
             Err(refusal) => Err(refusal),
@@ -202,27 +206,31 @@ impl Intake {
     /// Writes the stream to the spool, and returns its length once it is durable.
     async fn receive(
         &self,
-        head: &Head,
+        head: &UploadSpec,
         name: &str,
-        bytes: &mut Bringing<'_>,
-        ahead: &mut Ahead,
+        bytes: &mut UploadStream<'_>,
+        ahead: &mut EarlyHashing,
     ) -> Result<u64, Refusal> {
-        let largest = self.largest(head.max_file);
-        let mut inlet = Inlet::new(&self.0.spool, name, None, 0);
+        let largest = self.size_limit(head.max_file);
+        let mut inlet = SpoolWriter::new(&self.0.spool, name, None, 0);
         let mut is_known = false;
-        while let Some(some) = next(bytes, self.0.patience).await? {
-            self.fits(&head.vault, head.max_file, inlet.length() + some.len() as u64)?;
-            inlet.take(&some);
+        while let Some(some) = next_chunk(bytes, self.0.patience).await? {
+            self.check_size_limits(&head.vault, head.max_file, inlet.length() + some.len() as u64)?;
+            inlet.buffer(&some);
             // Check the media type early, so that a rejected file need not be sent in full.
             if !is_known
                 && let Some(beginning) = inlet.beginning()
-                && beginning.len() >= media::BEGINNING
+                && beginning.len() >= media::SNIFF_LEN
             {
-                self.kind(head, beginning)?;
+                self.check_media_type(head, beginning)?;
                 is_known = true;
             }
             inlet.write().await?;
-            ahead.tell(self, name, Arrived { there: inlet.written(), length: head.size, largest });
+            ahead.on_progress(
+                self,
+                name,
+                UploadProgress { there: inlet.written(), length: head.size, largest },
+            );
         }
         inlet.flush().await?;
         let length = inlet.written();
@@ -234,14 +242,14 @@ impl Intake {
     }
 
     /// Acquires a permit for one more concurrent upload.
-    fn room(&self) -> Result<OwnedSemaphorePermit, Refusal> {
+    fn acquire_slot(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let room = Arc::clone(&self.0.room).try_acquire_owned();
         room.map_err(|_| Refusal::Full { what: "uploads" })
     }
 
     /// Checks `length` against the file size limit of an uploader whose own limit is `max_file`.
-    fn is_small(&self, max_file: u64, length: u64) -> Result<(), Refusal> {
-        let most = self.largest(max_file);
+    fn check_file_size(&self, max_file: u64, length: u64) -> Result<(), Refusal> {
+        let most = self.size_limit(max_file);
         if length <= most {
             Ok(())
         } else if self.0.scanner.is_some() && most == MAX_SCANNABLE {
@@ -253,8 +261,8 @@ impl Intake {
 
     /// Checks `length` against the file size limit and the vault's quota. Existing usage is checked when the version is
     /// added, because duplicate content takes no space.
-    fn fits(&self, vault: &Vault, max_file: u64, length: u64) -> Result<(), Refusal> {
-        self.is_small(max_file, length)?;
+    fn check_size_limits(&self, vault: &Vault, max_file: u64, length: u64) -> Result<(), Refusal> {
+        self.check_file_size(max_file, length)?;
         let most = vault.settings.max_bytes;
         match most > 0 && length > most {
             true => Err(Refusal::VaultFull { most }),
@@ -263,7 +271,7 @@ impl Intake {
     }
 
     /// Detects the media type from the first bytes, and checks that it is allowed for this vault and name.
-    fn kind(&self, head: &Head, beginning: &[u8]) -> Result<Detected, Refusal> {
+    fn check_media_type(&self, head: &UploadSpec, beginning: &[u8]) -> Result<Detected, Refusal> {
         if head.vault.settings.is_encrypted && !is_sealed(beginning) {
             return Err(Refusal::NotEncrypted { vault: head.vault.name.clone() });
         }
@@ -278,7 +286,7 @@ impl Intake {
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
-    pub(crate) fn may_be_called(
+    pub(crate) fn check_rename(
         &self,
         vault: &Vault,
         media: &str,
@@ -293,7 +301,7 @@ impl Intake {
     }
 
     /// Returns the effective size limit for an uploader whose own limit is `max_file`; 0 means it has none.
-    fn largest(&self, max_file: u64) -> u64 {
+    fn size_limit(&self, max_file: u64) -> u64 {
         let configured = if max_file > 0 { max_file } else { self.0.config.max_file.bytes() };
         if self.0.scanner.is_some() { configured.min(MAX_SCANNABLE) } else { configured }
     }

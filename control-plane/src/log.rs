@@ -188,7 +188,7 @@ impl Log {
 
     /// Runs bulk jobs and publishes moved names, until the future is dropped.
     pub(crate) async fn run_background(self, store: Store) {
-        tokio::join!(self.run_jobs(&store), self.clone().tell_of_names(store.clone()));
+        tokio::join!(self.run_jobs(&store), self.clone().run_name_publisher(store.clone()));
     }
 
     /// Begins a new log if this one ends before what is known of it; says where it ends then.

@@ -16,7 +16,7 @@
 //! - `link`: signing keys for signed URLs
 //! - `member`: vault members, and the keys of encrypted vaults
 //! - `node`: registered edges
-//! - `turn`: fencing tokens for singleton jobs
+//! - `fence`: fencing tokens for singleton jobs
 //! - `webhook`: outbound webhooks, events and deliveries
 
 pub(crate) mod alert;
@@ -26,6 +26,7 @@ pub(crate) mod author;
 pub(crate) mod blob_key;
 pub(crate) mod change;
 pub(crate) mod cordon;
+pub(crate) mod fence;
 pub(crate) mod file;
 pub(crate) mod file_change;
 pub(crate) mod hook;
@@ -37,6 +38,5 @@ pub(crate) mod media_type;
 pub(crate) mod member;
 pub(crate) mod node;
 pub(crate) mod sealing;
-pub(crate) mod turn;
 pub(crate) mod vault;
 pub(crate) mod webhook;

@@ -26,7 +26,7 @@ use self::{
     gossip::Gossip, pins::Pins, preloads::Preloads, rollback::RollbackCheck, sessions::Sessions,
     tracker::Tracker, verification::Verification,
 };
-use crate::model::node::Registered;
+use crate::model::node::NodeRegistration;
 
 /// State of all edges in the cluster.
 #[derive(Debug)]
@@ -65,7 +65,7 @@ impl Nodes {
     }
 
     /// Passes a position reported over a session to gossip, so that those frames are not resent.
-    pub(crate) fn heard(&self, who: &Registered, applied: Position) {
+    pub(crate) fn record_applied(&self, who: &NodeRegistration, applied: Position) {
         if let Some(gossip) = &self.gossip {
             gossip.heard(who, applied);
         }

@@ -3,15 +3,15 @@
 //! - `target`: the endpoint to probe
 //! - `probe`, `fault`: one probe, and its failure modes
 //! - `counts`, `traffic`: request statistics that edges report, by region
-//! - `lost`: fast detection of unreachable origins
+//! - `reachability`: fast detection of unreachable origins
 //! - `score`, `standing`, `record`: an origin's score and health state
 //! - `ejection`: cluster-wide ejection and readmission
 
 pub(crate) mod counts;
 pub(crate) mod ejection;
 pub(crate) mod fault;
-pub(crate) mod lost;
 pub(crate) mod probe;
+pub(crate) mod reachability;
 pub(crate) mod record;
 pub(crate) mod score;
 pub(crate) mod standing;

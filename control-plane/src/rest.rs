@@ -10,7 +10,9 @@ mod audit;
 mod blocks;
 mod bodies;
 mod cache;
+mod compression;
 mod cors;
+mod dashboard;
 mod discard;
 mod docs;
 mod doctor;
@@ -31,8 +33,6 @@ mod model;
 mod multipart;
 mod openapi;
 mod origins;
-mod packing;
-mod pages;
 mod pins;
 mod preloads;
 mod read;
@@ -190,7 +190,7 @@ fn api() -> OpenApiRouter<Arc<Services>> {
 /// What tus asks of an upload.
 fn upload_routes() -> MethodRouter<Arc<Services>> {
     let routes = head(tus::head).patch(tus::patch).delete(tus::delete);
-    routes.post(tus::instead).options(tus::options)
+    routes.post(tus::method_override).options(tus::options)
 }
 
 /// Everything on the port.
@@ -202,12 +202,12 @@ fn router(services: &Arc<Services>, cors: Cors) -> Router {
     let described = Bytes::from(openapi::finished(&described));
     let api = api.route("/openapi.json", get(move |call| docs::described(call, described)));
     Router::new()
-        .nest(HOME, api.layer(packing::layer()))
+        .nest(HOME, api.layer(compression::layer()))
         .merge(docs::pages())
-        .merge(pages::pages())
+        .merge(dashboard::pages())
         .route("/hooks/{token}", post(hook_calls::call))
         .route("/health", get(system::health))
-        .route("/tusky/{endpoint}/{*path}", any(tusky::pass))
+        .route("/tusky/{endpoint}/{*path}", any(tusky::proxy))
         .route("/preload", any(home))
         .route("/cache/{id}", any(home))
         .route("/upload/file", post(uploads::create))

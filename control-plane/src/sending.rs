@@ -3,17 +3,17 @@
 //! Events are queued in the database. One control plane at a time fans them out to the subscribed webhooks and delivers
 //! them. If it dies before it records a result, the delivery is repeated with the same ID.
 //!
-//! - `courier`: the HTTP client, which rejects private addresses
+//! - `client`: the HTTP client, which rejects private addresses
 //! - `custom`: batched writes of custom events
 //! - `signing`: request signatures
-//! - `verdict`: response classification and the retry policy
-//! - `turn`: the delivery worker
+//! - `retry`: response classification and the retry policy
+//! - `worker`: the delivery worker
 
-mod courier;
+mod client;
 mod custom;
+mod retry;
 mod signing;
-mod turn;
-mod verdict;
+mod worker;
 
 use std::time::Duration;
 
@@ -23,34 +23,34 @@ use prometheus_client::{
     registry::Registry,
 };
 
-pub(crate) use self::courier::{Answer, Courier, SendError};
-use self::{custom::Custom, turn::Turn};
+pub(crate) use self::client::{OutboundClient, OutboundResponse, SendError};
+use self::{custom::CustomEventQueue, worker::DeliveryWorker};
 use crate::{
     config::Outgoing,
     jobs::Jobs,
     model::{
         hook::Root,
-        webhook::{Delivery, Event, Tried, Webhook},
+        webhook::{AttemptRecord, Delivery, Event, Webhook},
     },
     store::{Store, StoreError, now_ms},
 };
 
 /// The webhook delivery service. Clones share its state.
 #[derive(Debug, Clone)]
-pub(crate) struct Sending {
-    courier: Courier,
-    custom: Custom,
+pub(crate) struct WebhookSender {
+    courier: OutboundClient,
+    custom: CustomEventQueue,
     /// The root key from which webhook secrets are derived.
     root: Root,
-    tries: Family<Try, Counter>,
+    tries: Family<AttemptLabels, Counter>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Try {
+struct AttemptLabels {
     result: &'static str,
 }
 
-impl Sending {
+impl WebhookSender {
     /// Starts webhook delivery as a job that runs on one control plane at a time.
     pub(crate) fn start(
         config: &Outgoing,
@@ -59,28 +59,28 @@ impl Sending {
         registry: &mut Registry,
         jobs: &Jobs,
     ) -> Self {
-        let (custom, writing) = Custom::new(store.clone());
+        let (custom, writing) = CustomEventQueue::new(store.clone());
         jobs.spawn(writing);
-        let (courier, tries) = (Courier::new(config), Family::default());
+        let (courier, tries) = (OutboundClient::new(config), Family::default());
         let sending = Self { courier, custom, root, tries };
         let help = "Webhook delivery attempts, by result";
         registry.register("webhook_tries", help, sending.tries.clone());
         let shared = sending.clone();
         jobs.run_as_singleton("webhooks", move |fence| {
-            let turn = Turn { sending: shared.clone(), store: store.clone(), fence };
+            let turn = DeliveryWorker { sending: shared.clone(), store: store.clone(), fence };
             async move { turn.run().await }
         });
         sending
     }
 
     /// Returns the outbound HTTP client, for other components to use.
-    pub(crate) fn courier(&self) -> &Courier {
+    pub(crate) fn outbound_client(&self) -> &OutboundClient {
         &self.courier
     }
 
     /// Queues a custom event. Returns the number of webhooks that will receive it.
-    pub(crate) async fn tell(&self, event: Event) -> Result<u32, StoreError> {
-        self.custom.take(event).await
+    pub(crate) async fn queue_custom_event(&self, event: Event) -> Result<u32, StoreError> {
+        self.custom.enqueue(event).await
     }
 
     /// Returns a webhook's signing secret, to show to its owner.
@@ -94,14 +94,14 @@ impl Sending {
         to: &Webhook,
         delivery: &Delivery,
         patience: Duration,
-    ) -> (Tried, Option<Answer>) {
+    ) -> (AttemptRecord, Option<OutboundResponse>) {
         let at_ms = now_ms();
         let headers = signing::headers(&self.root, to, delivery, at_ms);
         let body = delivery.body.clone().into();
         let answered = self.courier.post(&to.url, headers, body, patience).await;
-        let tried = verdict::tried(at_ms, &answered);
+        let tried = retry::attempt_record(at_ms, &answered);
         let result = if tried.problem.is_empty() { "delivered" } else { "failed" };
-        self.tries.get_or_create(&Try { result }).inc();
+        self.tries.get_or_create(&AttemptLabels { result }).inc();
         (tried, answered.ok())
     }
 }

@@ -6,21 +6,21 @@ use wcdn_gossip::frame::IssuerKey;
 
 use crate::{
     alerting::Alerting,
-    analytics::Live,
+    analytics::LiveTrafficStats,
     auth::Access,
-    calls::{files::View, streams::Streams},
+    calls::{files::FileView, streams::Streams},
     committee::Committees,
     config::{Analytics, Limits},
     doctor::Doctor,
     healing::Cordons,
     health::Monitor,
-    importing::Importing,
+    importing::Importer,
     intake::Intake,
     lifecycle::Lifecycle,
     metrics::Metrics,
     nodes::Nodes,
     records::Records,
-    sending::Sending,
+    sending::WebhookSender,
     storing::TuskyEndpoints,
 };
 
@@ -48,15 +48,15 @@ pub(crate) struct Services {
     pub(crate) doctor: Doctor,
     pub(crate) streams: Streams,
     /// Renders files for API responses.
-    pub(crate) view: Arc<View>,
+    pub(crate) view: Arc<FileView>,
     pub(crate) intake: Intake,
-    pub(crate) importing: Importing,
+    pub(crate) importing: Importer,
     /// Webhook delivery and outbound HTTP.
-    pub(crate) sending: Sending,
+    pub(crate) sending: WebhookSender,
     /// Tusky endpoints that vaults can use instead of Walrus publishers.
     pub(crate) tusky: TuskyEndpoints,
     /// Live traffic metrics from the edges.
-    pub(crate) live: Live,
+    pub(crate) live: LiveTrafficStats,
     /// Retention settings for analytics.
     pub(crate) keeps: Analytics,
 }

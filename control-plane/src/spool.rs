@@ -12,24 +12,24 @@ use bytes::Bytes;
 use tokio::task::spawn_blocking;
 
 pub(crate) use self::folder::directory_of;
-use self::{folder::Folder, rows::Rows};
+use self::{folder::Folder, rows::TableSpool};
 use crate::{
     base32,
     config::Uploads,
-    store::{Location, Store, StoreError, now_ms, uploads::Turn},
+    store::{Location, Store, StoreError, now_ms, uploads::UploadLease},
 };
 
 /// Storage for pending uploads. Clones share it.
 #[derive(Debug, Clone)]
 pub(crate) struct Spool {
-    place: Place,
+    place: SpoolBackend,
     store: Store,
 }
 
 #[derive(Debug, Clone)]
-enum Place {
+enum SpoolBackend {
     Folder(Arc<Folder>),
-    Rows(Arc<Rows>),
+    Rows(Arc<TableSpool>),
 }
 
 /// An error from reading or writing the spool.
@@ -70,37 +70,37 @@ impl Spool {
     ) -> io::Result<Self> {
         let most = config.max_spool.bytes();
         let place = match location.file() {
-            Ok(path) => Place::Folder(Arc::new(Folder::open(path, most)?)),
-            Err(_) => Place::Rows(Arc::new(Rows::new(store.clone(), most))),
+            Ok(path) => SpoolBackend::Folder(Arc::new(Folder::open(path, most)?)),
+            Err(_) => SpoolBackend::Rows(Arc::new(TableSpool::new(store.clone(), most))),
         };
         let spool = Self { place, store: store.clone() };
         // The table needs no reconciliation: other control planes may be using it, and database copies include it.
-        if let Place::Folder(folder) = &spool.place {
-            spool.compare(folder).await.map_err(io::Error::other)?;
+        if let SpoolBackend::Folder(folder) = &spool.place {
+            spool.reconcile(folder).await.map_err(io::Error::other)?;
         }
         Ok(spool)
     }
 
     /// Reconciles the database with the directory. One may have been restored without the other, and a killed process
     /// may have left files behind.
-    async fn compare(&self, folder: &Folder) -> Result<(), SpoolError> {
+    async fn reconcile(&self, folder: &Folder) -> Result<(), SpoolError> {
         let kept = folder.files()?.into_iter().collect();
-        let gone = self.store.in_time(self.store.miss_spooled(&kept)).await?;
+        let gone = self.store.in_time(self.store.reconcile_spool(&kept)).await?;
         if gone > 0 {
             tracing::warn!(
                 gone,
                 "uploads were lost from the spool before they were stored on Walrus; upload the files again"
             );
         }
-        for name in self.left(u64::MAX).await? {
+        for name in self.orphans(u64::MAX).await? {
             self.remove(&name).await?;
         }
         Ok(())
     }
 
     /// Generates an unguessable entry name that contains no user input. Names sort by time.
-    pub(crate) fn name() -> String {
-        named(now_ms(), rand::random())
+    pub(crate) fn new_entry_name() -> String {
+        encode_entry_name(now_ms(), rand::random())
     }
 
     /// Appends bytes to an entry whose current length is `at`.
@@ -112,9 +112,9 @@ impl Spool {
     ///
     /// # Errors
     /// [`SpoolError::Superseded`] if another writer holds the lease.
-    pub(crate) async fn append_in_turn(
+    pub(crate) async fn append_with_lease(
         &self,
-        turn: &Turn,
+        turn: &UploadLease,
         name: &str,
         at: u64,
         bytes: Bytes,
@@ -127,38 +127,38 @@ impl Spool {
         name: &str,
         at: u64,
         bytes: Bytes,
-        turn: Option<&Turn>,
+        turn: Option<&UploadLease>,
     ) -> Result<(), SpoolError> {
         match &self.place {
             // Only one process uses the directory, and it serializes its own writers.
-            Place::Folder(folder) => {
+            SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.append(&name, at, &bytes)).await
             }
-            Place::Rows(rows) => rows.append(name, at, &bytes, turn).await,
+            SpoolBackend::Rows(rows) => rows.append(name, at, &bytes, turn).await,
         }
     }
 
     /// Waits until the appended bytes are durable.
     pub(crate) async fn sync(&self, name: &str) -> Result<(), SpoolError> {
         match &self.place {
-            Place::Folder(folder) => {
+            SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.sync(&name)).await
             }
             // Committed rows are already durable.
-            Place::Rows(_) => Ok(()),
+            SpoolBackend::Rows(_) => Ok(()),
         }
     }
 
     /// Reads up to `most` bytes at offset `at`. The result is empty at the end.
     pub(crate) async fn read(&self, name: &str, at: u64, most: usize) -> Result<Bytes, SpoolError> {
         match &self.place {
-            Place::Folder(folder) => {
+            SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.read(&name, at, most)).await
             }
-            Place::Rows(rows) => rows.read(name, at, most).await,
+            SpoolBackend::Rows(rows) => rows.read(name, at, most).await,
         }
     }
 
@@ -167,55 +167,60 @@ impl Spool {
     ///
     /// # Errors
     /// [`SpoolError::Superseded`] if another writer holds the lease.
-    pub(crate) async fn cut(&self, turn: &Turn, name: &str, at: u64) -> Result<u64, SpoolError> {
+    pub(crate) async fn truncate(
+        &self,
+        turn: &UploadLease,
+        name: &str,
+        at: u64,
+    ) -> Result<u64, SpoolError> {
         match &self.place {
-            Place::Folder(folder) => {
+            SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.cut(&name, at)).await
+                blocking(move || folder.truncate(&name, at)).await
             }
-            Place::Rows(rows) => rows.cut(name, at, Some(turn)).await,
+            SpoolBackend::Rows(rows) => rows.truncate(name, at, Some(turn)).await,
         }
     }
 
     /// Deletes an entry, if it exists.
     pub(crate) async fn remove(&self, name: &str) -> Result<(), SpoolError> {
         match &self.place {
-            Place::Folder(folder) => {
+            SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.remove(&name)).await
             }
-            Place::Rows(rows) => rows.cut(name, 0, None).await.map(drop),
+            SpoolBackend::Rows(rows) => rows.truncate(name, 0, None).await.map(drop),
         }
     }
 
     /// Returns the remaining capacity in bytes.
-    pub(crate) async fn free(&self) -> Result<u64, SpoolError> {
+    pub(crate) async fn free_bytes(&self) -> Result<u64, SpoolError> {
         match &self.place {
-            Place::Folder(folder) => Ok(folder.free()),
-            Place::Rows(rows) => rows.free().await,
+            SpoolBackend::Folder(folder) => Ok(folder.free_bytes()),
+            SpoolBackend::Rows(rows) => rows.free_bytes().await,
         }
     }
 
     /// Returns a whole entry as a file, for random access.
     pub(crate) async fn file(&self, name: &str) -> Result<File, SpoolError> {
-        let file = self.growing(name).await?;
+        let file = self.open_growing(name).await?;
         self.fill(name, &file, 0..u64::MAX).await?;
         Ok(file)
     }
 
     /// Returns a file for an entry that is still growing. Only ranges that were [filled](Self::fill) are sure to be
     /// present.
-    pub(crate) async fn growing(&self, name: &str) -> Result<File, SpoolError> {
+    pub(crate) async fn open_growing(&self, name: &str) -> Result<File, SpoolError> {
         match &self.place {
-            Place::Folder(folder) => {
+            SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.file(&name)).await
             }
-            Place::Rows(_) => self.unnamed().await,
+            SpoolBackend::Rows(_) => self.temp_file().await,
         }
     }
 
-    /// Ensures that a file from [`Self::growing`] contains this byte range, up to the end of the entry.
+    /// Ensures that a file from [`Self::open_growing`] contains this byte range, up to the end of the entry.
     pub(crate) async fn fill(
         &self,
         name: &str,
@@ -223,29 +228,29 @@ impl Spool {
         bytes: Range<u64>,
     ) -> Result<(), SpoolError> {
         match &self.place {
-            Place::Folder(_) => Ok(()),
-            Place::Rows(rows) => rows.copy(name, bytes, file).await,
+            SpoolBackend::Folder(_) => Ok(()),
+            SpoolBackend::Rows(rows) => rows.copy(name, bytes, file).await,
         }
     }
 
     /// Creates an anonymous temporary file that is deleted on close.
-    pub(crate) async fn unnamed(&self) -> Result<File, SpoolError> {
+    pub(crate) async fn temp_file(&self) -> Result<File, SpoolError> {
         let folder = match &self.place {
-            Place::Folder(folder) => folder.path().to_owned(),
-            Place::Rows(_) => std::env::temp_dir(),
+            SpoolBackend::Folder(folder) => folder.path().to_owned(),
+            SpoolBackend::Rows(_) => std::env::temp_dir(),
         };
-        blocking(move || Ok(folder::unnamed(&folder)?)).await
+        blocking(move || Ok(folder::temp_file(&folder)?)).await
     }
 
     /// Lists entries created before `before_ms` that no upload or pending blob refers to.
-    pub(crate) async fn left(&self, before_ms: u64) -> Result<Vec<String>, SpoolError> {
-        let before = named(before_ms, [0; 14]);
+    pub(crate) async fn orphans(&self, before_ms: u64) -> Result<Vec<String>, SpoolError> {
+        let before = encode_entry_name(before_ms, [0; 14]);
         let mut names = match &self.place {
-            Place::Folder(folder) => {
+            SpoolBackend::Folder(folder) => {
                 let folder = Arc::clone(folder);
                 blocking(move || folder.names(&before)).await?
             }
-            Place::Rows(rows) => rows.names(&before).await?,
+            SpoolBackend::Rows(rows) => rows.names(&before).await?,
         };
         if !names.is_empty() {
             let needed = self.store.in_time(self.store.needed_in_spool(&names)).await?;
@@ -255,7 +260,7 @@ impl Spool {
     }
 }
 
-fn named(now_ms: u64, random: [u8; 14]) -> String {
+fn encode_entry_name(now_ms: u64, random: [u8; 14]) -> String {
     let mut bytes = [0; 20];
     bytes[..6].copy_from_slice(&now_ms.to_be_bytes()[2..]);
     bytes[6..].copy_from_slice(&random);

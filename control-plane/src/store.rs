@@ -82,7 +82,7 @@ pub(crate) struct Store {
     teller: u64,
     writer: AnyPool,
     readers: AnyPool,
-    traffic: Arc<traffic::Turns>,
+    traffic: Arc<traffic::TrafficWriteQueue>,
     head_queries: HeadQueries,
 }
 

@@ -1,39 +1,39 @@
 //! Publishing uploads to Walrus, and renewing them for as long as they are needed.
 //!
 //! - `plan`: what to store next, and which small files share a quilt
-//! - `work`: the workers, from reading the spool to notifying the edges
+//! - `worker`: the workers, from reading the spool to notifying the edges
 //! - `quilts`: batching small files into one blob
-//! - `asking`: requests to publishers, with failover
+//! - `publish`: requests to publishers, with failover
 //! - `payments`: attempts that may have been paid, and where they are retried
 //! - `publishers`: ranking publishers
 //! - `endpoints`, `tusky`: Tusky accounts, and the files of vaults that are stored there
-//! - `ends`: the end epoch of such files
-//! - `verdict`, `price`: classifying failures, and estimating costs
-//! - `regions`: preloading certified blobs into the regions
-//! - `lifetimes`, `renewals`: expiry warnings and automatic renewal
+//! - `end_epoch`: the end epoch of such files
+//! - `classify`, `price`: classifying failures, and estimating costs
+//! - `preload`: preloading certified blobs into the regions
+//! - `expiry`, `renewals`: expiry warnings and automatic renewal
 //! - `fetching`, `columns`: downloading a blob back into the spool, and reading a quilt there
 //! - `metrics`: Prometheus metrics
 //!
 //! One control plane at a time, the leader, does all of this. It records each step in the store before performing it,
 //! so that a successor can resume. Blobs are permanent, so a repeated request finds a blob that was already paid for.
 
-mod asking;
+mod classify;
 mod columns;
+mod end_epoch;
 mod endpoints;
-mod ends;
+mod expiry;
 mod fetching;
-mod lifetimes;
 mod metrics;
 mod payments;
 mod plan;
+mod preload;
 mod price;
+mod publish;
 mod publishers;
 mod quilts;
-mod regions;
 mod renewals;
 mod tusky;
-mod verdict;
-mod work;
+mod worker;
 
 use std::{collections::BTreeSet, future::pending, sync::Arc, time::Duration};
 
@@ -47,21 +47,21 @@ use tokio::{
 use wcdn_walrus::Encoding;
 
 pub(crate) use self::{
+    end_epoch::EndEpochResolver,
     endpoints::{TuskyAccount, TuskyEndpoints},
-    ends::Ends,
     price::Price,
     publishers::PublisherSecrets,
     renewals::renewal_epochs,
 };
 use self::{
-    metrics::StoringMetrics, plan::Batching, publishers::Publishers, regions::Regions,
-    tusky::Remotes, work::Queue,
+    metrics::StoringMetrics, plan::Batching, preload::PreloadQueues, publishers::Publishers,
+    tusky::TuskyState, worker::JobQueue,
 };
 use crate::{
     committee::Committees,
     config::{self, Config},
     health::Monitor,
-    intake::Identifier,
+    intake::ContentHasher,
     jobs::Jobs,
     model::blob_key::BlobKey,
     nodes::Nodes,
@@ -70,24 +70,24 @@ use crate::{
     store::{
         Store, StoreError,
         jobs::Fence,
-        uploaded::{ends::ExpiryCounts, open::Storer},
+        uploaded::{expiry::ExpiryCounts, pending::BackendKind},
     },
 };
 
 /// The author name that this job uses in changes and in the audit log.
-const BY: &str = "storing";
+const AUTHOR: &str = "storing";
 
 /// Maximum number of files per quilt. The index has capacity for a few more.
-const QUILT_FILES: usize = 600;
+const MAX_QUILT_FILES: usize = 600;
 
 /// Maximum size in bytes of a symbol: one row of one quilt column.
 const MAX_SYMBOL: u64 = 65_534;
 
 /// Delay between retries of a database operation that must succeed.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Interval between updates of the gauge of pending blobs.
-const MEASURE: Duration = Duration::from_secs(5);
+const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A handle to the publishing job. Clones share the same state.
 #[derive(Debug, Clone)]
@@ -95,15 +95,15 @@ pub(crate) struct Storing {
     wake: Wake,
 }
 
-/// Wakes the idle workers, with one notifier per [`Storer`].
+/// Wakes the idle workers, with one notifier per [`BackendKind`].
 type Wake = Arc<[Notify; 2]>;
 
 /// The dependencies of the publishing job.
 #[derive(Debug)]
-pub(crate) struct Parts {
+pub(crate) struct StoringDeps {
     pub(crate) records: Records,
     pub(crate) spool: Spool,
-    pub(crate) identifier: Identifier,
+    pub(crate) identifier: ContentHasher,
     pub(crate) health: Monitor,
     pub(crate) nodes: Arc<Nodes>,
     pub(crate) committees: Committees,
@@ -119,10 +119,10 @@ struct Shared {
     batching: Batching,
     records: Records,
     spool: Spool,
-    identifier: Identifier,
+    identifier: ContentHasher,
     nodes: Arc<Nodes>,
     committees: Committees,
-    ends: Ends,
+    ends: EndEpochResolver,
     publishers: Publishers,
     tusky: TuskyEndpoints,
     price: Mutex<Price>,
@@ -132,28 +132,29 @@ struct Shared {
 
 /// The state of the publishing job while this control plane is its leader.
 #[derive(Debug)]
-struct Turn {
+struct StoringLeader {
     shared: Arc<Shared>,
     fence: Fence,
-    /// One queue per [`Storer`], each with its own workers.
-    queues: [AsyncMutex<Queue>; 2],
+    /// One queue per [`BackendKind`], each with its own workers.
+    queues: [AsyncMutex<JobQueue>; 2],
     /// The uploads and quilts that workers are processing.
     under_way: Mutex<BTreeSet<BlobKey>>,
     /// Held while a quilt is unpacked, which needs several times its size in memory.
     opening: AsyncMutex<()>,
-    regions: Regions,
-    remotes: Remotes,
+    regions: PreloadQueues,
+    remotes: TuskyState,
 }
 
 impl Storing {
     /// Starts the publishing job, which runs on one control plane at a time.
     pub(crate) fn start(
         config: &Config,
-        parts: Parts,
+        parts: StoringDeps,
         registry: &mut Registry,
         jobs: &Jobs,
     ) -> Self {
-        let Parts { records, spool, identifier, health, nodes, committees, secrets, tusky } = parts;
+        let StoringDeps { records, spool, identifier, health, nodes, committees, secrets, tusky } =
+            parts;
         let (metrics, wake) = (StoringMetrics::default(), Wake::default());
         metrics.register(registry);
         let encoding = config.walrus.encoding();
@@ -167,7 +168,7 @@ impl Storing {
             spool,
             identifier,
             nodes,
-            ends: Ends::new(committees.clone()),
+            ends: EndEpochResolver::new(committees.clone()),
             committees,
             publishers: Publishers::new(config, health, secrets),
             tusky,
@@ -176,7 +177,7 @@ impl Storing {
             wake: Arc::clone(&wake),
         });
         jobs.run_as_singleton("storing", move |fence| {
-            let turn = Turn::new(Arc::clone(&shared), fence);
+            let turn = StoringLeader::new(Arc::clone(&shared), fence);
             async move { turn.run().await }
         });
         Self { wake }
@@ -196,31 +197,32 @@ fn batching(config: &config::Storing, encoding: Encoding) -> Batching {
     Batching {
         delay_ms: delay_ms.unwrap_or(u64::MAX),
         bytes: config.quilt_bytes.bytes().min(u64::from(encoding.columns() / 20) * column),
-        files: QUILT_FILES.min(usize::from(encoding.columns()) * 9 / 10),
+        files: MAX_QUILT_FILES.min(usize::from(encoding.columns()) * 9 / 10),
         epochs: config.epochs,
         encoding,
     }
 }
 
-impl Turn {
+impl StoringLeader {
     fn new(shared: Arc<Shared>, fence: Fence) -> Self {
         let (queues, under_way, opening, regions, remotes) = Default::default();
         Self { shared, fence, queues, under_way, opening, regions, remotes }
     }
 
     async fn run(self) {
-        self.surely("take over storing", || self.store().take_over_storing(self.fence)).await;
+        self.retry_forever("take over storing", || self.store().take_over_storing(self.fence))
+            .await;
         let (turn, at_once) = (&self, self.shared.config.at_once);
-        let workers = [Storer::Publishers, Storer::Tusky]
+        let workers = [BackendKind::Publishers, BackendKind::Tusky]
             .into_iter()
-            .flat_map(move |at| (0..at_once).map(move |_| turn.work(at)));
+            .flat_map(move |at| (0..at_once).map(move |_| turn.run_worker(at)));
         tokio::join!(
             join_all(workers),
-            self.follow_regions(),
-            self.keep_time(),
+            self.run_preloads(),
+            self.run_expiry_loop(),
             self.check_expiry(),
             self.renew(),
-            self.measure(),
+            self.update_pending_gauge(),
         );
     }
 
@@ -230,7 +232,7 @@ impl Turn {
 
     /// Runs a database operation, and retries until it succeeds. If leadership was lost, it never returns and waits to
     /// be cancelled.
-    async fn surely<T, W>(&self, what: &'static str, work: impl Fn() -> W) -> T
+    async fn retry_forever<T, W>(&self, what: &'static str, work: impl Fn() -> W) -> T
     where
         W: Future<Output = Result<T, StoreError>> + Send,
     {
@@ -239,33 +241,33 @@ impl Turn {
                 Ok(done) => return done,
                 Err(StoreError::Superseded { .. }) => pending().await,
                 Err(error) => {
-                    report(what, &error);
-                    sleep(PAUSE).await;
+                    log_store_error(what, &error);
+                    sleep(RETRY_DELAY).await;
                 }
             }
         }
     }
 
-    async fn measure(&self) {
+    async fn update_pending_gauge(&self) {
         loop {
-            let open = self.surely("count", || self.store().count_open_blobs()).await;
+            let open = self.retry_forever("count", || self.store().count_pending_blobs()).await;
             self.shared.metrics.open.set(i64::try_from(open).unwrap_or(i64::MAX));
-            sleep(MEASURE).await;
+            sleep(METRICS_INTERVAL).await;
         }
     }
 }
 
-impl Drop for Turn {
+impl Drop for StoringLeader {
     fn drop(&mut self) {
         // The next leader reports these metrics, and will have newer information about the publishers.
         self.shared.metrics.open.set(0);
         self.shared.metrics.set_expiry(ExpiryCounts::default());
-        self.shared.metrics.forget_failing();
-        self.shared.publishers.forget();
+        self.shared.metrics.clear_failing();
+        self.shared.publishers.clear_history();
     }
 }
 
-fn report(what: &'static str, error: &StoreError) {
+fn log_store_error(what: &'static str, error: &StoreError) {
     let error = error as &dyn std::error::Error;
     tracing::warn!(what, error, "database operation for storing uploads failed; retrying");
 }

@@ -19,7 +19,7 @@ use http::{
 use wcdn_tusky::{Dialect, Endpoint};
 
 /// Request headers that are forwarded, in addition to cookies.
-const OF_REQUESTS: [&str; 18] = [
+const FORWARDED_REQUEST_HEADERS: [&str; 18] = [
     "client-name",
     "content-disposition",
     "content-type",
@@ -42,7 +42,7 @@ const OF_REQUESTS: [&str; 18] = [
 
 /// Response headers that are forwarded, in addition to cookies and `Location`. Caching headers are omitted, because a
 /// shared cache would serve the response to clients without a key.
-const OF_ANSWERS: [&str; 28] = [
+const FORWARDED_RESPONSE_HEADERS: [&str; 28] = [
     "accept-ranges",
     "allow",
     "chunk-size",
@@ -90,12 +90,12 @@ const PATHS_V1: [&str; 11] = [
 const PATHS_V2: [&str; 4] = ["files", "folders", "uploads", "volumes"];
 
 /// Path segments that are always rejected, whichever content URL the operator has configured.
-const KEPT: [&str; 3] = ["api-keys", "auth", "secrets"];
+const BLOCKED_SEGMENTS: [&str; 3] = ["api-keys", "auth", "secrets"];
 
 /// Maps a proxy path, without its leading slash, to the upstream URL. Returns `None` if the path is not allowed.
-pub(crate) fn target(endpoint: &Endpoint, path: &str, query: Option<&str>) -> Option<Uri> {
+pub(crate) fn upstream_uri(endpoint: &Endpoint, path: &str, query: Option<&str>) -> Option<Uri> {
     // The upstream server could interpret unusual characters as a different path.
-    if !path.split('/').all(is_plain) {
+    if !path.split('/').all(is_safe_segment) {
         return None;
     }
     let query = query.map(|query| format!("?{query}")).unwrap_or_default();
@@ -113,17 +113,17 @@ pub(crate) fn target(endpoint: &Endpoint, path: &str, query: Option<&str>) -> Op
 }
 
 /// Returns whether a path segment is a plain ID or word that is not blocked and cannot traverse to another path.
-fn is_plain(part: &str) -> bool {
+fn is_safe_segment(part: &str) -> bool {
     let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-    let is_kept = KEPT.iter().any(|kept| part.eq_ignore_ascii_case(kept));
+    let is_kept = BLOCKED_SEGMENTS.iter().any(|kept| part.eq_ignore_ascii_case(kept));
     !is_kept && part.bytes().all(is_usual) && part.bytes().any(|byte| byte != b'.')
 }
 
 /// Builds the upstream request headers: adds the operator's key and drops headers meant for the control plane.
-pub(crate) fn to_endpoint(endpoint: &Endpoint, headers: &HeaderMap) -> HeaderMap {
-    let mut passed = chosen(headers, &OF_REQUESTS);
+pub(crate) fn upstream_request_headers(endpoint: &Endpoint, headers: &HeaderMap) -> HeaderMap {
+    let mut passed = filter_headers(headers, &FORWARDED_REQUEST_HEADERS);
     let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
-    let cookies = cookies::to_endpoint(cookies);
+    let cookies = cookies::upstream_cookies(cookies);
     if let Some(cookies) = HeaderValue::try_from(cookies).ok().filter(|it| !it.is_empty()) {
         passed.insert(COOKIE, cookies);
     }
@@ -133,35 +133,39 @@ pub(crate) fn to_endpoint(endpoint: &Endpoint, headers: &HeaderMap) -> HeaderMap
 }
 
 /// Builds the response headers for the client. `home` is the endpoint's proxy prefix, such as `/tusky/main`.
-pub(crate) fn to_program(
+pub(crate) fn client_response_headers(
     endpoint: &Endpoint,
     home: &str,
     status: StatusCode,
     headers: &HeaderMap,
 ) -> HeaderMap {
-    let mut passed = chosen(headers, &OF_ANSWERS);
+    let mut passed = filter_headers(headers, &FORWARDED_RESPONSE_HEADERS);
     for cookie in headers.get_all(SET_COOKIE) {
-        let cookie = cookie.to_str().ok().and_then(|text| cookies::to_program(text, home));
+        let cookie = cookie.to_str().ok().and_then(|text| cookies::rewrite_set_cookie(text, home));
         if let Some(cookie) = cookie.and_then(|text| HeaderValue::try_from(text).ok()) {
             passed.append(SET_COOKIE, cookie);
         }
     }
     if let Some(location) = headers.get(LOCATION) {
-        let led = location.to_str().ok().and_then(|text| below(endpoint, status, text));
+        let led = location.to_str().ok().and_then(|text| api_relative_path(endpoint, status, text));
         let led = led.and_then(|path| HeaderValue::try_from(format!("{home}/{path}")).ok());
         passed.insert(LOCATION, led.unwrap_or_else(|| location.clone()));
     }
     passed
 }
 
-fn chosen(headers: &HeaderMap, names: &[&str]) -> HeaderMap {
+fn filter_headers(headers: &HeaderMap, names: &[&str]) -> HeaderMap {
     let known = headers.iter().filter(|(name, _)| names.contains(&name.as_str()));
     known.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 /// Returns a `Location` as a path relative to the API root, or `None` if it points elsewhere or is already relative.
 /// The location of a 201 is always under the API, whichever host name a load balancer puts in it.
-fn below<'a>(endpoint: &Endpoint, status: StatusCode, location: &'a str) -> Option<&'a str> {
+fn api_relative_path<'a>(
+    endpoint: &Endpoint,
+    status: StatusCode,
+    location: &'a str,
+) -> Option<&'a str> {
     let path = match location.split_once("://") {
         Some((_, rest)) => {
             let (host, path) = rest.split_once('/')?;

@@ -99,7 +99,7 @@ impl<'a> Banner<'a> {
     pub async fn with_read_only_key(mut self) -> Self {
         let Some(control_plane) = self.control_planes.first() else { return self };
         let file = self.infrastructure.home.read_only_key();
-        match read_only_key::keep(&control_plane.grpc, control_plane.key, &file).await {
+        match read_only_key::load_or_create(&control_plane.grpc, control_plane.key, &file).await {
             Ok(key) => self.read_only_key = Some(key),
             Err(error) => tracing::warn!(%error, "cannot create a read-only API key"),
         }

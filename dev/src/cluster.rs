@@ -79,7 +79,7 @@ impl Cluster {
         let edges: Vec<_> = cluster.topology.edges().collect();
         for (n, (region, number, port)) in edges.into_iter().enumerate() {
             let mut config = cluster.edge_config(&region, number)?;
-            control_plane::introduce(&mut config, &cluster.contacts());
+            control_plane::configure_edge(&mut config, &cluster.connection_infos());
             if let Some(way) = cluster.topology.control_ways.get(n) {
                 config.control.endpoints = vec![format!("http://{way}")];
             }
@@ -138,7 +138,7 @@ impl Cluster {
     pub(crate) fn control_config(&self) -> anyhow::Result<wcdn_control_plane::Config> {
         let mut config = origins::watch(&self.topology, self.standin.as_ref())?;
         if let Some(tusky) = &self.tusky {
-            tusky.introduce(&mut config, &self.home.path)?;
+            tusky.add_as_publishers(&mut config, &self.home.path)?;
         }
         Ok(config)
     }

@@ -51,7 +51,7 @@ pub struct Sockets {
 
 /// The file locations and API key of one control plane in a cluster.
 #[derive(Debug)]
-pub(crate) struct Files {
+pub(crate) struct ControlPlaneFiles {
     /// This control plane's directory.
     pub(crate) home: PathBuf,
     /// The first control plane's directory, which holds the shared secrets.
@@ -63,7 +63,7 @@ pub(crate) struct Files {
 
 /// The details that an edge needs to connect to a control plane.
 #[derive(Debug, Clone)]
-pub(crate) struct Contact {
+pub(crate) struct ConnectionInfo {
     pub(crate) grpc: SocketAddr,
     pub(crate) gossip: SocketAddr,
     pub(crate) issuer_key: String,
@@ -93,12 +93,12 @@ impl ControlPlane {
 
     /// Configures an edge to follow only this control plane.
     pub fn introduce(&self, edge: &mut wcdn_node::Config) {
-        introduce(edge, &[self.contact()]);
+        configure_edge(edge, &[self.connection_info()]);
     }
 
-    pub(crate) fn contact(&self) -> Contact {
+    pub(crate) fn connection_info(&self) -> ConnectionInfo {
         let issuer_key = self.plane.issuer_key().to_string();
-        Contact { grpc: self.grpc, gossip: self.gossip, issuer_key }
+        ConnectionInfo { grpc: self.grpc, gossip: self.gossip, issuer_key }
     }
 
     /// Drains and stops the control plane.
@@ -109,7 +109,7 @@ impl ControlPlane {
 }
 
 /// Sets an edge's gossip seeds and issuer keys, and its control plane endpoints unless it already has some.
-pub(crate) fn introduce(edge: &mut wcdn_node::Config, control_planes: &[Contact]) {
+pub(crate) fn configure_edge(edge: &mut wcdn_node::Config, control_planes: &[ConnectionInfo]) {
     if control_planes.is_empty() {
         return;
     }
@@ -126,7 +126,7 @@ pub(crate) fn introduce(edge: &mut wcdn_node::Config, control_planes: &[Contact]
     edge.gossip.issuer_keys = keys.into_iter().collect();
 }
 
-impl Files {
+impl ControlPlaneFiles {
     /// Creates the control plane's directory and writes its own and the shared file paths into `config`. Returns the
     /// API key that it will accept.
     ///

@@ -15,7 +15,7 @@ pub struct GossipSocket {
 }
 
 /// Number of free TCP ports to try when looking for one that is also free for UDP.
-const TRIES: usize = 16;
+const MAX_BIND_ATTEMPTS: usize = 16;
 
 impl GossipSocket {
     /// Binds a socket on localhost. Port 0 selects any free port.
@@ -24,7 +24,7 @@ impl GossipSocket {
     /// Fails if the port is in use.
     pub async fn bind(port: u16) -> anyhow::Result<Self> {
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, port)).await;
-        let socket = socket.with_context(|| taken("UDP", port))?;
+        let socket = socket.with_context(|| port_in_use_message("UDP", port))?;
         let advertise = socket.local_addr()?;
         Ok(Self { socket, advertise })
     }
@@ -34,7 +34,7 @@ impl GossipSocket {
     /// # Errors
     /// Fails if the port is in use.
     pub async fn beside(port: u16) -> anyhow::Result<(TcpListener, Self)> {
-        let mut tries = if port == 0 { TRIES } else { 1 };
+        let mut tries = if port == 0 { MAX_BIND_ATTEMPTS } else { 1 };
         loop {
             tries -= 1;
             let listener = listen(port).await?;
@@ -48,7 +48,7 @@ impl GossipSocket {
 
 pub(crate) async fn listen(port: u16) -> anyhow::Result<TcpListener> {
     let bound = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
-    bound.with_context(|| taken("TCP", port))
+    bound.with_context(|| port_in_use_message("TCP", port))
 }
 
 /// Reserves a port without accepting connections on it. Returns `None` if it is already in use.
@@ -59,7 +59,7 @@ pub(crate) fn reserve(port: u16) -> Option<TcpSocket> {
     Some(socket)
 }
 
-fn taken(protocol: &str, port: u16) -> String {
+fn port_in_use_message(protocol: &str, port: u16) -> String {
     format!(
         "cannot listen on 127.0.0.1:{port} ({protocol}); is another wcdn-dev (`make run`) already running?"
     )

@@ -5,12 +5,12 @@
 //! in memory. Each gateway supports fault injection ([`faults`]) and can serve malicious content ([`Hostile`]).
 
 mod adding;
-mod answer;
-mod asked;
 mod blocks;
 pub mod faults;
 mod hostile;
 mod node;
+mod request;
+mod response;
 mod sample;
 mod walk;
 
@@ -110,8 +110,8 @@ impl Gateways {
 
 /// Builds a gateway's router. Faults apply only to the content routes.
 fn router(gateway: Arc<Gateway>) -> Router {
-    answer::routes()
-        .route_layer(middleware::from_fn_with_state(Arc::clone(&gateway), faults::before))
+    response::routes()
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&gateway), faults::inject_faults))
         .merge(adding::routes())
         .merge(faults::routes())
         .with_state(gateway)

@@ -8,10 +8,10 @@ use tokio::time::timeout;
 use wcdn_walrus::{Aggregator, HttpClient, HttpOptions, Network};
 
 /// Timeout for one aggregator's status request.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Number of aggregators probed concurrently.
-const AT_ONCE: usize = 16;
+const PROBE_CONCURRENCY: usize = 16;
 
 /// Returns as soon as one aggregator responds.
 ///
@@ -25,14 +25,14 @@ pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
         .map(|operator| {
             let aggregator = Aggregator::new(http.clone(), operator.url.clone());
             async move {
-                match timeout(PATIENCE, aggregator.status()).await {
+                match timeout(PROBE_TIMEOUT, aggregator.status()).await {
                     Ok(Ok(())) => Ok(()),
                     Ok(Err(error)) => Err((operator.url, with_causes(&error))),
-                    Err(_) => Err((operator.url, format!("no response within {PATIENCE:?}"))),
+                    Err(_) => Err((operator.url, format!("no response within {PROBE_TIMEOUT:?}"))),
                 }
             }
         })
-        .buffer_unordered(AT_ONCE);
+        .buffer_unordered(PROBE_CONCURRENCY);
     let mut example = None;
     while let Some(answer) = answers.next().await {
         match answer {

@@ -13,7 +13,7 @@ use wcdn_proto::Region;
 
 use crate::{
     cluster::{Cluster, ControlPlanePorts},
-    control_plane::{self, Contact},
+    control_plane::{self, ConnectionInfo},
     ports,
     process::Process,
     topology::{PEER_PORT, Ports, Topology},
@@ -109,8 +109,9 @@ impl ProcessCluster {
     ) -> anyhow::Result<ControlPlaneProcess> {
         let (ports, documented) =
             (self.infrastructure.topology.ports, ControlPlanePorts::documented(n)?);
-        let grpc = beside(ports, documented.grpc)?;
-        let (http, admin) = (beside(ports, documented.http)?, beside(ports, documented.admin)?);
+        let grpc = local_address(ports, documented.grpc)?;
+        let (http, admin) =
+            (local_address(ports, documented.http)?, local_address(ports, documented.admin)?);
         let (mut config, files) = self.infrastructure.control_plane_files(n)?;
         let key = files.prepare(&mut config)?;
         (config.listen.grpc, config.listen.http, config.listen.admin) = (grpc, http, admin);
@@ -124,12 +125,12 @@ impl ProcessCluster {
             0 => ("control-plane".to_owned(), "control plane".to_owned()),
             n => (format!("control-plane-{}", n + 1), format!("control plane {}", n + 1)),
         };
-        let file = write(place, &file, &config)?;
+        let file = write_config(place, &file, &config)?;
         let process = Process::start("wcdn-control-plane", &file, "control plane started").await?;
         let issuer_key =
             process.said("issuer_key").context("the control plane did not log its issuer key")?;
         let issuer_key = issuer_key.to_owned();
-        let run = keep(&name, process, &self.processes, &self.shutdown);
+        let run = supervise(&name, process, &self.processes, &self.shutdown);
         Ok(ControlPlaneProcess { name, grpc, http, admin, key, issuer_key, run })
     }
 
@@ -142,22 +143,22 @@ impl ProcessCluster {
     ) -> anyhow::Result<EdgeProcess> {
         let mut config = self.infrastructure.edge_config(&region, number)?;
         let name = config.node.id.to_string();
-        let (edge, admin) = pair(self.infrastructure.topology.ports, port)?;
+        let (edge, admin) = address_pair(self.infrastructure.topology.ports, port)?;
         (config.listen.edge, config.listen.admin) = (edge, admin);
         if self.infrastructure.topology.peers {
             config.listen.peer =
-                Some(beside(self.infrastructure.topology.ports, port + PEER_PORT)?);
+                Some(local_address(self.infrastructure.topology.ports, port + PEER_PORT)?);
         }
         config.gossip.listen = Some(admin);
-        let control_planes = self.control_planes.iter().map(|control_plane| Contact {
+        let control_planes = self.control_planes.iter().map(|control_plane| ConnectionInfo {
             grpc: control_plane.grpc,
             gossip: control_plane.grpc,
             issuer_key: control_plane.issuer_key.clone(),
         });
-        control_plane::introduce(&mut config, &control_planes.collect::<Vec<_>>());
-        let file = write(place, &name, &config)?;
+        control_plane::configure_edge(&mut config, &control_planes.collect::<Vec<_>>());
+        let file = write_config(place, &name, &config)?;
         let process = Process::start("wcdn-node", &file, "edge started").await?;
-        let run = keep(&name, process, &self.processes, &self.shutdown);
+        let run = supervise(&name, process, &self.processes, &self.shutdown);
         let (url, admin_url) = (format!("http://{edge}"), format!("http://{admin}"));
         Ok(EdgeProcess { name, region, url, admin_url, run })
     }
@@ -196,7 +197,7 @@ impl ProcessCluster {
 }
 
 /// Monitors a process and stops it at shutdown.
-fn keep(
+fn supervise(
     name: &str,
     mut process: Process,
     tasks: &TaskTracker,
@@ -219,12 +220,12 @@ fn keep(
 }
 
 /// Returns addresses for a documented port and the next one, or for two free ports.
-fn pair(ports: Ports, documented: u16) -> anyhow::Result<(SocketAddr, SocketAddr)> {
-    Ok((beside(ports, documented)?, beside(ports, documented + 1)?))
+fn address_pair(ports: Ports, documented: u16) -> anyhow::Result<(SocketAddr, SocketAddr)> {
+    Ok((local_address(ports, documented)?, local_address(ports, documented + 1)?))
 }
 
 /// Returns a localhost address with the documented port, or with a free port.
-fn beside(ports: Ports, documented: u16) -> anyhow::Result<SocketAddr> {
+fn local_address(ports: Ports, documented: u16) -> anyhow::Result<SocketAddr> {
     let port = match ports {
         Ports::Documented => documented,
         Ports::Any => ports::quiet()?,
@@ -233,7 +234,7 @@ fn beside(ports: Ports, documented: u16) -> anyhow::Result<SocketAddr> {
 }
 
 /// Writes a configuration file and returns its absolute path, so that the process can start from any directory.
-fn write(place: &Path, name: &str, config: &impl Serialize) -> anyhow::Result<PathBuf> {
+fn write_config(place: &Path, name: &str, config: &impl Serialize) -> anyhow::Result<PathBuf> {
     let file = std::path::absolute(place.join(format!("{name}.toml")))?;
     let text = toml::to_string(config).context("cannot serialize the configuration as TOML")?;
     std::fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;

@@ -18,12 +18,12 @@ use crate::secret_file;
 ///
 /// # Errors
 /// Fails if the key cannot be created or the file cannot be written.
-pub(crate) async fn keep(grpc: &str, key: &str, file: &Path) -> anyhow::Result<String> {
+pub(crate) async fn load_or_create(grpc: &str, key: &str, file: &Path) -> anyhow::Result<String> {
     let mut keys = client(grpc).await?;
     let scopes = scopes();
     if let Ok(kept) = std::fs::read_to_string(file)
         // A truncated or overwritten key is also replaced.
-        && let Ok(request) = shown(GetCallerRequest {}, kept.trim())
+        && let Ok(request) = authenticated_request(GetCallerRequest {}, kept.trim())
         && let Ok(told) = keys.get_caller(request).await
         // The key may have been granted more scopes since.
         && told.into_inner().key.and_then(|key| key.settings).is_some_and(|it| it.scopes == scopes)
@@ -33,7 +33,8 @@ pub(crate) async fn keep(grpc: &str, key: &str, file: &Path) -> anyhow::Result<S
     // Key names cannot be reused.
     let name = format!("read-only-{:08x}", rand::random::<u32>());
     let settings = Some(KeySettings { scopes, ..KeySettings::default() });
-    let made = keys.create_key(shown(CreateKeyRequest { name, settings }, key)?).await?;
+    let made =
+        keys.create_key(authenticated_request(CreateKeyRequest { name, settings }, key)?).await?;
     let text = made.into_inner().text;
     secret_file::write(file, &text)?;
     Ok(text)
@@ -51,7 +52,7 @@ fn scopes() -> Vec<String> {
 }
 
 /// Builds a request that carries an API key.
-fn shown<T>(message: T, key: &str) -> anyhow::Result<Request<T>> {
+fn authenticated_request<T>(message: T, key: &str) -> anyhow::Result<Request<T>> {
     let mut request = Request::new(message);
     let key = key
         .parse::<AsciiMetadataValue>()
@@ -76,23 +77,26 @@ mod tests {
         let (grpc, key) = (control_plane.grpc.to_string(), control_plane.key.clone());
         let file = cluster.home.read_only_key();
 
-        let first = keep(&grpc, &key, &file).await.unwrap();
+        let first = load_or_create(&grpc, &key, &file).await.unwrap();
         // The API key may have ended meanwhile.
-        assert_eq!(keep(&grpc, "a key that nobody has", &file).await.unwrap(), first);
+        assert_eq!(load_or_create(&grpc, "a key that nobody has", &file).await.unwrap(), first);
         let elsewhere = file.with_extension("other");
-        keep(&grpc, &first, &elsewhere).await.expect_err("it makes no keys");
+        load_or_create(&grpc, &first, &elsewhere).await.expect_err("it makes no keys");
 
         let mut keys = client(&grpc).await.unwrap();
-        let told = keys.get_caller(shown(GetCallerRequest {}, &first).unwrap()).await.unwrap();
+        let told = keys
+            .get_caller(authenticated_request(GetCallerRequest {}, &first).unwrap())
+            .await
+            .unwrap();
         let id = told.into_inner().key.unwrap().id;
         let ending = RevokeKeyRequest { key: id, reason: String::new() };
-        keys.revoke_key(shown(ending, &key).unwrap()).await.unwrap();
-        let second = keep(&grpc, &key, &file).await.unwrap();
+        keys.revoke_key(authenticated_request(ending, &key).unwrap()).await.unwrap();
+        let second = load_or_create(&grpc, &key, &file).await.unwrap();
         assert_ne!(second, first);
-        assert_eq!(keep(&grpc, &key, &file).await.unwrap(), second);
+        assert_eq!(load_or_create(&grpc, &key, &file).await.unwrap(), second);
         std::fs::write(&file, "no header\ncarries this").unwrap();
-        let third = keep(&grpc, &key, &file).await.unwrap();
-        assert_eq!(keep(&grpc, &key, &file).await.unwrap(), third);
+        let third = load_or_create(&grpc, &key, &file).await.unwrap();
+        assert_eq!(load_or_create(&grpc, &key, &file).await.unwrap(), third);
         cluster.stop().await;
     }
 }

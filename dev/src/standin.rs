@@ -50,7 +50,7 @@ use self::{
     faults::{Faults, Stats},
     full_node::FullNode,
     identity::Identity,
-    reading::Line,
+    reading::SharedLink,
     socket::{Cut, Socket},
     store::Store,
 };
@@ -123,7 +123,7 @@ struct Daemon {
     /// How often each blob was missing that is to be so at first.
     missed: Mutex<HashMap<BlobId, u64>>,
     stats: Mutex<Stats>,
-    line: Line,
+    line: SharedLink,
     max_body: usize,
     max_quilt_body: usize,
     /// What only a publisher knows.
@@ -184,7 +184,7 @@ impl Standin {
                 faults: Mutex::default(),
                 missed: Mutex::default(),
                 stats: Mutex::default(),
-                line: Line::default(),
+                line: SharedLink::default(),
                 max_body: options.max_body,
                 max_quilt_body: options.max_quilt_body,
                 memory: publisher::Memory::default(),

@@ -6,17 +6,17 @@
 //! credentials, and supports fault injection ([`faults`]).
 
 mod account;
-mod admission;
-mod answer;
+mod auth;
 mod content;
+mod error;
 pub mod faults;
 mod lifecycle;
 mod listing;
 mod members;
 mod publishers;
+mod resources;
 mod rules;
 mod seed;
-mod things;
 mod unzip;
 mod uploads;
 mod v1;

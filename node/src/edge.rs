@@ -62,7 +62,7 @@ pub(crate) use self::{
     connection::Transport,
     cordon::Cordon,
     cors::Cors,
-    named::{Sites, rule_file},
+    named::{SiteRulesCache, rule_file},
     own_content::OwnContent,
     response_headers::ResponseHeaders,
 };
@@ -95,7 +95,7 @@ pub struct Edge {
     /// What names in vaults lead to.
     pub(crate) names: Arc<Names>,
     /// The rules of vaults that are websites.
-    pub(crate) sites: Sites,
+    pub(crate) sites: SiteRulesCache,
     pub(crate) metrics: Arc<EdgeMetrics>,
     /// What is removed or withheld.
     pub(crate) log: Arc<Log>,

@@ -1,7 +1,7 @@
 //! IPFS client. Fetches blocks from gateways, and verifies each against its CID before use.
 //!
-//! - `course`, `gateway`: fetching one block, with failover between gateways
-//! - `reading`, `archive`: reading a file from any offset, by block or as a CAR stream
+//! - `failover`, `gateway`: fetching one block, with failover between gateways
+//! - `file_reader`, `archive`: reading a file from any offset, by block or as a CAR stream
 //! - `body`: the interface for cache fills
 //! - `copies`: mapping between CIDs and Walrus blob IDs
 //!
@@ -10,11 +10,11 @@
 mod archive;
 mod body;
 mod copies;
-mod course;
 pub(crate) mod error;
+mod failover;
+mod file_reader;
 mod gateway;
 pub(crate) mod metrics;
-mod reading;
 
 use std::{
     sync::{
@@ -39,7 +39,8 @@ use wcdn_walrus::HttpClient;
 
 pub(crate) use self::body::Body;
 use self::{
-    copies::Copies, course::Course, error::IpfsError, gateway::Answer, metrics::IpfsMetrics,
+    copies::Copies, error::IpfsError, failover::GatewayFailover, gateway::GatewayResponse,
+    metrics::IpfsMetrics,
 };
 use crate::{
     config::Config,
@@ -62,7 +63,7 @@ struct Shared {
     /// Source of purges.
     log: Arc<Log>,
     /// Cached nodes of folders and multi-block files.
-    nodes: Cache<Cid, Known>,
+    nodes: Cache<Cid, CachedNode>,
     /// Negative cache of recent failures, so that other requests fail fast.
     missing: Cache<Cid, IpfsError>,
     single_flight: SingleFlight<Cid>,
@@ -82,7 +83,7 @@ struct Shared {
 
 /// A cached node and its memory weight.
 #[derive(Debug, Clone)]
-struct Known {
+struct CachedNode {
     node: Arc<Node>,
     weight: u32,
     /// Event log position when the block was requested. A later purge invalidates the node.
@@ -91,14 +92,15 @@ struct Known {
 
 /// Minimum and maximum delay before a hedged request to another gateway. A gateway that has the block responds
 /// immediately; one that must search may take until the timeout.
-const PATIENCE: (Duration, Duration) = (Duration::from_millis(300), Duration::from_secs(2));
+const HEDGE_DELAY_RANGE: (Duration, Duration) =
+    (Duration::from_millis(300), Duration::from_secs(2));
 
 /// Bytes per hedge delay that count as progress, and suppress the hedged request.
-const STEADY: usize = 16 << 10;
+const MIN_PROGRESS_BYTES: usize = 16 << 10;
 
 /// Timeout and retry interval when gateways are busy in the middle of a file.
-const BUSY: Duration = Duration::from_secs(10);
-const PAUSE: Duration = Duration::from_millis(250);
+const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// TTL and capacity of the negative cache.
 const MISSING_TTL: Duration = Duration::from_secs(2);
@@ -108,11 +110,11 @@ const MAX_MISSING: u64 = 16_384;
 const NO_ARCHIVES_TTL: Duration = Duration::from_secs(600);
 
 /// Maximum concurrent node lookups.
-const MAX_LOOKING: usize = 1_024;
+const MAX_NODE_LOOKUPS: usize = 1_024;
 
 /// Memory overhead of a cached node in bytes: fixed, and per link.
-const OVERHEAD: usize = 512;
-const LINK: usize = 192;
+const NODE_OVERHEAD: usize = 512;
+const LINK_OVERHEAD: usize = 192;
 
 const KIB: usize = 1 << 10;
 
@@ -138,9 +140,9 @@ impl Ipfs {
             pool: Pool::new(gateways, http, fetch, &metrics.gateways),
             http: http.clone(),
             log,
-            nodes: nodes.weigher(|_, known: &Known| known.weight).build(),
+            nodes: nodes.weigher(|_, known: &CachedNode| known.weight).build(),
             missing: missing.build(),
-            single_flight: SingleFlight::new(MAX_LOOKING),
+            single_flight: SingleFlight::new(MAX_NODE_LOOKUPS),
             room: room(),
             ahead: Arc::new(room()),
             archives: Arc::new(Semaphore::new((quarter / MAX_BLOCK).min(Semaphore::MAX_PERMITS))),
@@ -178,7 +180,7 @@ impl Ipfs {
     }
 
     /// Returns a node from the cache, unless it was purged.
-    pub(crate) fn known(&self, cid: &Cid) -> Option<Arc<Node>> {
+    pub(crate) fn cached_node(&self, cid: &Cid) -> Option<Arc<Node>> {
         let known = self.shared.nodes.get(cid)?;
         let is_removed = self.shared.log.removed.covers(&id(cid), known.token);
         (!is_removed).then_some(known.node)
@@ -189,48 +191,51 @@ impl Ipfs {
     /// # Errors
     /// [`IpfsError`].
     pub(crate) async fn node(&self, cid: &Cid) -> Result<Arc<Node>, IpfsError> {
-        if let Some(node) = self.known(cid) {
+        if let Some(node) = self.cached_node(cid) {
             return Ok(node);
         }
         let permit = self.shared.single_flight.permit(cid.clone()).ok_or(IpfsError::Full)?;
         let _first = permit.lock().await;
-        if let Some(node) = self.known(cid) {
+        if let Some(node) = self.cached_node(cid) {
             return Ok(node);
         }
         if let Some(error) = self.shared.missing.get(cid) {
             return Err(error);
         }
-        let read = self.read(cid).await;
+        let read = self.fetch_node(cid).await;
         if let Err(error) = &read {
             self.shared.missing.insert(cid.clone(), error.clone());
         }
         read
     }
 
-    async fn read(&self, cid: &Cid) -> Result<Arc<Node>, IpfsError> {
+    async fn fetch_node(&self, cid: &Cid) -> Result<Arc<Node>, IpfsError> {
         let token = self.shared.log.positions.known();
         let block = self.block(cid, MAX_BLOCK).await?;
         let bytes = block.len();
         let node = Node::read(cid, block).map_err(|error| IpfsError::unreadable(cid, error))?;
-        let weight = u32::try_from(OVERHEAD + bytes + LINK * node.links()).unwrap_or(u32::MAX);
+        let weight =
+            u32::try_from(NODE_OVERHEAD + bytes + LINK_OVERHEAD * node.links()).unwrap_or(u32::MAX);
         let node = Arc::new(node);
         if cid.codec() == Codec::DagPb {
-            self.shared.nodes.insert(cid.clone(), Known { node: Arc::clone(&node), weight, token });
+            self.shared
+                .nodes
+                .insert(cid.clone(), CachedNode { node: Arc::clone(&node), weight, token });
         }
         Ok(node)
     }
 
     /// Fetches a later block of a file. Retries while gateways are busy, because failing would abort a response in
     /// progress.
-    async fn part(&self, cid: &Cid, most: usize) -> Result<Bytes, IpfsError> {
+    async fn fetch_file_block(&self, cid: &Cid, most: usize) -> Result<Bytes, IpfsError> {
         while cid.inline().is_none() && !self.shared.parts.lock().take(Instant::now()) {
-            sleep(PAUSE).await;
+            sleep(RETRY_INTERVAL).await;
         }
-        let end = Instant::now() + BUSY;
+        let end = Instant::now() + BUSY_TIMEOUT;
         loop {
             match self.block(cid, most).await {
                 Err(IpfsError::Exhausted(refusals)) if refusals.is_busy && Instant::now() < end => {
-                    sleep(PAUSE).await;
+                    sleep(RETRY_INTERVAL).await;
                 }
                 block => return block,
             }
@@ -246,37 +251,43 @@ impl Ipfs {
         cid.verifiable().map_err(|cause| IpfsError::unreadable(cid, cause))?;
         let Shared { pool, room, metrics, .. } = &*self.shared;
         let id = id(cid);
-        let mut course = Course::new(id, pool.ranked(&id, None));
-        let patience = pool.patience().unwrap_or(PATIENCE.1).clamp(PATIENCE.0, PATIENCE.1);
+        let mut course = GatewayFailover::new(id, pool.ranked(&id, None));
+        let patience = pool
+            .patience()
+            .unwrap_or(HEDGE_DELAY_RANGE.1)
+            .clamp(HEDGE_DELAY_RANGE.0, HEDGE_DELAY_RANGE.1);
         let came = AtomicUsize::new(0);
         let mut asked = FuturesUnordered::new();
         let mut asks_next = true;
         loop {
             if asks_next {
                 match course.next() {
-                    Some(permit) => asked.push(self.ask(permit, cid, most, &came)),
+                    Some(permit) => asked.push(self.request_block(permit, cid, most, &came)),
                     None if asked.is_empty() => return Err(course.exhausted()),
                     None => {}
                 }
             }
             asks_next = match timeout(patience, asked.next()).await {
                 Ok(Some((origin, Ok(block)))) => {
-                    course.served(&origin);
-                    metrics.proved(block.len());
+                    course.record_success(&origin);
+                    metrics.record_verified_block(block.len());
                     return Ok(block);
                 }
                 Ok(Some((origin, Err(error)))) => {
-                    course.failed(&origin, &error)?;
+                    course.record_failure(&origin, &error)?;
                     true
                 }
                 Ok(None) => true,
                 // Do not hedge while a gateway is making progress, or when there is no memory for another response.
-                Err(_) => came.swap(0, Relaxed) < STEADY && room.available_permits() * KIB >= most,
+                Err(_) => {
+                    came.swap(0, Relaxed) < MIN_PROGRESS_BYTES
+                        && room.available_permits() * KIB >= most
+                }
             };
         }
     }
 
-    async fn ask(
+    async fn request_block(
         &self,
         permit: Permit,
         cid: &Cid,
@@ -296,11 +307,11 @@ impl Ipfs {
     ) -> Result<Bytes, AttemptError> {
         let Shared { http, pool, room, .. } = &*self.shared;
         let path = format!("/ipfs/{cid}?format=raw");
-        let answer = Answer::open(http, permit, &path, gateway::RAW, pool.fetch()).await?;
-        let most = answer.most(most)?;
+        let answer = GatewayResponse::open(http, permit, &path, gateway::RAW, pool.fetch()).await?;
+        let most = answer.checked_length(most)?;
         // Reserve memory only after the headers arrive, so that searches for missing content hold none.
         let _room = room.acquire_many(kib(most)).await;
-        let block = answer.whole(most, came).await?;
+        let block = answer.read_to_end(most, came).await?;
         if cid.verifies(&block) { Ok(block) } else { Err(AttemptError::Lied) }
     }
 }

@@ -17,21 +17,21 @@ pub(crate) struct Machine {
     began: Instant,
     /// A directory on the file system to monitor.
     dir: Option<PathBuf>,
-    seen: Mutex<Seen>,
+    seen: Mutex<Sample>,
 }
 
 /// The latest sample and its time.
 #[derive(Debug)]
-struct Seen {
+struct Sample {
     at: Instant,
     /// CPU time since the process started.
     time: Duration,
-    load: Load,
+    load: ResourceUsage,
 }
 
 /// Resource usage and limits of a node. Unknown values are 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Load {
+pub(crate) struct ResourceUsage {
     /// CPU usage in thousandths of all CPUs.
     pub(crate) processors: u32,
     pub(crate) memory_bytes: u64,
@@ -45,7 +45,7 @@ impl Machine {
     /// Creates a sampler for this process, whose data directory is `dir`.
     pub(crate) fn new(dir: Option<PathBuf>) -> Self {
         let began = Instant::now();
-        let seen = Seen { at: began, time: processor_time(), load: Load::default() };
+        let seen = Sample { at: began, time: processor_time(), load: ResourceUsage::default() };
         Self { began, dir, seen: Mutex::new(seen) }
     }
 
@@ -55,27 +55,32 @@ impl Machine {
     }
 
     /// Returns the latest sample.
-    pub(crate) fn load(&self) -> Load {
+    pub(crate) fn load(&self) -> ResourceUsage {
         self.seen.lock().load
     }
 
     /// Takes a new sample. May block on disk I/O.
-    pub(crate) fn look(&self) {
+    pub(crate) fn sample(&self) {
         let (at, time) = (Instant::now(), processor_time());
         let disk = self.dir.as_ref().and_then(|dir| rustix::fs::statvfs(dir).ok());
         let disk = disk.map(|disk| [disk.f_blocks, disk.f_bavail].map(|it| it * disk.f_frsize));
         let [disk_bytes, disk_free_bytes] = disk.unwrap_or_default();
-        let (memory_bytes, memory_limit_bytes) = (resident(), memory_limit());
+        let (memory_bytes, memory_limit_bytes) = (resident_bytes(), memory_limit());
         let mut seen = self.seen.lock();
-        let processors = share(time.saturating_sub(seen.time), at - seen.at);
-        let load =
-            Load { processors, memory_bytes, memory_limit_bytes, disk_bytes, disk_free_bytes };
-        *seen = Seen { at, time, load };
+        let processors = cpu_permille(time.saturating_sub(seen.time), at - seen.at);
+        let load = ResourceUsage {
+            processors,
+            memory_bytes,
+            memory_limit_bytes,
+            disk_bytes,
+            disk_free_bytes,
+        };
+        *seen = Sample { at, time, load };
     }
 }
 
 /// Returns CPU usage in thousandths of all CPUs.
-fn share(time: Duration, passed: Duration) -> u32 {
+fn cpu_permille(time: Duration, passed: Duration) -> u32 {
     let processors = available_parallelism().map_or(1, usize::from) as u128;
     let all = passed.as_nanos().max(1) * processors;
     u32::try_from(time.as_nanos() * 1_000 / all).unwrap_or(u32::MAX)
@@ -87,28 +92,32 @@ fn processor_time() -> Duration {
     Duration::new(seconds, u32::try_from(time.tv_nsec).unwrap_or_default())
 }
 
-fn resident() -> u64 {
-    fs::read_to_string("/proc/self/status").ok().and_then(|it| field(&it, "VmRSS:")).unwrap_or(0)
+fn resident_bytes() -> u64 {
+    fs::read_to_string("/proc/self/status")
+        .ok()
+        .and_then(|it| parse_kb_field(&it, "VmRSS:"))
+        .unwrap_or(0)
 }
 
 /// Returns the smaller of the host's memory and the lowest enclosing cgroup limit.
 fn memory_limit() -> u64 {
-    let all = fs::read_to_string("/proc/meminfo").ok().and_then(|it| field(&it, "MemTotal:"));
+    let all =
+        fs::read_to_string("/proc/meminfo").ok().and_then(|it| parse_kb_field(&it, "MemTotal:"));
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     // A cgroup without a limit contains "max".
     let read = |file: PathBuf| fs::read_to_string(file).ok()?.trim().parse::<u64>().ok();
-    limits(&groups).filter_map(read).chain(all).min().unwrap_or(0)
+    cgroup_limit_files(&groups).filter_map(read).chain(all).min().unwrap_or(0)
 }
 
 /// Parses a field given in kB, and returns bytes.
-fn field(text: &str, name: &str) -> Option<u64> {
+fn parse_kb_field(text: &str, name: &str) -> Option<u64> {
     let value = text.lines().find_map(|line| line.strip_prefix(name))?;
     value.trim().strip_suffix(" kB")?.parse::<u64>().ok()?.checked_mul(1_024)
 }
 
 /// Returns the memory limit files of the process's cgroup and its ancestors, given `/proc/self/cgroup`. In a container
 /// only the root one may exist, and it is the container's own.
-fn limits(groups: &str) -> impl Iterator<Item = PathBuf> {
+fn cgroup_limit_files(groups: &str) -> impl Iterator<Item = PathBuf> {
     groups.lines().filter_map(|line| line.split_once(':')?.1.split_once(':')).flat_map(
         |(controllers, group)| {
             let (root, file) = match controllers {
@@ -132,8 +141,8 @@ mod tests {
     fn this_machine_says_what_it_has() {
         let home = tempfile::tempdir().unwrap();
         let machine = Machine::new(Some(home.path().to_owned()));
-        assert_eq!(machine.load(), Load::default());
-        machine.look();
+        assert_eq!(machine.load(), ResourceUsage::default());
+        machine.sample();
         let load = machine.load();
         assert!(load.memory_bytes > 0 && load.memory_limit_bytes > load.memory_bytes, "{load:?}");
         assert!(load.disk_bytes >= load.disk_free_bytes && load.disk_bytes > 0, "{load:?}");
@@ -143,15 +152,15 @@ mod tests {
     fn a_process_on_all_processors_takes_all_of_them() {
         let second = Duration::from_secs(1);
         let all = u32::try_from(available_parallelism().unwrap().get()).unwrap();
-        assert_eq!(share(all * second, second), 1_000);
-        assert_eq!(share(Duration::ZERO, second), 0);
-        assert_eq!(share(Duration::ZERO, Duration::ZERO), 0);
+        assert_eq!(cpu_permille(all * second, second), 1_000);
+        assert_eq!(cpu_permille(Duration::ZERO, second), 0);
+        assert_eq!(cpu_permille(Duration::ZERO, Duration::ZERO), 0);
     }
 
     #[test]
     fn limits_are_those_of_a_group_and_of_all_above_it() {
         let files = |groups| -> Vec<String> {
-            limits(groups).map(|file| file.display().to_string()).collect()
+            cgroup_limit_files(groups).map(|file| file.display().to_string()).collect()
         };
         assert_eq!(
             files("0::/system.slice/wcdn.service\n"),
@@ -173,7 +182,7 @@ mod tests {
 
     #[test]
     fn fields_are_in_kilobytes() {
-        assert_eq!(field("VmPeak:\t 9 kB\nVmRSS:\t  12 kB\n", "VmRSS:"), Some(12 * 1_024));
-        assert_eq!(field("VmRSS:\tmany", "VmRSS:"), None);
+        assert_eq!(parse_kb_field("VmPeak:\t 9 kB\nVmRSS:\t  12 kB\n", "VmRSS:"), Some(12 * 1_024));
+        assert_eq!(parse_kb_field("VmRSS:\tmany", "VmRSS:"), None);
     }
 }

@@ -3,8 +3,8 @@
 //! - `files`: the latest known target of each name
 //! - `vault`: settings shared by all names in a vault
 //! - `recent`: a small cache for recently used vaults
-//! - `questions`, `answer`: control plane lookups for missing entries
-//! - `contact`: whether a control plane is reachable
+//! - `lookups`, `response`: control plane lookups for missing entries
+//! - `reachability`: whether a control plane is reachable
 //! - `view`: the state that one request sees
 //! - `clock`: the control plane's time
 //! - `disk`: persistence across restarts
@@ -19,14 +19,14 @@
 //! After a log snapshot or a new log epoch, the intervening changes are unknown. Earlier entries become stale: they are
 //! looked up again before use, and served only while no control plane responds.
 
-mod answer;
 mod clock;
-mod contact;
 mod disk;
 mod files;
+mod lookups;
 pub mod metrics;
-mod questions;
+mod reachability;
 mod recent;
+mod response;
 #[cfg(test)]
 mod tests;
 mod vault;
@@ -43,16 +43,16 @@ use std::{
 use arc_swap::ArcSwap;
 use wcdn_proto::{KeyId, LeadsTo, Name, NameKey, Position};
 
-pub(crate) use self::{
-    answer::Answer,
-    files::{File, Word},
-    questions::{PATIENCE, Unanswered},
-    vault::Vault,
-    view::{Known, View},
-};
 use self::{
-    clock::Clock, contact::Contact, files::Files, metrics::NameMetrics, questions::Questions,
-    recent::Recent,
+    clock::Clock, files::Files, lookups::PendingLookups, metrics::NameMetrics,
+    reachability::Reachability, recent::RecentCache,
+};
+pub(crate) use self::{
+    files::{File, NameEntry},
+    lookups::{LOOKUP_TIMEOUT, LookupUnavailable},
+    response::LookupResponse,
+    vault::Vault,
+    view::{NameView, Resolution},
 };
 use crate::{config, event_log::Log};
 
@@ -64,13 +64,13 @@ pub struct Names {
     are_told: bool,
     files: Files,
     /// Vaults by ID or name.
-    vaults: Recent<Box<str>, KnownVault>,
+    vaults: RecentCache<Box<str>, CachedVault>,
     /// Read permissions, by a hash of the vault and the API key.
-    readers: Recent<NameKey, Reader>,
+    readers: RecentCache<NameKey, ReadPermission>,
     /// Entries that are valid only up to an earlier position are stale.
     proven_from: ArcSwap<Position>,
-    questions: Questions,
-    contact: Contact,
+    questions: PendingLookups,
+    contact: Reachability,
     clock: Clock,
     /// Whether a lookup added entries that are not saved to disk yet.
     has_learned: AtomicBool,
@@ -78,7 +78,7 @@ pub struct Names {
 }
 
 #[derive(Debug, Clone)]
-struct KnownVault {
+struct CachedVault {
     at: Position,
     /// The keys under which events announce changes to the vault.
     keys: [NameKey; 2],
@@ -87,17 +87,17 @@ struct KnownVault {
 
 /// An API key's read permission for a vault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Reader {
+struct ReadPermission {
     at: Position,
     /// Expiry in Unix milliseconds; `None` if access is denied.
     until_ms: Option<u64>,
 }
 
 /// Vaults and read permissions get one part in this many of `names.memory`.
-const VAULTS: u64 = 16;
+const VAULT_MEMORY_DIVISOR: u64 = 16;
 
 /// Generous estimate of the bytes for one vault and one permission.
-const A_VAULT: u64 = 1 << 10;
+const BYTES_PER_VAULT: u64 = 1 << 10;
 
 impl Names {
     /// Creates an empty cache that starts at the log's applied position.
@@ -107,19 +107,20 @@ impl Names {
         log: Arc<Log>,
         metrics: Arc<NameMetrics>,
     ) -> Self {
-        let memory = config.memory.bytes() - config.for_rules();
-        let vaults = usize::try_from(memory / VAULTS / A_VAULT).unwrap_or(usize::MAX);
+        let memory = config.memory.bytes() - config.site_rules_bytes();
+        let vaults =
+            usize::try_from(memory / VAULT_MEMORY_DIVISOR / BYTES_PER_VAULT).unwrap_or(usize::MAX);
         // Before its first snapshot, a node must treat all saved entries as stale.
         let proven_from = log.positions.applied().max(Position { epoch: 0, seq: 1 });
         Self {
             log,
             are_told,
-            files: Files::new(memory - memory / VAULTS),
-            vaults: Recent::new(vaults),
-            readers: Recent::new(vaults),
+            files: Files::new(memory - memory / VAULT_MEMORY_DIVISOR),
+            vaults: RecentCache::new(vaults),
+            readers: RecentCache::new(vaults),
             proven_from: ArcSwap::from_pointee(proven_from),
-            questions: Questions::new(),
-            contact: Contact::default(),
+            questions: PendingLookups::new(),
+            contact: Reachability::default(),
             clock: Clock::default(),
             has_learned: AtomicBool::new(false),
             metrics,
@@ -134,16 +135,16 @@ impl Names {
                 None => None,
                 Some(LeadsTo::File(file)) => Some(Arc::new(File::from(file))),
                 Some(LeadsTo::ChangedVault) => {
-                    self.files.change(key, at);
+                    self.files.invalidate(key, at);
                     changed.insert(*key);
                     continue;
                 }
             };
-            self.files.hear(*key, Word { at, leads_to });
+            self.files.apply_event(*key, NameEntry { at, leads_to });
         }
         if !changed.is_empty() {
             // The watermarks are already set, so no lookup can reinsert a vault that is removed here.
-            self.vaults.forget(|_, known| {
+            self.vaults.remove_if(|_, known| {
                 known.at < at && known.keys.iter().any(|key| changed.contains(key))
             });
         }
@@ -151,19 +152,19 @@ impl Names {
 
     /// Marks all entries from before `at` as stale, because the log advanced to `at` without individual events.
     pub fn unprove(&self, at: Position) {
-        self.proven_from.store(Arc::new(at.max(self.proven_from())));
+        self.proven_from.store(Arc::new(at.max(self.fresh_from())));
         // The control plane that sent the update is reachable for lookups too.
-        self.contact.hear();
+        self.contact.record_response();
     }
 
     /// Records the start of a control plane session. `now_ms` is its Unix time in milliseconds, or 0 if it sent none.
-    pub(crate) fn greet(&self, now_ms: u64) {
-        self.clock.hear(now_ms);
-        self.contact.hear();
+    pub(crate) fn on_session_start(&self, now_ms: u64) {
+        self.clock.sync(now_ms);
+        self.contact.record_response();
     }
 
     /// Returns whether a control plane is configured to resolve names.
-    pub(crate) fn are_told(&self) -> bool {
+    pub(crate) fn has_control_plane(&self) -> bool {
         self.are_told
     }
 
@@ -182,64 +183,64 @@ impl Names {
         &self.metrics
     }
 
-    fn proven_from(&self) -> Position {
+    fn fresh_from(&self) -> Position {
         **self.proven_from.load()
     }
 
     /// Returns whether no control plane is responding, in which case stale entries are used.
-    pub(crate) fn is_silent(&self) -> bool {
-        self.contact.is_silent()
+    pub(crate) fn is_control_plane_down(&self) -> bool {
+        self.contact.is_unreachable()
     }
 
     /// Returns whether an entry that was valid up to `at` is still current. That is unknown until the node has caught
     /// up with the events that it confirmed before restarting.
-    fn is_proven(&self, at: Position) -> bool {
-        at >= self.proven_from() && self.log.positions.has_caught_up()
+    fn is_fresh(&self, at: Position) -> bool {
+        at >= self.fresh_from() && self.log.positions.has_caught_up()
     }
 
     /// Returns whether no known event supersedes a lookup result.
-    fn stands(&self, answer: &Answer) -> bool {
-        let Answer { asked, at, vault, .. } = answer;
+    fn is_answer_current(&self, answer: &LookupResponse) -> bool {
+        let LookupResponse { asked, at, vault, .. } = answer;
         let key = asked.key_id.parse::<KeyId>().ok();
-        let of_vault = vault.iter().flat_map(|vault| keys_of(&asked.vault, vault));
-        let mut keys = answer.words().map(|(key, _)| key).chain(of_vault);
-        *at >= self.proven_from()
+        let of_vault = vault.iter().flat_map(|vault| vault_keys(&asked.vault, vault));
+        let mut keys = answer.entries().map(|(key, _)| key).chain(of_vault);
+        *at >= self.fresh_from()
             && key.is_none_or(|key| *at >= self.log.keys.changed_at(&key))
-            && keys.all(|key| self.files.holds(&key, *at))
+            && keys.all(|key| self.files.is_unchanged_since(&key, *at))
     }
 
     /// Returns whether a lookup result contains a file that was not cached.
-    fn is_news(&self, answer: &Answer) -> bool {
+    fn has_new_file(&self, answer: &LookupResponse) -> bool {
         let is_known = |key: &NameKey| {
             let known = self.files.find(key);
-            known.is_some_and(|known| known.leads_to.is_some() && self.is_proven(known.at))
+            known.is_some_and(|known| known.leads_to.is_some() && self.is_fresh(known.at))
         };
-        answer.words().any(|(key, word)| word.leads_to.is_some() && !is_known(&key))
+        answer.entries().any(|(key, word)| word.leads_to.is_some() && !is_known(&key))
     }
 
     /// Caches a lookup result, except where newer entries exist.
-    fn take(&self, answer: &Answer) {
-        let Answer { asked, at, vault, .. } = answer;
+    fn cache_answer(&self, answer: &LookupResponse) {
+        let LookupResponse { asked, at, vault, .. } = answer;
         self.has_learned.store(true, Relaxed);
         // No event announces that a version now exists, so missing versions are not cached.
         let version = NameKey::of_version(&asked.file, asked.version);
-        for (key, word) in answer.words() {
+        for (key, word) in answer.entries() {
             if word.leads_to.is_some() || key != version {
-                self.files.take(key, word);
+                self.files.insert_if_current(key, word);
             }
         }
         let Some(vault) = vault else {
             self.vaults.remove(&*asked.vault);
             return;
         };
-        let keys = keys_of(&asked.vault, vault);
-        let known = KnownVault { at: *at, keys, vault: Arc::clone(vault) };
+        let keys = vault_keys(&asked.vault, vault);
+        let known = CachedVault { at: *at, keys, vault: Arc::clone(vault) };
         // The check runs under the table's lock, and an event sets its watermark before it removes a vault.
         self.vaults.put(asked.vault.as_str().into(), known, |there| {
             there.is_none_or(|there| there.at <= *at)
-                && keys.iter().all(|key| self.files.holds(key, *at))
+                && keys.iter().all(|key| self.files.is_unchanged_since(key, *at))
         });
-        if let Some(reader) = answer.reader() {
+        if let Some(reader) = answer.read_permission() {
             let key = reader_key(vault, &asked.key_id);
             self.readers.put(key, reader, |there| there.is_none_or(|there| there.at <= *at));
         }
@@ -252,6 +253,6 @@ fn reader_key(vault: &Vault, key: &str) -> NameKey {
 }
 
 /// Returns the keys under which events announce changes to a vault: the requested name, and its ID.
-fn keys_of(called: &str, vault: &Vault) -> [NameKey; 2] {
+fn vault_keys(called: &str, vault: &Vault) -> [NameKey; 2] {
     [called, vault.id()].map(NameKey::of_vault)
 }

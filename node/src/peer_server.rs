@@ -29,7 +29,7 @@ use crate::{
     config::Config,
     content::Source,
     entry::{Entry, Key, Part, Record},
-    event_log::{Confirmation, Log, guard::Guard},
+    event_log::{Confirmation, Log, guard::BlockGuard},
     peer::{
         attestation::Voucher,
         error::PeerError,
@@ -59,7 +59,7 @@ struct Answer {
     found: Found,
     range: Range<u64>,
     held: Held,
-    guard: Guard,
+    guard: BlockGuard,
     place: Place,
 }
 
@@ -112,7 +112,7 @@ impl Server {
     }
 
     async fn find(&self, ask: &Ask, node: &NodeId) -> Result<Answer, Refusal> {
-        let guard = Guard::new(&self.log, ContentId::Blob(ask.key.id));
+        let guard = BlockGuard::new(&self.log, ContentId::Blob(ask.key.id));
         let guard = guard.map_err(|_| Refusal::Withheld)?;
         if self.log.confirmation() == Confirmation::Fenced {
             return Err(Refusal::Busy(None));

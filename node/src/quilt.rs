@@ -14,7 +14,7 @@ use wcdn_walrus::quilt::{self, QuiltError, QuiltIndex};
 
 #[doc(hidden)]
 pub use self::Context as Means;
-use self::part_source::slow;
+use self::part_source::timeout_error;
 pub use self::{context::Context, large_file::LargeFile};
 pub use crate::entry::quilt_index::Indexed;
 use crate::{
@@ -24,7 +24,7 @@ use crate::{
         length,
     },
     clients::Account,
-    entry::{self, Entry, Key, Part, quilt_index::Unplaced},
+    entry::{self, Entry, Key, Part, quilt_index::UnreservedIndex},
     event_log::metrics::Tier,
     single_flight::SingleFlight,
 };
@@ -141,7 +141,7 @@ impl Quilts {
     ) -> Result<Arc<Indexed>, QuiltServeError> {
         for _ in 0..MAX_OVERTAKEN {
             let reading = timeout(patience, Box::pin(self.read_index(id, account, patience)));
-            let indexed = reading.await.map_err(|_| slow(patience))??;
+            let indexed = reading.await.map_err(|_| timeout_error(patience))??;
             if self.admits(&id, indexed.token()) {
                 return Ok(indexed);
             }
@@ -161,7 +161,7 @@ impl Quilts {
     ) -> Result<File, QuiltServeError> {
         for _ in 0..MAX_OVERTAKEN {
             let finding = timeout(patience, Box::pin(self.find(id, account, patience)));
-            let file = finding.await.map_err(|_| slow(patience))??;
+            let file = finding.await.map_err(|_| timeout_error(patience))??;
             let token = match &file {
                 File::Entry(entry) => entry.record().token,
                 File::Large(file) => file.token(),
@@ -204,7 +204,7 @@ impl Quilts {
         if let Some(strategy) = self.known_strategy(&id) {
             return Ok(strategy);
         }
-        let Some(matrix) = self.matrix(id, account, patience).await? else {
+        let Some(matrix) = self.column_layout(id, account, patience).await? else {
             return Ok(Strategy::Whole);
         };
         let fits = matrix.length <= self.fills().whole();
@@ -255,7 +255,12 @@ impl Quilts {
             let entry::Record { level, token, inserted, .. } = *quilt.record();
             let patch = quilt::read_patch(encoding, quilt.slices(), id.start(), id.end())
                 .map_err(QuiltServeError::NotAQuilt)?;
-            Ok(file_entry::entry(patch, file_entry::Origin { level, token, inserted }, etag, held))
+            Ok(file_entry::entry(
+                patch,
+                file_entry::Provenance { level, token, inserted },
+                etag,
+                held,
+            ))
         });
         let cut: Result<Entry, QuiltServeError> = cut.await.map_err(|_| QuiltServeError::NoRoom)?;
         let entry = Arc::new(cut?);
@@ -302,12 +307,13 @@ impl Quilts {
         let token = quilt.record().token;
         let read = tokio::task::spawn_blocking(move || {
             let index = QuiltIndex::read(encoding, quilt.slices())?;
-            Ok(Unplaced::new(index, id))
+            Ok(UnreservedIndex::new(index, id))
         });
-        let read: Result<Unplaced, QuiltError> = read.await.map_err(|_| QuiltServeError::NoRoom)?;
+        let read: Result<UnreservedIndex, QuiltError> =
+            read.await.map_err(|_| QuiltServeError::NoRoom)?;
         let read = read.map_err(QuiltServeError::NotAQuilt)?;
         let held = self.cache().reserve(read.weight()).ok_or(QuiltServeError::NoRoom)?;
-        let indexed = Arc::new(read.held(token, None, None, held));
+        let indexed = Arc::new(read.with_reservation(token, None, None, held));
         // Kept only where verified: the index of an unverified quilt goes with its quilt.
         if is_verified {
             self.cache().indexes().insert(id, Arc::clone(&indexed));

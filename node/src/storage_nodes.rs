@@ -45,19 +45,19 @@ pub struct StorageNodes {
 /// Handle to a request for a blob's hashes.
 #[derive(Debug, Clone)]
 pub struct PendingHashes {
-    told: watch::Receiver<Told>,
+    told: watch::Receiver<HashesResult>,
     /// When a healthy node should have responded, by the measured latency.
     due: Instant,
 }
 
 /// Result of a hash request: `None` while pending, `Some(None)` if no node has the hashes.
-type Told = Option<Option<Arc<SliverHashes>>>;
+type HashesResult = Option<Option<Arc<SliverHashes>>>;
 
 /// Number of storage nodes to try per blob. If three lack it, it is too new or no longer stored.
-const TRIES: usize = 3;
+const MAX_NODES_PER_BLOB: usize = 3;
 
 /// Maximum concurrent hash requests.
-const MOST: usize = 512;
+const MAX_HASH_REQUESTS: usize = 512;
 
 impl StorageNodes {
     /// Creates a client for these storage nodes.
@@ -67,7 +67,8 @@ impl StorageNodes {
         metrics: &Arc<ProofMetrics>,
         (tasks, shutdown): (TaskTracker, CancellationToken),
     ) -> Self {
-        let (nodes, room) = (Arc::new(Nodes::new(nodes)), Arc::new(Semaphore::new(MOST)));
+        let (nodes, room) =
+            (Arc::new(Nodes::new(nodes)), Arc::new(Semaphore::new(MAX_HASH_REQUESTS)));
         let kept = Arc::default();
         Self { nodes, kept, room, encoding, metrics: Arc::clone(metrics), tasks, shutdown }
     }
@@ -86,7 +87,7 @@ impl StorageNodes {
                 due: Instant::now(),
             });
         }
-        if self.nodes.are_none() {
+        if self.nodes.is_empty() {
             return None;
         }
         let permit = Arc::clone(&self.room).try_acquire_owned().ok()?;
@@ -95,21 +96,21 @@ impl StorageNodes {
         self.tasks.spawn(shutdown.run_until_cancelled_owned(async move {
             let _permit = permit;
             let found = tokio::select! {
-                found = this.find(&id) => found.map(Arc::new),
+                found = this.fetch_hashes(&id) => found.map(Arc::new),
                 () = tell.closed() => return,
             };
             found.iter().for_each(|hashes| this.kept.add(id, hashes));
-            this.metrics.asked(if found.is_some() { "given" } else { "missing" });
+            this.metrics.record_hash_request(if found.is_some() { "given" } else { "missing" });
             let _nobody_waits = tell.send(Some(found)).is_err();
         }));
         Some(PendingHashes { told, due: Instant::now() + self.nodes.latency().overdue_after(0) })
     }
 
     /// Tries nodes in turn, starting the next as soon as one fails or is slow. The first success wins.
-    async fn find(&self, id: &BlobId) -> Option<SliverHashes> {
-        let mut waiting = self.nodes.some(TRIES).into_iter();
+    async fn fetch_hashes(&self, id: &BlobId) -> Option<SliverHashes> {
+        let mut waiting = self.nodes.pick(MAX_NODES_PER_BLOB).into_iter();
         let mut asked = FuturesUnordered::new();
-        asked.push(self.ask_one(waiting.next()?, id));
+        asked.push(self.fetch_hashes_from(waiting.next()?, id));
         loop {
             let next = tokio::select! {
                 biased;
@@ -119,11 +120,11 @@ impl StorageNodes {
                 },
                 () = sleep(self.nodes.latency().hedge_delay()), if waiting.len() > 0 => waiting.next(),
             };
-            asked.extend(next.map(|node| self.ask_one(node, id)));
+            asked.extend(next.map(|node| self.fetch_hashes_from(node, id)));
         }
     }
 
-    async fn ask_one(&self, node: Arc<Node>, id: &BlobId) -> Option<SliverHashes> {
+    async fn fetch_hashes_from(&self, node: Arc<Node>, id: &BlobId) -> Option<SliverHashes> {
         let (started, bytes) = (Instant::now(), SliverHashes::bcs_len(self.encoding));
         let hashes = self.request(&node, id, bytes, node.client.hashes(self.encoding, id)).await?;
         self.nodes.record_latency(&node, started.elapsed());

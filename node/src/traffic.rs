@@ -28,9 +28,9 @@ use wcdn_proto::{
     pb::edge::v1::{ContentTraffic, KeyTraffic, NameTraffic, Traffic},
 };
 
-use self::{contents::Contents, counts::Counts, samples::Samples, viewers::Viewers};
+use self::{contents::ContentCounters, counts::Counts, samples::Samples, viewers::Viewers};
 pub(crate) use self::{
-    contents::{Counted, Tally},
+    contents::{CountTarget, Tally},
     counts::Count,
     spool::{Report, Spool},
     totals::{STATUS_CLASSES, Totals, heads_to_wire},
@@ -39,9 +39,9 @@ pub(crate) use self::{
 /// Request counters that are kept only for control planes.
 #[derive(Debug)]
 pub(crate) struct Counters {
-    contents: Contents<ContentId>,
+    contents: ContentCounters<ContentId>,
     /// Requests whose URL names a vault. They are not in `contents`.
-    names: Contents<NamedKey>,
+    names: ContentCounters<NamedKey>,
     keys: Counts<KeyId>,
     samples: Samples,
     viewers: Viewers,
@@ -57,7 +57,7 @@ pub(crate) struct NamedKey {
 
 /// The target of a request by name, website path or signed URL.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Named<'a> {
+pub(crate) struct NamedTarget<'a> {
     /// The ID of the vault in the URL, which is billed for the request.
     pub(crate) vault: &'a str,
     pub(crate) file: &'a str,
@@ -68,7 +68,7 @@ pub(crate) struct Named<'a> {
 
 /// The viewer of a request, as identified by the connection and its proxy.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Asker<'a> {
+pub(crate) struct ViewerInfo<'a> {
     pub(crate) client: IpAddr,
     pub(crate) headers: &'a HeaderMap,
     /// Whether a trusted proxy forwarded the request.
@@ -80,8 +80,8 @@ impl Counters {
     /// sketch.
     pub(crate) fn new(country_header: Option<HeaderName>, cluster_key: &[u8; 32]) -> Self {
         Self {
-            contents: Contents::default(),
-            names: Contents::default(),
+            contents: ContentCounters::default(),
+            names: ContentCounters::default(),
             keys: Counts::default(),
             samples: Samples::new(country_header),
             viewers: Viewers::new(cluster_key),
@@ -89,23 +89,23 @@ impl Counters {
     }
 
     /// Records the start of a response. `before` is the number of earlier responses of its kind, used for sampling.
-    pub(crate) fn answered(&self, before: u64, status: StatusCode, asker: &Asker<'_>) {
-        self.viewers.see(asker.client);
-        if self.samples.wants(before) {
-            self.samples.look(status, asker);
+    pub(crate) fn record_response(&self, before: u64, status: StatusCode, asker: &ViewerInfo<'_>) {
+        self.viewers.observe(asker.client);
+        if self.samples.should_sample(before) {
+            self.samples.record(status, asker);
         }
     }
 
     /// Records bytes sent, and counts the request with its first bytes. They are attributed to the content, the named
     /// file and the API key, where present.
-    pub(crate) fn sent(
+    pub(crate) fn record_sent(
         &self,
-        content: Option<Counted<'_, ContentId>>,
-        named: Option<Named<'_>>,
+        content: Option<CountTarget<'_, ContentId>>,
+        named: Option<NamedTarget<'_>>,
         key: Option<&KeyId>,
         count: Count,
     ) {
-        if let Some(Named { vault, file, content, tally }) = named {
+        if let Some(NamedTarget { vault, file, content, tally }) = named {
             let id = || NamedKey { vault: vault.into(), file: file.into(), content };
             // A cached version keeps its counter when its file moves to another vault.
             self.names.add_lazily(tally, id, |known| *known.vault == *vault, count);
@@ -118,7 +118,7 @@ impl Counters {
     }
 
     /// Moves everything counted since the last call into `told`, which already holds the totals from the metrics.
-    pub(crate) fn take(&self, told: &mut Traffic) {
+    pub(crate) fn drain_into(&self, told: &mut Traffic) {
         let entry = |content: ContentId, vault, Count { requests, bytes }| ContentTraffic {
             content: content.to_vec().into(),
             requests,
@@ -140,7 +140,7 @@ impl Counters {
         });
         told.keys = keys.collect();
         told.viewers = self.viewers.take().pack();
-        self.samples.take(told);
+        self.samples.drain_into(told);
     }
 }
 
@@ -159,16 +159,16 @@ mod tests {
         headers.insert(REFERER, referrer.parse().unwrap());
         headers.insert("x-country", "de".parse().unwrap());
         let client = IpAddr::from([203, 0, 113, 9]);
-        let asker = Asker { client, headers: &headers, is_proxied: true };
-        (0..64).for_each(|before| counters.answered(before, StatusCode::OK, &asker));
+        let asker = ViewerInfo { client, headers: &headers, is_proxied: true };
+        (0..64).for_each(|before| counters.record_response(before, StatusCode::OK, &asker));
         let [mut told, mut nothing] = [Traffic::default(), Traffic::default()];
-        counters.take(&mut told);
+        counters.drain_into(&mut told);
         let once = |name: &str| vec![Sampled { name: name.to_owned(), requests: 1 }];
         assert_eq!(told.referrers, once("shop.example"));
         assert_eq!(told.countries, once("DE"));
         assert_eq!(told.statuses, once("200"));
         assert_eq!((told.sampled, told.viewers.len()), (64, 3_072));
-        counters.take(&mut nothing);
+        counters.drain_into(&mut nothing);
         assert_eq!(nothing, Traffic::default(), "all of it was taken");
     }
 
@@ -179,12 +179,12 @@ mod tests {
         let (tally, count) = (Tally::default(), Count { requests: 1, bytes: 5 });
         // The file moves to another vault after two requests.
         for vault in ["vlt_1", "vlt_1", "vlt_2"] {
-            let named = Named { vault, file: "fil_1", content, tally: &tally };
-            counters.sent(Some((&content, None)), Some(named), None, count);
+            let named = NamedTarget { vault, file: "fil_1", content, tally: &tally };
+            counters.record_sent(Some((&content, None)), Some(named), None, count);
         }
-        counters.sent(Some((&content, None)), None, None, count);
+        counters.record_sent(Some((&content, None)), None, None, count);
         let mut told = Traffic::default();
-        counters.take(&mut told);
+        counters.drain_into(&mut told);
         let by_vault = told.contents.iter().map(|it| (it.vault.as_str(), it.requests, it.bytes));
         assert_eq!(by_vault.collect::<Vec<_>>(), [("", 1, 5), ("vlt_1", 2, 10), ("vlt_2", 1, 5)]);
         let by_file = told.names.iter().map(|it| (it.file.as_str(), it.requests));

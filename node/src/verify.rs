@@ -168,7 +168,7 @@ impl Verifier {
 
     /// Counts a body all of whose rows were proved as they came.
     pub fn proved(&self) {
-        self.metrics.proof.checked("proof");
+        self.metrics.proof.record_check("proof");
         self.count("match");
     }
 

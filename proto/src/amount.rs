@@ -5,16 +5,17 @@ use std::{fmt, marker::PhantomData, str::FromStr};
 use serde::de::{Error, Visitor};
 
 /// Multiplies a decimal such as `64` or `0.5` by `unit`, rounding down. Returns `None` if it is invalid or overflows.
-pub(crate) fn times(number: &str, unit: u64) -> Option<u64> {
+pub(crate) fn scale_decimal(number: &str, unit: u64) -> Option<u64> {
     /// Maximum fractional digits. More would exceed the precision of a `u64`.
-    const MOST: usize = 18;
+    const MAX_FRACTION_DIGITS: usize = 18;
     let (whole, part) = match number.split_once('.') {
         Some((whole, part)) if !part.is_empty() => (whole, part),
         Some(_) => return None,
         None => (number, ""),
     };
     let is_number = |digits: &str| digits.bytes().all(|digit| digit.is_ascii_digit());
-    if whole.is_empty() || !is_number(whole) || !is_number(part) || part.len() > MOST {
+    if whole.is_empty() || !is_number(whole) || !is_number(part) || part.len() > MAX_FRACTION_DIGITS
+    {
         return None;
     }
     let whole = u128::from(whole.parse::<u64>().ok()?).checked_mul(unit.into())?;
@@ -24,7 +25,7 @@ pub(crate) fn times(number: &str, unit: u64) -> Option<u64> {
 }
 
 /// Splits a text into its leading number and the rest.
-pub(crate) fn number(text: &str) -> (&str, &str) {
+pub(crate) fn split_number(text: &str) -> (&str, &str) {
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let (number, rest) = text.split_at(end);
     (number, rest.trim_start())
@@ -33,13 +34,13 @@ pub(crate) fn number(text: &str) -> (&str, &str) {
 /// Returns whether a text is a number without a unit.
 pub(crate) fn lacks_unit(text: &str) -> bool {
     let text = text.trim();
-    !text.is_empty() && number(text) == (text, "")
+    !text.is_empty() && split_number(text) == (text, "")
 }
 
 /// A serde visitor for a number with a unit. A bare number is parsed as text, so that the error names the missing unit.
-pub(crate) struct Amount<T>(pub(crate) PhantomData<T>);
+pub(crate) struct AmountVisitor<T>(pub(crate) PhantomData<T>);
 
-impl<T: FromStr<Err: fmt::Display>> Visitor<'_> for Amount<T> {
+impl<T: FromStr<Err: fmt::Display>> Visitor<'_> for AmountVisitor<T> {
     type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -74,7 +75,7 @@ macro_rules! serde_as_amount {
 
         impl<'de> serde::Deserialize<'de> for $name {
             fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-                from.deserialize_any(crate::amount::Amount(std::marker::PhantomData))
+                from.deserialize_any(crate::amount::AmountVisitor(std::marker::PhantomData))
             }
         }
     };

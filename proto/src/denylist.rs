@@ -36,7 +36,9 @@ use self::{
     columns::Columns,
     line::{Item, Line},
 };
-use crate::{ContentId, MAX_BLOCKS, Removable, VaultUrl, naming::Kind, written::Decoder};
+use crate::{
+    ContentId, MAX_BLOCKS, Removable, VaultUrl, content_ref::UnsupportedRef, written::Decoder,
+};
 
 /// Bytes of a line, as the format has it.
 const MAX_LINE: usize = 2 << 20;
@@ -300,7 +302,7 @@ impl Denylist {
         fmt::from_fn(move |f| match reason.is_empty() {
             true => f.write_str(&name),
             false if columns::needs_quotes(reason) => {
-                write!(f, "{name},{}", columns::cell(reason))
+                write!(f, "{name},{}", columns::quote_cell(reason))
             }
             false => write!(f, "{name} {reason}"),
         })
@@ -370,11 +372,11 @@ impl Denylist {
 }
 
 impl NotServed {
-    fn add(&mut self, kind: Kind) {
+    fn add(&mut self, kind: UnsupportedRef) {
         *match kind {
-            Kind::IpfsPath | Kind::Cid(_) => &mut self.ipfs,
-            Kind::Ipns => &mut self.ipns,
-            Kind::Hashed => &mut self.hashed,
+            UnsupportedRef::IpfsPath | UnsupportedRef::Cid(_) => &mut self.ipfs,
+            UnsupportedRef::Ipns => &mut self.ipns,
+            UnsupportedRef::Hashed => &mut self.hashed,
         } += 1;
     }
 

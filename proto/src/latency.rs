@@ -4,30 +4,30 @@
 //! addition.
 
 /// Number of buckets. They cover 0 to more than an hour, in microseconds.
-pub const CLASSES: usize = 29 * EACH;
+pub const CLASSES: usize = 29 * BUCKETS_PER_OCTAVE;
 
 /// Buckets per power of two.
-const EACH: usize = 16;
+const BUCKETS_PER_OCTAVE: usize = 16;
 
 /// Returns the bucket for a duration.
 pub fn class(micros: u64) -> usize {
     let micros = usize::try_from(micros).unwrap_or(usize::MAX);
-    if micros < EACH {
+    if micros < BUCKETS_PER_OCTAVE {
         return micros;
     }
     let power = micros.ilog2() as usize;
-    let within = (micros >> (power - 4)) - EACH;
-    ((power - 3) * EACH + within).min(CLASSES - 1)
+    let within = (micros >> (power - 4)) - BUCKETS_PER_OCTAVE;
+    ((power - 3) * BUCKETS_PER_OCTAVE + within).min(CLASSES - 1)
 }
 
 /// Returns the midpoint of a bucket in microseconds.
 pub fn middle(class: usize) -> u64 {
-    let (power, within) = (class / EACH, class % EACH);
+    let (power, within) = (class / BUCKETS_PER_OCTAVE, class % BUCKETS_PER_OCTAVE);
     match power {
         0 => within as u64,
         _ => {
             let width = 1_u64 << (power - 1);
-            (EACH + within) as u64 * width + width / 2
+            (BUCKETS_PER_OCTAVE + within) as u64 * width + width / 2
         }
     }
 }

@@ -138,7 +138,7 @@ impl Link {
     /// path must have as many segments as the URL covers.
     pub fn sign(&self, secret: &LinkSecret, path: &str) -> String {
         let fields = self.to_string();
-        let covered = self.covers.of(path).unwrap_or(path);
+        let covered = self.covers.signed_prefix(path).unwrap_or(path);
         let signature = secret.mac(&fields, covered).finalize().into_bytes();
         format!("{fields}~{}", BASE64.encode(signature))
     }
@@ -192,7 +192,7 @@ fn parse(fields: &str) -> Option<Link> {
 
 impl Covers {
     /// Returns the signed part of `path`, or `None` if it has too few segments.
-    fn of(self, path: &str) -> Option<&str> {
+    fn signed_prefix(self, path: &str) -> Option<&str> {
         let Self::Folder(parts) = self else { return Some(path) };
         if parts == 0 {
             return Some("");
@@ -239,7 +239,7 @@ impl<'a> SignedLink<'a> {
         let link: Link = self.fields.parse()?;
         let signature = BASE64.decode(self.signature).map_err(|_| LinkRefused::Malformed)?;
         let secret = secret(link.key).ok_or(LinkRefused::Withdrawn)?;
-        let covered = link.covers.of(path).ok_or(LinkRefused::Changed)?;
+        let covered = link.covers.signed_prefix(path).ok_or(LinkRefused::Changed)?;
         let mac = secret.mac(self.fields, covered);
         mac.verify_slice(&signature).map_err(|_| LinkRefused::Changed)?;
         if asked.now_s >= link.until_s {

@@ -43,7 +43,7 @@ impl FromStr for ByteSize {
     type Err = InvalidByteSize;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (number, unit) = amount::number(text.trim());
+        let (number, unit) = amount::split_number(text.trim());
         let bytes = match unit.to_ascii_lowercase().as_str() {
             "" if number == "0" => Some(1),
             "b" | "byte" | "bytes" => Some(1),
@@ -53,7 +53,7 @@ impl FromStr for ByteSize {
             "t" | "tb" | "ti" | "tib" => Some(1 << 40),
             _ => None,
         };
-        let size = bytes.and_then(|bytes| amount::times(number, bytes)).map(Self);
+        let size = bytes.and_then(|bytes| amount::scale_decimal(number, bytes)).map(Self);
         size.ok_or_else(|| InvalidByteSize {
             text: text.chars().take(80).collect(),
             problem: match amount::lacks_unit(text) {

@@ -56,11 +56,11 @@ fn sum(text: &str) -> Option<u64> {
         return Some(0);
     }
     while !rest.is_empty() || before == u64::MAX {
-        let (number, after) = amount::number(rest);
+        let (number, after) = amount::split_number(rest);
         let end = after.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(after.len());
         let (name, after) = after.split_at(end);
         let unit = unit(name).filter(|unit| *unit < before)?;
-        sum = sum.checked_add(amount::times(number, unit)?)?;
+        sum = sum.checked_add(amount::scale_decimal(number, unit)?)?;
         (rest, before) = (after.trim_start(), unit);
     }
     Some(sum)

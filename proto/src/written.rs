@@ -14,14 +14,14 @@ pub struct NotText {
 
 /// A text encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum TextEncoding {
     Utf8,
     Utf16Le,
     Utf16Be,
 }
 
 /// Length of the longest byte order mark: the bytes needed to detect the encoding.
-const LONGEST_MARK: usize = 3;
+const MAX_BOM_LEN: usize = 3;
 
 /// Decodes a text, removing the byte order mark and normalizing line endings to `\n`.
 ///
@@ -29,13 +29,13 @@ const LONGEST_MARK: usize = 3;
 /// [`NotText`] for other encodings such as Windows-1252, which cannot be detected reliably.
 pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let line = |before: &[u8]| 1 + before.iter().filter(|byte| **byte == b'\n').count();
-    let (form, mark) = Form::of(bytes);
+    let (form, mark) = TextEncoding::detect(bytes);
     let body = bytes.get(mark..).unwrap_or_default();
     let text = match form {
-        Form::Utf8 => std::str::from_utf8(body).map(Cow::Borrowed),
-        Form::Utf16Le | Form::Utf16Be => {
+        TextEncoding::Utf8 => std::str::from_utf8(body).map(Cow::Borrowed),
+        TextEncoding::Utf16Le | TextEncoding::Utf16Be => {
             let mut decoder = Decoder { form: Some(form), held: body.to_vec() };
-            let mut text = decoder.units(form);
+            let mut text = decoder.decode_utf16(form);
             text.extend(decoder.end());
             let wrong = std::str::from_utf8(&text).map_err(|error| error.valid_up_to());
             match wrong {
@@ -138,10 +138,10 @@ pub fn is_invisible(c: char) -> bool {
     )
 }
 
-impl Form {
+impl TextEncoding {
     /// Detects the encoding, and returns it with the length of the byte order mark. Without a mark, UTF-16 is
     /// recognized by the zero byte in a Latin character.
-    fn of(bytes: &[u8]) -> (Self, usize) {
+    fn detect(bytes: &[u8]) -> (Self, usize) {
         match bytes {
             [0xef, 0xbb, 0xbf, ..] => (Self::Utf8, 3),
             [0xff, 0xfe, ..] => (Self::Utf16Le, 2),
@@ -157,7 +157,7 @@ impl Form {
 #[derive(Debug, Default)]
 pub(crate) struct Decoder {
     /// The encoding, once the first bytes have arrived.
-    form: Option<Form>,
+    form: Option<TextEncoding>,
     /// Buffered input: the first bytes, or an incomplete UTF-16 character.
     held: Vec<u8>,
 }
@@ -167,14 +167,14 @@ impl Decoder {
     /// UTF-8.
     pub(crate) fn push<'a>(&mut self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
         match self.form {
-            Some(Form::Utf8) => Cow::Borrowed(bytes),
+            Some(TextEncoding::Utf8) => Cow::Borrowed(bytes),
             Some(form) => {
                 self.held.extend_from_slice(bytes);
-                self.units(form).into()
+                self.decode_utf16(form).into()
             }
             None => {
                 self.held.extend_from_slice(bytes);
-                if self.held.len() < LONGEST_MARK { Cow::default() } else { self.begin().into() }
+                if self.held.len() < MAX_BOM_LEN { Cow::default() } else { self.begin().into() }
             }
         }
     }
@@ -188,16 +188,16 @@ impl Decoder {
     }
 
     fn begin(&mut self) -> Vec<u8> {
-        let (form, mark) = Form::of(&self.held);
+        let (form, mark) = TextEncoding::detect(&self.held);
         self.form = Some(form);
         self.held.drain(..mark);
-        if form == Form::Utf8 { mem::take(&mut self.held) } else { self.units(form) }
+        if form == TextEncoding::Utf8 { mem::take(&mut self.held) } else { self.decode_utf16(form) }
     }
 
-    fn units(&mut self, form: Form) -> Vec<u8> {
+    fn decode_utf16(&mut self, form: TextEncoding) -> Vec<u8> {
         let (pairs, odd) = self.held.as_chunks::<2>();
         let unit = |pair: &[u8; 2]| match form {
-            Form::Utf16Be => u16::from_be_bytes(*pair),
+            TextEncoding::Utf16Be => u16::from_be_bytes(*pair),
             _ => u16::from_le_bytes(*pair),
         };
         // Keep a trailing high surrogate, whose pair may still arrive.

@@ -68,7 +68,7 @@ pub(super) async fn run(
     match args.command {
         None => list(client, output, args.ended, args.limit).await,
         Some(C::Rules) => rules::list(client, output).await,
-        Some(C::Figures) => rules::figures(client, output).await,
+        Some(C::Figures) => rules::list_metrics(client, output).await,
         Some(C::Create(args)) => rules::set(client, output, *args, SaveMode::Create).await,
         Some(C::Update(args)) => rules::set(client, output, *args, SaveMode::Update).await,
         Some(C::Set(args)) => rules::set(client, output, *args, SaveMode::Either).await,
@@ -180,14 +180,14 @@ impl AlertDocument {
 impl From<Alert> for AlertDocument {
     fn from(alert: Alert) -> Self {
         Self {
-            severity: severity_word(alert.severity()),
+            severity: severity_label(alert.severity()),
             id: alert.id,
             rule: alert.rule,
-            subject: some(alert.subject),
+            subject: non_empty(alert.subject),
             summary: alert.summary,
             value: alert.value,
-            began_at: moment(alert.began_at_ms),
-            ended_at: moment(alert.ended_at_ms),
+            began_at: format_time(alert.began_at_ms),
+            ended_at: format_time(alert.ended_at_ms),
             told: alert.told,
             silenced: alert.silenced,
         }
@@ -198,9 +198,9 @@ impl From<Silence> for SilenceDocument {
     fn from(silence: Silence) -> Self {
         Self {
             id: silence.id,
-            rule: some(silence.rule),
-            subject: some(silence.subject),
-            until: moment(silence.until_ms),
+            rule: non_empty(silence.rule),
+            subject: non_empty(silence.subject),
+            until: format_time(silence.until_ms),
             reason: silence.reason,
             created_by: silence.created_by,
         }
@@ -217,7 +217,7 @@ impl From<SeverityWord> for Severity {
     }
 }
 
-fn severity_word(severity: Severity) -> &'static str {
+fn severity_label(severity: Severity) -> &'static str {
     match severity {
         Severity::Unspecified | Severity::Notice => "notice",
         Severity::Warning => "warning",
@@ -225,11 +225,11 @@ fn severity_word(severity: Severity) -> &'static str {
     }
 }
 
-fn some(text: String) -> Option<String> {
+fn non_empty(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
 }
 
 /// Formats a Unix time in milliseconds; `None` for 0.
-fn moment(unix_ms: u64) -> Option<String> {
+fn format_time(unix_ms: u64) -> Option<String> {
     text::time(unix_ms).filter(|_| unix_ms > 0)
 }

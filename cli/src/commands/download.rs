@@ -13,7 +13,7 @@ use crate::{
     args::DownloadArgs,
     client::{Admin, Client},
     failure::{Failure, FetchError},
-    fetching::{Fetcher, Signing, Wanted},
+    fetching::{DownloadRange, Fetcher, SigningScope},
     files,
     outcome::Outcome,
     output::{self, Output},
@@ -37,16 +37,17 @@ pub(super) async fn run(
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
     let told = client.call(FILE, GetFileRequest { file: args.file }, rpc).await?;
     let file = client.present(FILE, told.file, "no file")?;
-    let wanted = args.range.map_or(Wanted::All, |(from, to)| Wanted::Part { from, to });
+    let wanted =
+        args.range.map_or(DownloadRange::All, |(from, to)| DownloadRange::Part { from, to });
     if args.output.as_deref().is_some_and(|path| path.as_os_str() == "-") {
-        let mut fetcher = Fetcher::new(env::temp_dir(), Signing::File);
+        let mut fetcher = Fetcher::new(env::temp_dir(), SigningScope::File);
         fetcher.fetch(client, &file, wanted, output::data()).await?;
         return Ok(Outcome::Done);
     }
     let path = destination(args.output, &file.name)?;
     let part = files::with_suffix(&path, &format!(".part-{:08x}", rand::random::<u32>()));
     let mut fetcher =
-        Fetcher::new(Path::new(".").join(path.parent().unwrap_or(&path)), Signing::File);
+        Fetcher::new(Path::new(".").join(path.parent().unwrap_or(&path)), SigningScope::File);
     let bytes = write(&mut fetcher, client, &file, wanted, &part).await;
     let unwritable = |cause| FetchError::Unwritable { path: path.clone(), cause };
     let done = bytes.and_then(|bytes| {
@@ -91,7 +92,7 @@ async fn write(
     fetcher: &mut Fetcher,
     client: &mut Client,
     file: &File,
-    wanted: Wanted,
+    wanted: DownloadRange,
     path: &Path,
 ) -> Result<u64, Failure> {
     let unwritable = |cause| FetchError::Unwritable { path: path.to_owned(), cause };

@@ -12,7 +12,7 @@ use std::path::Path;
 
 use wcdn_proto::pb::admin::v1::{File, GetVaultRequest, ListFilesRequest, Vault};
 
-use self::{folder::Folder, list::List};
+use self::{folder::Folder, list::ManifestWriter};
 use super::files;
 use crate::{
     args::ExportArgs,
@@ -28,11 +28,11 @@ const VAULT: &str = "the vault";
 const FILES: &str = "the list of files";
 
 /// Files per page. This bounds memory use, whatever the size of the vault.
-const PAGE: u32 = 200;
+const PAGE_SIZE: u32 = 200;
 
 /// File counts of an export.
 #[derive(Debug, Default)]
-struct Done {
+struct ExportCounts {
     files: usize,
     /// Files that could not be downloaded.
     failed: usize,
@@ -51,9 +51,9 @@ pub(super) async fn run(
     let mut folder = args.to.as_deref().map(open).transpose()?;
     let mut list = match (&args.list, &folder) {
         (None, Some(_)) => None,
-        (None, None) => Some(List::begin(None, output.is_json())?),
+        (None, None) => Some(ManifestWriter::create(None, output.is_json())?),
         (Some(path), _) => {
-            let begun = List::begin(Some(path.as_path()), output.is_json());
+            let begun = ManifestWriter::create(Some(path.as_path()), output.is_json());
             Some(begun.map_err(|cause| Failure::from(cause).at(path))?)
         }
     };
@@ -68,9 +68,9 @@ pub(super) async fn run(
         complain("interrupted; run the same command again to resume");
         return Ok(Outcome::Interrupted);
     };
-    let Done { files, failed } = done?;
+    let ExportCounts { files, failed } = done?;
     if let Some(list) = list {
-        list.end()?;
+        list.finish()?;
     }
     if failed > 0 {
         return Err(Failure::NotAll { failed, of: files, what: "files could not be downloaded" });
@@ -85,14 +85,14 @@ pub(super) async fn run(
 async fn export(
     client: &mut Client,
     vault: &Vault,
-    list: &mut Option<List>,
+    list: &mut Option<ManifestWriter>,
     folder: &mut Option<Folder>,
     progress: &Progress,
-) -> Result<Done, Failure> {
-    let (mut done, mut page_token) = (Done::default(), String::new());
+) -> Result<ExportCounts, Failure> {
+    let (mut done, mut page_token) = (ExportCounts::default(), String::new());
     loop {
         let question = ListFilesRequest {
-            page_size: PAGE,
+            page_size: PAGE_SIZE,
             page_token,
             vault: vault.id.clone(),
             ..ListFilesRequest::default()
@@ -101,7 +101,7 @@ async fn export(
         let page = client.call(FILES, question, rpc).await?;
         for file in page.files {
             if let Some(list) = list
-                && let Err(failure) = add(client, list, &file).await
+                && let Err(failure) = add_versions(client, list, &file).await
             {
                 // The file was deleted after it was listed.
                 if failure.is_refused_for("FILE_UNKNOWN") {
@@ -132,7 +132,11 @@ async fn export(
 
 /// Adds all versions of a file, oldest first and the current one last, so that importing them in order restores the
 /// current version.
-async fn add(client: &mut Client, list: &mut List, file: &File) -> Result<(), Failure> {
+async fn add_versions(
+    client: &mut Client,
+    list: &mut ManifestWriter,
+    file: &File,
+) -> Result<(), Failure> {
     let mut versions = match (&file.current, file.versions) {
         (Some(current), 1) => vec![current.clone()],
         _ => files::versions(client, &file.id).await?,

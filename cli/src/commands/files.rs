@@ -1,6 +1,6 @@
 //! `wcdn files`: lists, shows, updates, trashes and deletes files.
 
-mod many;
+mod batch;
 pub(super) mod print;
 mod retry;
 pub(super) mod signed;
@@ -10,7 +10,7 @@ use wcdn_proto::pb::admin::v1::{
     UpdateFileResponse, UseVersionRequest, Version,
 };
 
-use super::{blocks, moved};
+use super::{blocks, propagation};
 use crate::{
     args::{Destination, FilesArgs, FilesCommand, FilesListArgs, WaitArgs},
     client::{Admin, Client},
@@ -23,11 +23,11 @@ const LIST: &str = "the list of files";
 const FILE: &str = "the file";
 
 /// Files per page, and the maximum number of pages.
-const PAGE: u32 = 1_000;
+const PAGE_SIZE: u32 = 1_000;
 const MAX_PAGES: usize = 10_000;
 
 /// Attempts at an update that conflicts with a concurrent one.
-const TRIES: usize = 5;
+const MAX_ATTEMPTS: usize = 5;
 
 pub(super) async fn run(
     client: &mut Client,
@@ -41,7 +41,7 @@ pub(super) async fn run(
         C::Show { file } => {
             let file = get(client, file).await?;
             let extras = extras(client, output, &file).await;
-            print::one(output, file, None, &extras)?;
+            print::file_details(output, file, None, &extras)?;
             Ok(Outcome::Done)
         }
         C::Versions { file } => {
@@ -53,25 +53,25 @@ pub(super) async fn run(
             let question = UseVersionRequest { file, number: version };
             let rpc = async |admin: &mut Admin, request| admin.files.use_version(request).await;
             let told = client.call(FILE, question, rpc).await?;
-            changed(client, output, told.file, told.change, &wait).await
+            report_update(client, output, told.file, told.change, &wait).await
         }
         C::Mv { file, to: Destination { vault, name }, wait } => {
             let vault = Some(vault);
             let question = UpdateFileRequest { file, name, vault, ..UpdateFileRequest::default() };
             let told = update(client, question).await?;
-            changed(client, output, told.file, told.change, &wait).await
+            report_update(client, output, told.file, told.change, &wait).await
         }
         C::Tag { file, add, remove } => {
             let told = tag(client, file, &add, &remove).await?;
             let file = client.present(FILE, told.file, "no file")?;
             let extras = extras(client, output, &file).await;
-            print::one(output, file, None, &extras)?;
+            print::file_details(output, file, None, &extras)?;
             Ok(Outcome::Done)
         }
-        C::Trash { files, wait } => many::trash(client, output, files, &wait).await,
-        C::Restore { files, wait } => many::restore(client, output, files, &wait).await,
+        C::Trash { files, wait } => batch::trash(client, output, files, &wait).await,
+        C::Restore { files, wait } => batch::restore(client, output, files, &wait).await,
         C::Retry { files, vault } => retry::run(client, output, files, vault).await,
-        C::Rm { files, yes, wait } => many::remove(client, output, files, yes, &wait).await,
+        C::Rm { files, yes, wait } => batch::remove(client, output, files, yes, &wait).await,
     }
 }
 
@@ -83,9 +83,9 @@ async fn list(
     let most = args.limit.map_or(usize::MAX, |limit| limit as usize);
     let (mut files, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
-        let left = u32::try_from(most.saturating_sub(files.len())).unwrap_or(PAGE);
+        let left = u32::try_from(most.saturating_sub(files.len())).unwrap_or(PAGE_SIZE);
         let question = ListFilesRequest {
-            page_size: left.min(PAGE),
+            page_size: left.min(PAGE_SIZE),
             page_token,
             vault: args.vault.clone().unwrap_or_default(),
             prefix: args.prefix.clone().unwrap_or_default(),
@@ -113,19 +113,20 @@ async fn get(client: &mut Client, file: String) -> Result<File, Failure> {
 }
 
 pub(super) async fn versions(client: &mut Client, file: &str) -> Result<Vec<Version>, Failure> {
-    const WHAT: &str = "the list of versions";
+    const CALL_LABEL: &str = "the list of versions";
     let (mut versions, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
-        let question = ListVersionsRequest { file: file.to_owned(), page_size: PAGE, page_token };
+        let question =
+            ListVersionsRequest { file: file.to_owned(), page_size: PAGE_SIZE, page_token };
         let rpc = async |admin: &mut Admin, request| admin.files.list_versions(request).await;
-        let page = client.call(WHAT, question, rpc).await?;
+        let page = client.call(CALL_LABEL, question, rpc).await?;
         versions.extend(page.versions);
         if page.next_page_token.is_empty() {
             return Ok(versions);
         }
         page_token = page.next_page_token;
     }
-    client.present(WHAT, None, "no last page")
+    client.present(CALL_LABEL, None, "no last page")
 }
 
 async fn update(
@@ -147,7 +148,7 @@ async fn extras(client: &mut Client, output: &Output, file: &File) -> print::Ext
 }
 
 /// Prints the updated file, and the change that propagates the update to edges.
-async fn changed(
+async fn report_update(
     client: &mut Client,
     output: &Output,
     file: Option<File>,
@@ -156,8 +157,8 @@ async fn changed(
 ) -> Result<Outcome, Failure> {
     let file = client.present(FILE, file, "no file")?;
     let extras = extras(client, output, &file).await;
-    let show = |change: Option<&Change>| print::one(output, file, change, &extras);
-    moved::tell(client, output, change, wait, show).await
+    let show = |change: Option<&Change>| print::file_details(output, file, change, &extras);
+    propagation::report_change(client, output, change, wait, show).await
 }
 
 /// Adds and removes tags, retrying if the file is modified concurrently.
@@ -167,7 +168,7 @@ async fn tag(
     add: &[String],
     remove: &[String],
 ) -> Result<UpdateFileResponse, Failure> {
-    let mut tries = TRIES;
+    let mut tries = MAX_ATTEMPTS;
     loop {
         let File { id, revision, mut tags, .. } = get(client, file.clone()).await?;
         tags.retain(|tag| !remove.contains(tag));

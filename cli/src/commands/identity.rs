@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use crate::{failure::Failure, outcome::Outcome, output::Output, secrecy::Identity};
+use crate::{encryption::Identity, failure::Failure, outcome::Outcome, output::Output};
 
 #[derive(Debug, Serialize)]
 struct Document {

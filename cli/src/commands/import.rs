@@ -8,7 +8,7 @@ mod account;
 mod listed;
 mod table;
 
-use self::listed::Listed;
+use self::listed::ListImport;
 use crate::{
     args::{AccountArgs, MoveInArgs, MoveInCommand},
     client::Client,
@@ -19,30 +19,30 @@ use crate::{
 };
 
 /// A parsed import command.
-pub(super) enum Asked {
+pub(super) enum ImportAction {
     Account(AccountArgs),
-    Listed(Listed),
+    Listed(ListImport),
     Stop(String),
 }
 
-impl Asked {
+impl ImportAction {
     /// Parses the arguments, and reads the file list if the command has one.
     pub(super) fn read(args: MoveInArgs) -> Result<Self, InvalidList> {
         Ok(match args.command {
             MoveInCommand::Tusky(args) => Self::Account(args),
-            MoveInCommand::List(args) => Self::Listed(Listed::read(args)?),
+            MoveInCommand::List(args) => Self::Listed(ListImport::read(args)?),
             MoveInCommand::Stop { import } => Self::Stop(import),
         })
     }
 
-    pub(super) async fn make(
+    pub(super) async fn execute(
         self,
         client: &mut Client,
         output: &Output,
     ) -> Result<Outcome, Failure> {
         match self {
             Self::Account(args) => account::import(client, output, args).await,
-            Self::Listed(listed) => listed.make(client, output).await,
+            Self::Listed(listed) => listed.execute(client, output).await,
             Self::Stop(import) => account::stop(client, output, import).await,
         }
     }

@@ -12,7 +12,7 @@ use wcdn_proto::{
     },
 };
 
-use super::{files::signed, moved};
+use super::{files::signed, propagation};
 use crate::{
     args::{LinkArgs, Linked, LinksArgs, LinksCommand, WaitArgs},
     client::{Admin, Client},
@@ -47,7 +47,7 @@ struct RotatedDocument {
 }
 
 /// Creates a signed URL, and prints it for every region or for the selected one.
-pub(super) async fn make(
+pub(super) async fn create(
     client: &mut Client,
     output: &Output,
     args: LinkArgs,
@@ -63,7 +63,7 @@ pub(super) async fn make(
     };
     let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
     let link = client.call(LINK, request, rpc).await?;
-    if leads_nowhere(client, &to).await {
+    if is_target_missing(client, &to).await {
         let Linked { vault, path } = &to;
         complain(&format!(
             "warning: {vault}/{path} does not exist yet; the signed URL will work once it is uploaded"
@@ -86,18 +86,21 @@ async fn is_public(client: &mut Client, vault: &str) -> bool {
 
 /// Returns whether the target file or folder does not exist. Other errors are ignored, because the URL is already
 /// created.
-async fn leads_nowhere(client: &mut Client, to: &Linked) -> bool {
-    const WHAT: &str = "the signed URL's target";
+async fn is_target_missing(client: &mut Client, to: &Linked) -> bool {
+    const CALL_LABEL: &str = "the signed URL's target";
     let Linked { vault, path } = to.clone();
     if to.is_folder() {
         let question =
             ListFilesRequest { vault, prefix: path, page_size: 1, ..ListFilesRequest::default() };
         let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
-        return client.call(WHAT, question, rpc).await.is_ok_and(|page| page.files.is_empty());
+        return client
+            .call(CALL_LABEL, question, rpc)
+            .await
+            .is_ok_and(|page| page.files.is_empty());
     }
     let question = GetFileRequest { file: format!("{vault}/{path}") };
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
-    client.call(WHAT, question, rpc).await.is_err_and(|failure| failure.is_unknown())
+    client.call(CALL_LABEL, question, rpc).await.is_err_and(|failure| failure.is_unknown())
 }
 
 fn print(
@@ -177,7 +180,7 @@ async fn rotate(
         };
         output.remark(&format!("vault {vault} now signs URLs with key {number}; {former}"))
     };
-    moved::tell(client, output, rotated.change, wait, show).await
+    propagation::report_change(client, output, rotated.change, wait, show).await
 }
 
 async fn secret(client: &mut Client, output: &Output, vault: String) -> Result<Outcome, Failure> {

@@ -13,10 +13,10 @@ use super::{
 use crate::{
     args::{MembersArgs, MembersCommand, ShareArgs},
     client::{Admin, Client},
-    failure::{Failure, SecrecyError},
+    encryption::{self, Identity, PrivateKey, PublicKey, unlock_with_identity, unlock_with_key},
+    failure::{EncryptionError, Failure},
     outcome::Outcome,
     output::{Output, complain},
-    secrecy::{self, Identity, PrivateKey, PublicKey, mine, opened},
     table::Table,
     text::{self, Moment, NOTHING},
 };
@@ -25,8 +25,8 @@ const INVITATION: &str = "the invitation";
 
 /// The separator between an invitation code, which is sent to the control plane, and the guest key of an encrypted
 /// vault, which is not; and the prefix of every private key.
-const BETWEEN: char = '.';
-const BEGIN: &str = "AGE-SECRET-KEY-1";
+const GUEST_KEY_SEPARATOR: char = '.';
+const PRIVATE_KEY_PREFIX: &str = "AGE-SECRET-KEY-1";
 
 #[derive(Debug, Serialize)]
 struct Document {
@@ -116,7 +116,7 @@ pub(super) async fn run(
 
 async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outcome, Failure> {
     let members = secrets::members(client, vault).await?;
-    let keys = secrecy::secrets(client, vault, None).await?;
+    let keys = encryption::secrets(client, vault, None).await?;
     let sealed_to = keys.secrets.first().map(|latest| &latest.sealed_to);
     let opens = |member: &Member| sealed_to.map(|all| all.contains(&member.recipient));
     if output.is_json() {
@@ -134,7 +134,7 @@ async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outco
             (&member.key).into(),
             (&member.key_id).into(),
             role(member.role()).into(),
-            end(member.until_ms).unwrap_or_else(|| "never".to_owned()).into(),
+            format_time(member.until_ms).unwrap_or_else(|| "never".to_owned()).into(),
             opens.into(),
             (&member.created_by).into(),
         ]);
@@ -155,7 +155,7 @@ async fn add(
     recipient: Option<String>,
 ) -> Result<Outcome, Failure> {
     let recipient = recipient.map(|text| text.parse::<PublicKey>()).transpose();
-    let recipient = recipient.map_err(|_| SecrecyError::NoPublicKey)?;
+    let recipient = recipient.map_err(|_| EncryptionError::NoPublicKey)?;
     let before = match share {
         ShareArgs { role: Some(_), until: Some(_) } => None,
         // Adding a member again, for example with a new public key, keeps the role and expiry unless they are given.
@@ -180,7 +180,7 @@ async fn add(
     // vault.
     let opens = match recipient.or_else(|| member.recipient.parse().ok()) {
         Some(known) => secrets::share(client, &vault, &known).await?.then_some(true),
-        None => secrecy::secrets(client, &vault, None).await?.encrypted.then_some(false),
+        None => encryption::secrets(client, &vault, None).await?.encrypted.then_some(false),
     };
     if opens == Some(false) {
         complain(&format!(
@@ -211,7 +211,7 @@ async fn remove(
     if !output.is_json() {
         output.remark(&format!("removed {key} from vault {vault:?}"))?;
     }
-    if !secrecy::secrets(client, &vault, None).await?.encrypted {
+    if !encryption::secrets(client, &vault, None).await?.encrypted {
         return Ok(Outcome::Done);
     }
     let kept = format!(
@@ -251,7 +251,8 @@ async fn invite(
 ) -> Result<Outcome, Failure> {
     let vault = asked.vault.clone();
     // A temporary guest key lets the holder of the code decrypt the vault's keys and seal them to their own identity.
-    let keys = mine(client, &vault).await?.map(|keys| (keys, PrivateKey::generate()));
+    let keys =
+        unlock_with_identity(client, &vault).await?.map(|keys| (keys, PrivateKey::generate()));
     let recipient = keys.as_ref().map(|(_, guest)| guest.public().to_string()).unwrap_or_default();
     let asked = CreateInvitationRequest { recipient, ..asked };
     let rpc = async |admin: &mut Admin, request| admin.members.create_invitation(request).await;
@@ -261,15 +262,15 @@ async fn invite(
     if let Some((keys, guest)) = keys {
         secrets::seal(client, &vault, &keys, &guest.public()).await?;
         let text = guest.expose();
-        code.push(BETWEEN);
-        code.push_str(&text.strip_prefix(BEGIN).unwrap_or(&text).to_lowercase());
+        code.push(GUEST_KEY_SEPARATOR);
+        code.push_str(&text.strip_prefix(PRIVATE_KEY_PREFIX).unwrap_or(&text).to_lowercase());
     }
     if output.is_json() {
         output.document(&InvitedDocument { code, invitation: invitation.into() })?;
         return Ok(Outcome::Done);
     }
     output.line(&code)?;
-    let until = end(invitation.expires_at_ms).unwrap_or_default();
+    let until = format_time(invitation.expires_at_ms).unwrap_or_default();
     output
         .remark(&format!("send this code to the person you are inviting; they can accept with `wcdn join CODE` until {until}"))?;
     Ok(Outcome::Done)
@@ -309,11 +310,11 @@ pub(super) async fn join(
     code: &str,
 ) -> Result<Outcome, Failure> {
     let code = code.trim();
-    let (code, guest) = match code.split_once(BETWEEN) {
+    let (code, guest) = match code.split_once(GUEST_KEY_SEPARATOR) {
         None => (code, None),
         Some((code, guest)) => {
-            let guest: Result<PrivateKey, _> = format!("{BEGIN}{guest}").parse();
-            (code, Some((guest.map_err(|_| SecrecyError::NoInvitation)?, Identity::open()?)))
+            let guest: Result<PrivateKey, _> = format!("{PRIVATE_KEY_PREFIX}{guest}").parse();
+            (code, Some((guest.map_err(|_| EncryptionError::NoInvitation)?, Identity::open()?)))
         }
     };
     let recipient =
@@ -322,7 +323,7 @@ pub(super) async fn join(
     let rpc = async |admin: &mut Admin, request| admin.members.accept_invitation(request).await;
     let joined = client.call(INVITATION, question, rpc).await?;
     if let Some((guest, identity)) = guest
-        && let Some(keys) = opened(client, &joined.vault_id, &guest).await?
+        && let Some(keys) = unlock_with_key(client, &joined.vault_id, &guest).await?
     {
         secrets::seal(client, &joined.vault_id, &keys, &identity.public()).await?;
     }
@@ -345,7 +346,7 @@ fn role(role: MemberRole) -> &'static str {
 }
 
 /// Formats a Unix time in milliseconds; `None` for 0, which means never.
-fn end(unix_ms: u64) -> Option<String> {
+fn format_time(unix_ms: u64) -> Option<String> {
     text::time(unix_ms).filter(|_| unix_ms > 0)
 }
 
@@ -355,10 +356,10 @@ impl MemberDocument {
             role: role(member.role()),
             key_id: member.key_id,
             key: member.key,
-            until: end(member.until_ms),
+            until: format_time(member.until_ms),
             recipient: Some(member.recipient).filter(|key| !key.is_empty()),
             opens,
-            created_at: end(member.created_at_ms),
+            created_at: format_time(member.created_at_ms),
             created_by: member.created_by,
         }
     }
@@ -369,8 +370,8 @@ impl From<Invitation> for InvitationDocument {
         Self {
             role: role(invitation.role()),
             id: invitation.id,
-            until: end(invitation.until_ms),
-            expires_at: end(invitation.expires_at_ms),
+            until: format_time(invitation.until_ms),
+            expires_at: format_time(invitation.expires_at_ms),
             uses: invitation.uses,
             created_by: invitation.created_by,
         }

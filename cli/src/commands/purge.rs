@@ -57,7 +57,7 @@ impl Purge {
     }
 
     /// Sends the purge and prints the result, or previews it in a dry run.
-    pub(super) async fn make(
+    pub(super) async fn execute(
         self,
         client: &mut Client,
         output: &Output,

@@ -12,10 +12,12 @@ use wcdn_proto::pb::admin::v1::{
 
 use crate::{
     client::{Admin, Client},
-    failure::{Failure, SecrecyError},
+    encryption::{
+        Identity, PrivateKey, PublicKey, VaultKey, secrets, unlock_with_identity, unlock_with_key,
+    },
+    failure::{EncryptionError, Failure},
     outcome::Outcome,
     output::{Output, complain},
-    secrecy::{Identity, Opened, PrivateKey, PublicKey, mine, opened, secrets},
     text::count,
 };
 
@@ -45,14 +47,14 @@ pub(super) async fn create(
     recovery_file: Option<&Path>,
 ) -> Result<Vault, Failure> {
     let (identity, recovery) = (Identity::open()?, PrivateKey::generate());
-    recovery::tell(&recovery, recovery_file)?;
+    recovery::deliver_code(&recovery, recovery_file)?;
     let request = CreateVaultRequest { encrypted: true, ..request };
     let rpc = async |admin: &mut Admin, request| admin.vaults.create_vault(request).await;
     let made = client.call(VAULT, request, rpc).await?;
     let vault = client.present(VAULT, made.vault, "no vault")?;
-    introduce(client, &vault.id, &identity).await?;
+    register_identity(client, &vault.id, &identity).await?;
     let to = BTreeSet::from([identity.public()]);
-    add(client, &vault.id, 0, &recovery.public(), to).await?;
+    add_key_pair(client, &vault.id, 0, &recovery.public(), to).await?;
     Ok(vault)
 }
 
@@ -67,25 +69,25 @@ pub(super) async fn rotate(
     let identity = Identity::open()?;
     let told = secrets(client, vault, None).await?;
     if !told.encrypted {
-        return Err(SecrecyError::NotEncrypted { vault: vault.to_owned() }.into());
+        return Err(EncryptionError::NotEncrypted { vault: vault.to_owned() }.into());
     }
     let (after, recovery) = match told.secrets.first() {
         Some(latest) => {
-            let unusable = |_| SecrecyError::Unusable { vault: vault.to_owned() };
+            let unusable = |_| EncryptionError::Unusable { vault: vault.to_owned() };
             (latest.number, latest.recovery.parse().map_err(unusable)?)
         }
         // Vault creation was interrupted before the first key was added.
         None => {
             let new = PrivateKey::generate();
-            recovery::tell(&new, recovery_file)?;
+            recovery::deliver_code(&new, recovery_file)?;
             (0, new.public())
         }
     };
-    let members = introduce(client, vault, &identity).await?;
+    let members = register_identity(client, vault, &identity).await?;
     let mut to: BTreeSet<PublicKey> =
         members.iter().filter_map(|member| member.recipient.parse().ok()).collect();
     to.insert(identity.public());
-    add(client, vault, after, &recovery, to).await?;
+    add_key_pair(client, vault, after, &recovery, to).await?;
     let (with, without): (Vec<&Member>, Vec<&Member>) =
         members.iter().partition(|member| !member.recipient.is_empty());
     let without: Vec<&str> = without.into_iter().map(|member| member.key.as_str()).collect();
@@ -120,14 +122,14 @@ pub(super) async fn recover(
     output: &Output,
     vault: &str,
 ) -> Result<Outcome, Failure> {
-    let (identity, code) = (Identity::open()?, recovery::ask()?);
-    let keys = match opened(client, vault, &code).await {
-        Err(Failure::Secrecy(SecrecyError::Locked { vault, .. })) => {
-            return Err(SecrecyError::WrongCode { vault }.into());
+    let (identity, code) = (Identity::open()?, recovery::read_code()?);
+    let keys = match unlock_with_key(client, vault, &code).await {
+        Err(Failure::Secrecy(EncryptionError::Locked { vault, .. })) => {
+            return Err(EncryptionError::WrongCode { vault }.into());
         }
-        keys => keys?.ok_or_else(|| SecrecyError::NotEncrypted { vault: vault.to_owned() })?,
+        keys => keys?.ok_or_else(|| EncryptionError::NotEncrypted { vault: vault.to_owned() })?,
     };
-    match introduce(client, vault, &identity).await {
+    match register_identity(client, vault, &identity).await {
         // A non-owner is already a member, with the public key that an owner or an invitation registered.
         Err(failure) if failure.is_forbidden() => {}
         introduced => drop(introduced?),
@@ -135,7 +137,7 @@ pub(super) async fn recover(
     match seal(client, vault, &keys, &identity.public()).await {
         Err(failure) if failure.is_forbidden() => {
             let (vault, recipient) = (vault.to_owned(), identity.public().to_string());
-            return Err(SecrecyError::NewIdentity { vault, recipient }.into());
+            return Err(EncryptionError::NewIdentity { vault, recipient }.into());
         }
         sealed => sealed?,
     }
@@ -150,7 +152,7 @@ pub(super) async fn share(
     vault: &str,
     to: &PublicKey,
 ) -> Result<bool, Failure> {
-    let Some(keys) = mine(client, vault).await? else { return Ok(false) };
+    let Some(keys) = unlock_with_identity(client, vault).await? else { return Ok(false) };
     seal(client, vault, &keys, to).await?;
     Ok(true)
 }
@@ -159,10 +161,10 @@ pub(super) async fn share(
 pub(super) async fn seal(
     client: &mut Client,
     vault: &str,
-    keys: &[Opened],
+    keys: &[VaultKey],
     to: &PublicKey,
 ) -> Result<(), Failure> {
-    let copy = |Opened { number, key }: &Opened| copy(*number, key, to);
+    let copy = |VaultKey { number, key }: &VaultKey| copy(*number, key, to);
     let copies = keys.iter().map(copy).collect();
     let question = SealVaultSecretsRequest { vault: vault.to_owned(), copies };
     let rpc = async |admin: &mut Admin, request| admin.members.seal_vault_secrets(request).await;
@@ -177,7 +179,7 @@ pub(super) async fn members(client: &mut Client, vault: &str) -> Result<Vec<Memb
 }
 
 /// Registers the user's public key as a member, so that future keys are sealed to it. Returns the updated members.
-async fn introduce(
+async fn register_identity(
     client: &mut Client,
     vault: &str,
     identity: &Identity,
@@ -207,7 +209,7 @@ async fn introduce(
 }
 
 /// Adds a new vault key pair, sealed to `to` and to the recovery key.
-async fn add(
+async fn add_key_pair(
     client: &mut Client,
     vault: &str,
     after: u32,

@@ -13,7 +13,7 @@ use wcdn_proto::pb::admin::v1::{
     TrafficFilter,
 };
 
-use self::amounts::{change, grouped, hit_rate, share, spark};
+use self::amounts::{describe_change, format_count, hit_rate, percentage, sparkline};
 use crate::{
     args::{StatsArgs, StatsOfArgs, TopWord},
     client::{Admin, Client},
@@ -30,8 +30,8 @@ const USAGE: &str = "monthly usage";
 const DAY_MS: u64 = 86_400_000;
 
 /// Width of the sparkline in characters, and the length of each top list in a daily report.
-const BLOCKS: usize = 60;
-const FIRST: u32 = 5;
+const SPARKLINE_WIDTH: usize = 60;
+const DAILY_TOP_LIMIT: u32 = 5;
 
 /// Prints the report that the arguments select.
 pub(super) async fn run(
@@ -42,7 +42,7 @@ pub(super) async fn run(
     if args.live {
         return live::watch(client, output, &args.of).await;
     }
-    let form = tables::Form::new(output, args.csv);
+    let form = tables::ReportFormat::new(output, args.csv);
     if let Some(month) = args.usage {
         let question = GetUsageRequest { month, owner: String::new() };
         let rpc = async |admin: &mut Admin, request| admin.analytics.get_usage(request).await;
@@ -57,7 +57,7 @@ pub(super) async fn run(
     let times = (from_ms, until_ms);
     if let Some(word) = args.top {
         let (kind, limit) = (kind(word), args.limit);
-        let top = first(client, kind, times, &args.of, args.by_bytes, limit).await?;
+        let top = fetch_top(client, kind, times, &args.of, args.by_bytes, limit).await?;
         tables::top(output, form, &top)?;
         return Ok(Outcome::Done);
     }
@@ -65,21 +65,21 @@ pub(super) async fn run(
     let question = GetTrafficRequest { from_ms, until_ms, step_ms: 0, filter };
     let rpc = async |admin: &mut Admin, request| admin.analytics.get_traffic(request).await;
     let traffic = client.call(TRAFFIC, question, rpc).await?;
-    if form != tables::Form::People {
+    if form != tables::ReportFormat::People {
         tables::traffic(output, form, traffic)?;
         return Ok(Outcome::Done);
     }
-    tell(output, &traffic)?;
+    print_summary(output, &traffic)?;
     if args.day.is_some() {
-        for kind in of_day(&args.of).iter().copied() {
-            let top = first(client, kind, times, &args.of, false, FIRST).await?;
+        for kind in daily_top_kinds(&args.of).iter().copied() {
+            let top = fetch_top(client, kind, times, &args.of, false, DAILY_TOP_LIMIT).await?;
             tables::top(output, form, &top)?;
         }
     }
     Ok(Outcome::Done)
 }
 
-async fn first(
+async fn fetch_top(
     client: &mut Client,
     kind: TopKind,
     (from_ms, until_ms): (u64, u64),
@@ -94,7 +94,7 @@ async fn first(
 }
 
 /// Returns the top lists that a daily report can show under the given filter.
-fn of_day(of: &StatsOfArgs) -> &'static [TopKind] {
+fn daily_top_kinds(of: &StatsOfArgs) -> &'static [TopKind] {
     let StatsOfArgs { region, node, vault, content, key } = of;
     match [region, vault].iter().all(|it| it.is_none()) {
         _ if [node, content, key].iter().any(|it| it.is_some()) => &[],
@@ -125,12 +125,12 @@ fn kind(word: TopWord) -> TopKind {
 }
 
 /// Prints the human-readable traffic summary.
-fn tell(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Failure> {
+fn print_summary(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Failure> {
     let total = traffic.total.unwrap_or_default();
     let before = traffic.before.unwrap_or_default();
     output.line(&health(output, &total))?;
     let counts = traffic.points.iter().map(|point| point.figures.unwrap_or_default().requests);
-    output.line(&spark(&counts.collect::<Vec<_>>(), BLOCKS))?;
+    output.line(&sparkline(&counts.collect::<Vec<_>>(), SPARKLINE_WIDTH))?;
     for (what, value) in lines(output, &total, &before) {
         output.line(&format!("{what:<10} {value}"))?;
     }
@@ -144,7 +144,7 @@ fn tell(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Failure> {
 /// Summarizes the success rate and the cache hit rate in one sentence.
 fn health(output: &Output, total: &Figures) -> String {
     let good = total.requests.saturating_sub(total.server_errors);
-    let Some(good) = share(good, total.requests) else {
+    let Some(good) = percentage(good, total.requests) else {
         return output
             .wording("No requests in this period.", "Nobody asked for anything.")
             .to_owned();
@@ -156,16 +156,24 @@ fn health(output: &Output, total: &Figures) -> String {
         )
     });
     let result = output.wording("completed without a server error", "were answered well");
-    format!("{good} of {} requests {result}{}.", grouped(total.requests), hits.unwrap_or_default())
+    format!(
+        "{good} of {} requests {result}{}.",
+        format_count(total.requests),
+        hits.unwrap_or_default()
+    )
 }
 
 fn lines(output: &Output, total: &Figures, before: &Figures) -> Vec<(&'static str, String)> {
     let compared =
-        |now, before| change(now, before).map(|it| format!(", {it}")).unwrap_or_default();
+        |now, before| describe_change(now, before).map(|it| format!(", {it}")).unwrap_or_default();
     let mut lines = vec![
         (
             "requests",
-            format!("{}{}", grouped(total.requests), compared(total.requests, before.requests)),
+            format!(
+                "{}{}",
+                format_count(total.requests),
+                compared(total.requests, before.requests)
+            ),
         ),
         (
             "bytes",
@@ -183,7 +191,7 @@ fn lines(output: &Output, total: &Figures, before: &Figures) -> Vec<(&'static st
         let latency = format!("p50 {half}, p95 {most}, p99 {nearly_all}");
         lines.push(output.wording(("latency", latency), ("times", times)));
     }
-    let (client, server) = (grouped(total.client_errors), grouped(total.server_errors));
+    let (client, server) = (format_count(total.client_errors), format_count(total.server_errors));
     let [ours, theirs] =
         output.wording(["server errors", "client errors"], ["by edges", "by viewers"]);
     lines.push(("errors", format!("{client} {theirs} (4xx), {server} {ours} (5xx)")));
@@ -230,7 +238,8 @@ mod tests {
     fn of_a_day_no_first_ones_are_asked_for_that_nobody_knows() {
         let of = |region: Option<&str>, node: Option<&str>| {
             let (region, node) = (region.map(str::to_owned), node.map(str::to_owned));
-            of_day(&StatsOfArgs { region, node, vault: None, content: None, key: None }).len()
+            daily_top_kinds(&StatsOfArgs { region, node, vault: None, content: None, key: None })
+                .len()
         };
         assert_eq!([of(None, None), of(Some("eu"), None), of(None, Some("a"))], [2, 1, 0]);
     }

@@ -3,11 +3,11 @@
 mod cost;
 mod dry_run;
 mod exclude;
-mod found;
 mod inspect;
 mod pool;
 mod print;
 mod prune;
+mod scan;
 mod sending;
 mod sensitive;
 mod site_rules;
@@ -25,11 +25,11 @@ use tokio::time::Instant;
 use wcdn_proto::pb::admin::v1::{File, UploadTerms, Vault, VersionState};
 
 use self::{
-    found::{Found, Selection},
     inspect::Inspection,
     pool::Pool,
-    prune::Stale,
-    source::Target,
+    prune::StaleFile,
+    scan::{LocalFile, Selection},
+    source::EncryptionKeys,
     waiting::Wait,
 };
 use super::{
@@ -47,7 +47,7 @@ use crate::{
 };
 
 /// Time after which pages stop waiting for assets that report a problem, unless the user asked to wait.
-const STALL: Duration = Duration::from_secs(20);
+const STALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sensitive files that a warning lists.
 const MAX_LISTED: usize = 50;
@@ -61,14 +61,14 @@ pub(super) struct Upload {
 
 /// The results so far.
 #[derive(Debug, Default)]
-struct Done {
+struct UploadResults {
     files: Vec<File>,
     /// Failed uploads, each with its file name.
     failed: Vec<(String, Failure)>,
     /// Names of the pages that were not sent because their assets are not live.
     withheld: Vec<String>,
     /// Present with `--delete`.
-    trashed: Option<Vec<Stale>>,
+    trashed: Option<Vec<StaleFile>>,
     /// IDs of the files that Walrus had before this command.
     stored_before: HashSet<String>,
     /// Upload tokens by file ID.
@@ -87,21 +87,21 @@ impl Upload {
     pub(super) fn read(mut args: UploadArgs) -> Result<Self, UploadError> {
         // The old pages need the old files until the new pages are live.
         args.wait |= args.delete;
-        let selection = found::find(&args)?;
+        let selection = scan::find(&args)?;
         let inspection = inspect::inspect(selection.found.values());
         Ok(Self { args, selection, inspection })
     }
 
     /// Uploads all files and prints the result for each.
-    pub(super) async fn make(
+    pub(super) async fn execute(
         self,
         client: &mut Client,
         output: &Output,
     ) -> Result<Outcome, Failure> {
         if self.args.dry_run {
-            return self.rehearse(client, output).await;
+            return self.preview(client, output).await;
         }
-        let target = Target::of(client, &self.args).await?;
+        let target = EncryptionKeys::load(client, &self.args).await?;
         let vault = signed::vault(client, &self.args.vault).await;
         let can_read = !vault.as_ref().is_err_and(Failure::is_forbidden);
         // Only `--delete` requires the vault. Otherwise the upload itself reports the error.
@@ -118,15 +118,15 @@ impl Upload {
             target: target.as_ref(),
             needs_tokens: !can_read && !self.inspection.pages.is_empty(),
             progress: &progress,
-            total: (files.len(), files.values().map(Found::size).sum()),
+            total: (files.len(), files.values().map(LocalFile::size).sum()),
         };
         let (terms, trashed) = (vault.as_ref().map(terms), self.args.delete.then(Vec::new));
-        let mut done = Done { terms, trashed, ..Done::default() };
+        let mut done = UploadResults { terms, trashed, ..UploadResults::default() };
         let work = Box::pin(async {
             let ended = self.run(client, pool, &mut done).await;
             if !output.is_quiet() && done.terms.is_some_and(|it| signed::is_needed(it.access())) {
                 done.files.sort_by(|one, other| one.name.cmp(&other.name));
-                done.signed = Some(signed::offer(client, &done.files).await);
+                done.signed = Some(signed::url_or_hint(client, &done.files).await);
             }
             ended
         });
@@ -138,8 +138,8 @@ impl Upload {
         self.report(output, done, ended)
     }
 
-    async fn rehearse(&self, client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
-        let is_encrypted = Target::recipients(client, &self.args).await?.is_some();
+    async fn preview(&self, client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+        let is_encrypted = EncryptionKeys::recipients(client, &self.args).await?.is_some();
         self.warn(is_encrypted, signed::vault(client, &self.args.vault).await.ok().as_ref());
         let stale = match self.args.delete {
             true => prune::stale(client, &self.args.vault, &self.selection).await?,
@@ -179,7 +179,7 @@ impl Upload {
         &self,
         client: &mut Client,
         pool: Pool<'_>,
-        done: &mut Done,
+        done: &mut UploadResults,
     ) -> Result<Outcome, Failure> {
         let Inspection { assets, pages, .. } = &self.inspection;
         let (progress, mut limit) = (pool.progress, self.args.timeout.duration());
@@ -219,7 +219,7 @@ impl Upload {
         &self,
         client: &mut Client,
         pool: Pool<'_>,
-        done: &mut Done,
+        done: &mut UploadResults,
     ) -> Result<bool, Failure> {
         let is_site = done.terms.is_some_and(|terms| terms.site);
         if is_site && !done.failed.is_empty() {
@@ -229,7 +229,7 @@ impl Upload {
             tokens: pool.needs_tokens.then_some(&done.tokens),
             progress: pool.progress,
             limit: self.args.timeout.duration(),
-            stall: if self.args.wait { Duration::MAX } else { STALL },
+            stall: if self.args.wait { Duration::MAX } else { STALL_TIMEOUT },
         };
         let is_settled = match wait.run(client, &mut done.files).await {
             Err(failure) if self.args.wait => return Err(failure),
@@ -258,14 +258,14 @@ impl Upload {
     fn report(
         &self,
         output: &Output,
-        mut done: Done,
+        mut done: UploadResults,
         ended: Result<Outcome, Failure>,
     ) -> Result<Outcome, Failure> {
         done.files.sort_by(|one, other| one.name.cmp(&other.name));
         done.failed.sort_by(|one, other| one.0.cmp(&other.0));
         let is_interrupted = matches!(ended, Ok(Outcome::Interrupted));
-        summary::offer(output, &done);
-        print::done(output, &done)?;
+        summary::print_signed_url(output, &done);
+        print::results(output, &done)?;
         if is_interrupted && !done.is_sent {
             complain("interrupted; run the same command again to resume");
         } else if ended.is_ok() && (self.args.wait || done.files.iter().any(is_failed)) {
@@ -300,7 +300,7 @@ impl Upload {
 
 /// Names the files that failed, and counts those that are still in progress.
 fn report_unstored(files: &[File]) {
-    for file in files.iter().filter(|file| !is_stored(file) && !waiting::is_on_its_way(file)) {
+    for file in files.iter().filter(|file| !is_stored(file) && !waiting::is_in_progress(file)) {
         let problem = file.current.as_ref().map_or("", |current| &current.problem);
         let retry = match waiting::state(file) {
             VersionState::Failed => {

@@ -13,7 +13,7 @@ use wcdn_proto::{
     },
 };
 
-use super::{confirm::confirm, moved, secrets};
+use super::{confirm::confirm, propagation, secrets};
 use crate::{
     args::{VaultChangeArgs, VaultsArgs, VaultsCommand, VaultsListArgs, WaitArgs},
     client::{Admin, Client},
@@ -29,7 +29,7 @@ const LIST: &str = "the list of vaults";
 const VAULT: &str = "the vault";
 
 /// The API's largest page size, and the maximum number of pages.
-const PAGE: u32 = 1_000;
+const PAGE_SIZE: u32 = 1_000;
 const MAX_PAGES: usize = 10_000;
 
 #[derive(Debug, Serialize)]
@@ -119,7 +119,7 @@ pub(super) async fn run(
             let told = client.call(VAULT, request, rpc).await?;
             let vault = client.present(VAULT, told.vault, "no vault")?;
             let show = |change: Option<&Change>| show(output, vault, change);
-            moved::tell(client, output, told.change, &wait, show).await
+            propagation::report_change(client, output, told.change, &wait, show).await
         }
         Some(C::Reserved { owner }) => {
             reserved_names::list(client, output, owner.unwrap_or_default()).await
@@ -137,7 +137,7 @@ async fn list(
     output: &Output,
     args: VaultsListArgs,
 ) -> Result<Outcome, Failure> {
-    let vaults = all(client, args).await?;
+    let vaults = fetch_all(client, args).await?;
     if output.is_json() {
         let vaults = vaults.into_iter().map(VaultDocument::from).collect();
         output.document(&Document { vaults })?;
@@ -151,7 +151,7 @@ async fn list(
             vault.files.to_string().into(),
             output.size(vault.bytes).into(),
             (&vault.id).into(),
-            word(vault.access()).unwrap_or(NOTHING).into(),
+            access_label(vault.access()).unwrap_or(NOTHING).into(),
             vault.tags.join(", ").into(),
         ]);
     }
@@ -162,12 +162,12 @@ async fn list(
     Ok(Outcome::Done)
 }
 
-async fn all(client: &mut Client, args: VaultsListArgs) -> Result<Vec<Vault>, Failure> {
+async fn fetch_all(client: &mut Client, args: VaultsListArgs) -> Result<Vec<Vault>, Failure> {
     let (mut vaults, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
         let VaultsListArgs { search, owner, tag } = &args;
         let question = ListVaultsRequest {
-            page_size: PAGE,
+            page_size: PAGE_SIZE,
             page_token,
             query: search.clone().unwrap_or_default(),
             owner: owner.clone().unwrap_or_default(),
@@ -252,7 +252,7 @@ async fn empty(
         true => format!("emptying vault {name:?} in the background: {files} to delete"),
         false => format!("emptied vault {name:?}: {files} deleted"),
     };
-    emptied(client, output, &told, done.files, done.changes, wait).await
+    report_deletion(client, output, &told, done.files, done.changes, wait).await
 }
 
 async fn remove(
@@ -275,7 +275,7 @@ async fn remove(
     let done = client.call(VAULT, request, rpc).await?;
     let state = if is_running(&done.changes) { "started deleting" } else { "deleted" };
     let told = format!("{state} vault {name:?} and its {}", count(done.files, "file"));
-    emptied(client, output, &told, done.files, done.changes, wait).await
+    report_deletion(client, output, &told, done.files, done.changes, wait).await
 }
 
 /// Whether the deletion continues in the background.
@@ -285,7 +285,7 @@ fn is_running(changes: &[Change]) -> bool {
 
 /// Reports a deletion and, if requested, waits until edges have applied it. The last change's receipt covers all of
 /// them.
-async fn emptied(
+async fn report_deletion(
     client: &mut Client,
     output: &Output,
     told: &str,
@@ -316,11 +316,11 @@ fn show(output: &Output, vault: Vault, change: Option<&Change>) -> io::Result<()
     } else if output.is_quiet() {
         output.line(&text::plain(&vault.id))
     } else {
-        lines(output, &vault)
+        print_fields(output, &vault)
     }
 }
 
-fn lines(output: &Output, vault: &VaultDocument) -> io::Result<()> {
+fn print_fields(output: &Output, vault: &VaultDocument) -> io::Result<()> {
     let most =
         vault.max_bytes.map_or_else(String::new, |most| format!(" (quota: {})", output.size(most)));
     let yes = |is| if is { "yes" } else { "no" }.to_owned();
@@ -355,7 +355,7 @@ fn lines(output: &Output, vault: &VaultDocument) -> io::Result<()> {
     Ok(())
 }
 
-fn word(access: VaultAccess) -> Option<&'static str> {
+fn access_label(access: VaultAccess) -> Option<&'static str> {
     match access {
         VaultAccess::Unspecified => None,
         VaultAccess::Public => Some("public"),
@@ -367,7 +367,7 @@ fn word(access: VaultAccess) -> Option<&'static str> {
 impl From<Vault> for VaultDocument {
     fn from(vault: Vault) -> Self {
         Self {
-            access: word(vault.access()),
+            access: access_label(vault.access()),
             max_age: vault.max_age_s,
             site: vault.site,
             id: vault.id,

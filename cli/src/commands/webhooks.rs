@@ -45,7 +45,7 @@ struct WebhookDocument {
 
 /// A new webhook and its secret, which is shown only once.
 #[derive(Debug, Serialize)]
-struct MadeDocument {
+struct CreatedDocument {
     secret: String,
     webhook: Option<WebhookDocument>,
 }
@@ -215,10 +215,10 @@ async fn create(
     let made = client.call(WEBHOOK, question, rpc).await?;
     if output.is_json() {
         let webhook = made.webhook.map(WebhookDocument::from);
-        output.document(&MadeDocument { secret: made.secret, webhook })?;
+        output.document(&CreatedDocument { secret: made.secret, webhook })?;
         return Ok(Outcome::Done);
     }
-    tell_secret(output, &made.secret)
+    print_secret(output, &made.secret)
 }
 
 async fn rotate(
@@ -233,10 +233,10 @@ async fn rotate(
         output.document(&SecretDocument { secret })?;
         return Ok(Outcome::Done);
     }
-    tell_secret(output, &secret)
+    print_secret(output, &secret)
 }
 
-fn tell_secret(output: &Output, secret: &str) -> Result<Outcome, Failure> {
+fn print_secret(output: &Output, secret: &str) -> Result<Outcome, Failure> {
     output.line(&text::plain(secret))?;
     output
         .remark("save this signing secret now to verify deliveries; it will not be shown again")?;
@@ -347,10 +347,10 @@ impl From<Webhook> for WebhookDocument {
             events: webhook.events,
             vaults: webhook.vaults,
             enabled: webhook.enabled,
-            disabled_reason: some(webhook.disabled_reason),
-            created_at: moment(webhook.created_at_ms),
+            disabled_reason: non_empty(webhook.disabled_reason),
+            created_at: format_time(webhook.created_at_ms),
             created_by: webhook.created_by,
-            last_success_at: moment(webhook.last_success_at_ms),
+            last_success_at: format_time(webhook.last_success_at_ms),
             failures: webhook.failures,
             waiting: webhook.waiting,
         }
@@ -370,23 +370,23 @@ impl From<Delivery> for DeliveryDocument {
             event: delivery.event,
             state,
             tries: delivery.tries,
-            created_at: moment(delivery.created_at_ms),
-            next_try_at: moment(delivery.next_try_at_ms),
-            tried_at: moment(delivery.tried_at_ms),
+            created_at: format_time(delivery.created_at_ms),
+            next_try_at: format_time(delivery.next_try_at_ms),
+            tried_at: format_time(delivery.tried_at_ms),
             took_ms: delivery.took_ms,
             status: Some(delivery.status).filter(|status| *status > 0),
             body: serde_json::from_str(&delivery.body).ok(),
-            answer: some(delivery.answer),
-            problem: some(delivery.problem),
+            answer: non_empty(delivery.answer),
+            problem: non_empty(delivery.problem),
         }
     }
 }
 
-fn some(text: String) -> Option<String> {
+fn non_empty(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
 }
 
 /// Formats a Unix time in milliseconds; `None` for 0.
-fn moment(unix_ms: u64) -> Option<String> {
+fn format_time(unix_ms: u64) -> Option<String> {
     text::time(unix_ms).filter(|_| unix_ms > 0)
 }

@@ -22,13 +22,13 @@ use wcdn_proto::VaultUrl;
 pub(super) type Http = Client<HttpsConnector<HttpConnector>, Empty<Bytes>>;
 
 /// Timeout for the next bytes from an edge. It allows for a cache miss that is fetched from Walrus.
-const SILENCE: Duration = Duration::from_secs(60);
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Attempts per edge without receiving any bytes.
-const TRIES: usize = 2;
+const ATTEMPTS_PER_EDGE: usize = 2;
 
 /// Maximum size of an error response that is read for its code.
-const MAX_ERROR: usize = 4 << 10;
+const MAX_ERROR_BYTES: usize = 4 << 10;
 
 /// An edge's rejection of a request for the start of a file, because of `content.only`.
 #[derive(Debug, thiserror::Error)]
@@ -36,7 +36,7 @@ const MAX_ERROR: usize = 4 << 10;
 struct Restricted;
 
 /// A blocking reader for a file that several edges serve.
-pub(super) struct Remote {
+pub(super) struct EdgeReader {
     http: Http,
     runtime: Handle,
     /// Never empty.
@@ -78,12 +78,12 @@ fn redacted(url: &Uri) -> String {
 }
 
 async fn error_code(body: Incoming) -> Option<String> {
-    let body = Limited::new(body, MAX_ERROR).collect().await.ok()?.to_bytes();
+    let body = Limited::new(body, MAX_ERROR_BYTES).collect().await.ok()?.to_bytes();
     let json: serde_json::Value = serde_json::from_slice(&body).ok()?;
     json.pointer("/error/code")?.as_str().map(str::to_owned)
 }
 
-impl Remote {
+impl EdgeReader {
     /// Creates a reader bound to the current runtime. It must be read on a thread that may block.
     pub(super) fn new(http: Http, urls: Vec<Uri>, length: u64) -> Self {
         let (runtime, edge, at, body, rest) = (Handle::current(), 0, 0, None, Bytes::new());
@@ -91,12 +91,15 @@ impl Remote {
     }
 
     /// Opens a blob of unknown length, and takes the length from the first edge that serves it. Blocks.
-    pub(super) fn measured(http: Http, urls: Vec<Uri>) -> io::Result<Self> {
+    pub(super) fn open_unknown_length(http: Http, urls: Vec<Uri>) -> io::Result<Self> {
         let mut remote = Self::new(http, urls, 0);
         let mut failed = io::Error::other("no edge is known");
         for edge in 0..remote.urls.len() {
             remote.edge = edge;
-            match remote.runtime.block_on(async { timeout(SILENCE, remote.ask()).await }) {
+            match remote
+                .runtime
+                .block_on(async { timeout(READ_TIMEOUT, remote.send_request()).await })
+            {
                 Ok(Ok((body, length))) => return Ok(Self { body: Some(body), length, ..remote }),
                 Ok(Err(error)) => failed = most_useful(failed, error),
                 Err(elapsed) => failed = most_useful(failed, elapsed.into()),
@@ -106,10 +109,10 @@ impl Remote {
     }
 
     /// Returns the next bytes, failing over between edges.
-    async fn more(&mut self) -> io::Result<Bytes> {
+    async fn next_with_failover(&mut self) -> io::Result<Bytes> {
         let mut failed = io::Error::other("no edge is known");
-        for _ in 0..TRIES * self.urls.len() {
-            let error = match timeout(SILENCE, self.piece()).await {
+        for _ in 0..ATTEMPTS_PER_EDGE * self.urls.len() {
+            let error = match timeout(READ_TIMEOUT, self.next_chunk()).await {
                 Ok(Ok(bytes)) => return Ok(bytes),
                 Ok(Err(error)) => error,
                 Err(_elapsed) => {
@@ -122,9 +125,9 @@ impl Remote {
         Err(failed)
     }
 
-    async fn piece(&mut self) -> io::Result<Bytes> {
+    async fn next_chunk(&mut self) -> io::Result<Bytes> {
         if self.body.is_none() {
-            let (body, length) = self.ask().await?;
+            let (body, length) = self.send_request().await?;
             if length != self.length - self.at {
                 let url = redacted(&self.urls[self.edge]);
                 return Err(io::Error::other(format!(
@@ -147,7 +150,7 @@ impl Remote {
     }
 
     /// Requests the rest of the file, and returns the body with its length.
-    async fn ask(&self) -> io::Result<(Incoming, u64)> {
+    async fn send_request(&self) -> io::Result<(Incoming, u64)> {
         let url = &self.urls[self.edge];
         let (mut request, mut expected) = (Request::get(url), StatusCode::OK);
         if self.at > 0 {
@@ -173,7 +176,7 @@ impl Remote {
     }
 }
 
-impl Read for Remote {
+impl Read for EdgeReader {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let left = self.length.saturating_sub(self.at);
         if left == 0 || into.is_empty() {
@@ -181,7 +184,7 @@ impl Read for Remote {
         }
         if self.rest.is_empty() {
             let runtime = self.runtime.clone();
-            self.rest = runtime.block_on(self.more())?;
+            self.rest = runtime.block_on(self.next_with_failover())?;
         }
         let left = usize::try_from(left).unwrap_or(usize::MAX);
         let read = self.rest.len().min(into.len()).min(left);
@@ -192,7 +195,7 @@ impl Read for Remote {
     }
 }
 
-impl Seek for Remote {
+impl Seek for EdgeReader {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         let at = match to {
             SeekFrom::Start(at) => Some(at),
@@ -210,7 +213,7 @@ impl Seek for Remote {
     }
 }
 
-impl fmt::Debug for Remote {
+impl fmt::Debug for EdgeReader {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Remote")
             .field("urls", &self.urls.iter().map(redacted).collect::<Vec<_>>())

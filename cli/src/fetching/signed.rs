@@ -26,7 +26,7 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'
 
 /// What one signed URL grants access to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Signing {
+pub(crate) enum SigningScope {
     File,
     /// The whole vault, so that many files need only one API call.
     Vault,
@@ -34,7 +34,7 @@ pub(crate) enum Signing {
 
 /// Requests signed URLs from the control plane, and reuses the latest one.
 pub(super) struct Signer {
-    signing: Signing,
+    signing: SigningScope,
     latest: Option<Link>,
 }
 
@@ -46,7 +46,7 @@ struct Link {
 }
 
 impl Signer {
-    pub(super) fn new(signing: Signing) -> Self {
+    pub(super) fn new(signing: SigningScope) -> Self {
         Self { signing, latest: None }
     }
 
@@ -69,8 +69,10 @@ impl Signer {
             return Err(restricted(file, Restriction::Quilt { id: version.content_id }).into());
         }
         let (path, suffix) = match self.signing {
-            Signing::File => (file.name.clone(), String::new()),
-            Signing::Vault => (String::new(), utf8_percent_encode(&file.name, ENCODED).to_string()),
+            SigningScope::File => (file.name.clone(), String::new()),
+            SigningScope::Vault => {
+                (String::new(), utf8_percent_encode(&file.name, ENCODED).to_string())
+            }
         };
         let request = CreateLinkRequest {
             vault: file.vault_id.clone(),

@@ -19,8 +19,8 @@ use wcdn_walrus::{
 };
 
 use super::{
-    Trouble, Wanted, copied,
-    remote::{Http, Remote, is_restricted},
+    AttemptError, DownloadRange, copy_range,
+    remote::{EdgeReader, Http, is_restricted},
 };
 
 /// Size above which a download moves from memory to an unnamed temporary file.
@@ -59,28 +59,28 @@ impl Verifier {
         &self,
         mut urls: Vec<Uri>,
         version: &Version,
-    ) -> Result<SpooledTempFile, Trouble> {
+    ) -> Result<SpooledTempFile, AttemptError> {
         let mut result = self.attempt(&urls, version);
-        while matches!(result, Err(Trouble::Mismatch)) && urls.len() > 1 {
+        while matches!(result, Err(AttemptError::Mismatch)) && urls.len() > 1 {
             urls.remove(0);
             result = match self.attempt(&urls, version) {
-                Err(Trouble::Broken(_)) => return Err(Trouble::Mismatch),
+                Err(AttemptError::Broken(_)) => return Err(AttemptError::Mismatch),
                 result => result,
             };
         }
         let mut bytes = result?;
-        bytes.rewind().map_err(Trouble::Unwritable)?;
+        bytes.rewind().map_err(AttemptError::Unwritable)?;
         Ok(bytes)
     }
 
-    fn attempt(&self, urls: &[Uri], version: &Version) -> Result<SpooledTempFile, Trouble> {
-        let remote = Remote::new(self.http.clone(), urls.to_vec(), version.size);
+    fn attempt(&self, urls: &[Uri], version: &Version) -> Result<SpooledTempFile, AttemptError> {
+        let remote = EdgeReader::new(self.http.clone(), urls.to_vec(), version.size);
         if !version.digest.is_empty() {
             let mut bytes = self.spool(remote)?;
             let mut hasher = blake3::Hasher::new();
-            hasher.update_reader(&mut bytes).map_err(Trouble::Unwritable)?;
+            hasher.update_reader(&mut bytes).map_err(AttemptError::Unwritable)?;
             let is_right = hasher.finalize().as_bytes()[..] == version.digest[..];
-            return if is_right { Ok(bytes) } else { Err(Trouble::Mismatch) };
+            return if is_right { Ok(bytes) } else { Err(AttemptError::Mismatch) };
         }
         // An older control plane does not report the number of shards.
         let shards = u16::try_from(version.n_shards).unwrap_or(0);
@@ -88,16 +88,16 @@ impl Verifier {
         match version
             .content_id
             .parse()
-            .map_err(|error| Trouble::Broken(io::Error::other(error)))?
+            .map_err(|error| AttemptError::Broken(io::Error::other(error)))?
         {
             ContentId::Blob(id) => self.blob(remote, encoding, id),
             ContentId::Patch(id) => self.patch(urls, encoding, id),
         }
     }
 
-    fn spool(&self, remote: Remote) -> Result<SpooledTempFile, Trouble> {
-        let mut bytes = copied(remote, Wanted::All, self.temporary())?;
-        bytes.rewind().map_err(Trouble::Unwritable)?;
+    fn spool(&self, remote: EdgeReader) -> Result<SpooledTempFile, AttemptError> {
+        let mut bytes = copy_range(remote, DownloadRange::All, self.temporary())?;
+        bytes.rewind().map_err(AttemptError::Unwritable)?;
         Ok(bytes)
     }
 
@@ -107,16 +107,17 @@ impl Verifier {
 
     fn blob(
         &self,
-        remote: Remote,
+        remote: EdgeReader,
         encoding: Encoding,
         id: BlobId,
-    ) -> Result<SpooledTempFile, Trouble> {
+    ) -> Result<SpooledTempFile, AttemptError> {
         let mut blob = self.spool(remote)?;
-        let length = blob.seek(SeekFrom::End(0)).map_err(Trouble::Unwritable)?;
+        let length = blob.seek(SeekFrom::End(0)).map_err(AttemptError::Unwritable)?;
         let workspace = Workspace { blob, room: self.temporary(), error: None };
         let workspace = Arc::new(Mutex::new(workspace));
         let place = Box::new(SharedWorkspace(Arc::clone(&workspace)));
-        let hashing = Hashing::elsewhere(encoding, place, length).map_err(|_| Trouble::Mismatch)?;
+        let hashing =
+            Hashing::elsewhere(encoding, place, length).map_err(|_| AttemptError::Mismatch)?;
         let computed = loop {
             if let Turn::Done(hashes) = hashing.turn(&mut || {}) {
                 break hashes.blob_id();
@@ -124,9 +125,9 @@ impl Verifier {
         };
         let mut workspace = lock(&workspace);
         match workspace.error.take() {
-            Some(error) => Err(Trouble::Unwritable(error)),
+            Some(error) => Err(AttemptError::Unwritable(error)),
             None if computed == id => Ok(std::mem::replace(&mut workspace.blob, self.temporary())),
-            None => Err(Trouble::Mismatch),
+            None => Err(AttemptError::Mismatch),
         }
     }
 
@@ -135,33 +136,33 @@ impl Verifier {
         urls: &[Uri],
         encoding: Encoding,
         id: QuiltPatchId,
-    ) -> Result<SpooledTempFile, Trouble> {
+    ) -> Result<SpooledTempFile, AttemptError> {
         let mut quilts = lock(&self.quilts);
         let kept = quilts.iter().position(|(quilt, _)| *quilt == id.quilt());
         let mut quilt = match kept.and_then(|at| quilts.remove(at)) {
             Some((_, quilt)) => quilt,
             None => self.blob(self.open_quilt(urls, id)?, encoding, id.quilt())?,
         };
-        let data = extract(&mut quilt, encoding, id).map_err(Trouble::Broken);
+        let data = extract(&mut quilt, encoding, id).map_err(AttemptError::Broken);
         quilts.push_front((id.quilt(), quilt));
         quilts.truncate(KEPT_QUILTS);
         let mut bytes = self.temporary();
-        bytes.write_all(&data?).map_err(Trouble::Unwritable)?;
+        bytes.write_all(&data?).map_err(AttemptError::Unwritable)?;
         Ok(bytes)
     }
 
-    fn open_quilt(&self, urls: &[Uri], id: QuiltPatchId) -> Result<Remote, Trouble> {
+    fn open_quilt(&self, urls: &[Uri], id: QuiltPatchId) -> Result<EdgeReader, AttemptError> {
         let (patch, quilt) = (id.to_string(), id.quilt().to_string());
         let urls =
             urls.iter().filter_map(|url| url.to_string().replace(&patch, &quilt).parse().ok());
-        Remote::measured(self.http.clone(), urls.collect()).map_err(|error| {
+        EdgeReader::open_unknown_length(self.http.clone(), urls.collect()).map_err(|error| {
             if is_restricted(&error) {
-                return Trouble::Broken(error);
+                return AttemptError::Broken(error);
             }
             let problem = format!(
                 "verifying this file requires downloading its whole quilt, which failed: {error}"
             );
-            Trouble::Broken(io::Error::other(problem))
+            AttemptError::Broken(io::Error::other(problem))
         })
     }
 }

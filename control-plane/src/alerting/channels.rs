@@ -29,12 +29,12 @@ use super::message::Message;
 use crate::{
     model::webhook::Url,
     refusal::Violation,
-    sending::{Answer, Courier},
+    sending::{OutboundClient, OutboundResponse},
 };
 
 /// A channel's validated, kind-specific configuration, ready to send messages.
 #[derive(Debug)]
-pub(crate) enum Way {
+pub(crate) enum Notifier {
     Slack(Url),
     Discord(Url),
     Email(Box<email::Mail>),
@@ -52,35 +52,37 @@ pub(crate) struct Batch {
 
 /// An HTTP POST request to a provider.
 #[derive(Debug)]
-struct Letter {
+struct ProviderRequest {
     url: Url,
     headers: HeaderMap,
     body: Bytes,
 }
 
 /// Timeout of a request to a provider. It is shorter than the timeout of a caller that tests the channel.
-const PATIENCE: Duration = Duration::from_secs(8);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Characters of a response body to report.
-const TOLD: usize = 200;
+const MAX_RESPONSE_CHARS: usize = 200;
 
-impl Way {
+impl Notifier {
     /// Parses a channel's settings.
     ///
     /// # Errors
     /// All validation failures.
     pub(crate) fn parse(kind: ChannelKind, settings: &Settings) -> Result<Self, Vec<Violation>> {
-        let mut read = settings::Read::new(kind, settings);
+        let mut read = settings::SettingsReader::new(kind, settings);
         let way = match kind {
             ChannelKind::Slack => read.url("url").map(Self::Slack),
-            ChannelKind::Discord => read.url("url").map(discord::confirmed).map(Self::Discord),
+            ChannelKind::Discord => {
+                read.url("url").map(discord::with_confirmation).map(Self::Discord)
+            }
             ChannelKind::Email => email::Mail::read(&mut read).map(Box::new).map(Self::Email),
             ChannelKind::Sms => sms::Gateway::read(&mut read).map(Box::new).map(Self::Sms),
             ChannelKind::Pagerduty => pagerduty::Service::read(&mut read).map(Self::PagerDuty),
             ChannelKind::Webhook => webhook::Receiver::read(&mut read).map(Self::Webhook),
             ChannelKind::Unspecified => None,
         };
-        read.done(way)
+        read.finish(way)
     }
 
     /// Returns the distinct recipients. A channel with a single destination has one, with an empty name.
@@ -127,19 +129,19 @@ impl Way {
     pub(crate) async fn send_batch(
         &self,
         batch: &Batch,
-        courier: &Courier,
+        courier: &OutboundClient,
         relay: &Relay,
     ) -> Vec<Result<String, Failure>> {
         let Batch { recipients, message } = batch;
-        let Letter { url, headers, body } = match self {
-            Self::Slack(url) => Letter::json(url, &slack::body(message)),
-            Self::Discord(url) => Letter::json(url, &discord::body(message)),
+        let ProviderRequest { url, headers, body } = match self {
+            Self::Slack(url) => ProviderRequest::json(url, &slack::body(message)),
+            Self::Discord(url) => ProviderRequest::json(url, &discord::body(message)),
             Self::Email(mail) => return mail.send(message, recipients, relay).await,
-            Self::Sms(gateway) => gateway.letter(message, &recipients[0]),
-            Self::PagerDuty(service) => service.letter(&message.items[0]),
-            Self::Webhook(receiver) => receiver.letter(message),
+            Self::Sms(gateway) => gateway.build_request(message, &recipients[0]),
+            Self::PagerDuty(service) => service.build_request(&message.items[0]),
+            Self::Webhook(receiver) => receiver.build_request(message),
         };
-        let answer = courier.post(&url, headers, body, PATIENCE).await;
+        let answer = courier.post(&url, headers, body, REQUEST_TIMEOUT).await;
         vec![answer.map_err(Failure::from).and_then(|answer| accepted(&answer))]
     }
 
@@ -150,7 +152,7 @@ impl Way {
     pub(crate) async fn send(
         &self,
         message: &Message,
-        courier: &Courier,
+        courier: &OutboundClient,
         relay: &Relay,
     ) -> Result<String, String> {
         let messages = self.recipients().into_iter().map(|to| (to, message.clone())).collect();
@@ -165,7 +167,7 @@ impl Way {
                 }
             }
             // The caller is waiting, so an unresponsive gateway gets one timeout and not one per recipient.
-            if !problems.is_empty() && started.elapsed() >= PATIENCE {
+            if !problems.is_empty() && started.elapsed() >= REQUEST_TIMEOUT {
                 break;
             }
         }
@@ -173,7 +175,7 @@ impl Way {
     }
 }
 
-impl Letter {
+impl ProviderRequest {
     fn json(url: &Url, body: &Value) -> Self {
         let mut headers = HeaderMap::new();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
@@ -181,22 +183,22 @@ impl Letter {
     }
 }
 
-fn accepted(answer: &Answer) -> Result<String, Failure> {
+fn accepted(answer: &OutboundResponse) -> Result<String, Failure> {
     let plain = answer.body.chars().map(|c| if c.is_control() { ' ' } else { c });
-    let body: String = plain.take(TOLD).collect();
+    let body: String = plain.take(MAX_RESPONSE_CHARS).collect();
     let status = answer.status.as_u16();
     if answer.status.is_success() {
         Ok(format!("{status} {body}").trim_end().to_owned())
     } else {
         Err(Failure {
             problem: format!("the provider returned {status}: {body}"),
-            retry: Retry::of(answer),
+            retry: Retry::from_response(answer),
         })
     }
 }
 
 /// Escapes each character with `escaped`, and truncates the result to at most `most` characters.
-fn cut(text: &str, most: usize, escaped: impl Fn(char) -> String) -> String {
+fn escape_and_truncate(text: &str, most: usize, escaped: impl Fn(char) -> String) -> String {
     let (mut whole, mut count) = (String::new(), 0);
     for written in text.chars().map(escaped) {
         count += written.chars().count();

@@ -5,8 +5,8 @@ use std::time::Duration;
 use wcdn_proto::pb::admin::v1::Severity::{self, Critical, Notice, Warning};
 
 use super::{
-    figures::{By, Figure},
-    rule::{How, On, OnFigure, Rule},
+    metrics::{AlertMetric, GroupBy},
+    rule::{DetectionMethod, MetricCondition, Rule, RuleCondition},
 };
 
 const MINUTE: u64 = 60;
@@ -18,166 +18,177 @@ pub(crate) fn rules() -> Vec<Rule> {
         rule(
             "region-dark",
             Critical,
-            below(Figure::NodesLive, By::Region, 1.0, 30),
+            below(AlertMetric::NodesLive, GroupBy::Region, 1.0, 30),
             "No edge in this region is receiving traffic. Check that its hosts are running and can reach the \
              control plane. Until then, route viewers to another region.",
         ),
         rule(
             "node-lost",
             Warning,
-            above(Figure::NodesLost, By::Region, 0.0, 2 * MINUTE),
+            above(AlertMetric::NodesLost, GroupBy::Region, 0.0, 2 * MINUTE),
             "An edge has stopped responding. Run `wcdn nodes` to find it. If you removed it on purpose, run \
              `wcdn nodes forget NODE`.",
         ),
         rule(
             "node-behind",
             Warning,
-            above(Figure::NodesUnconfirmed, By::Region, 0.0, 5 * MINUTE),
+            above(AlertMetric::NodesUnconfirmed, GroupBy::Region, 0.0, 5 * MINUTE),
             "An edge is out of sync and may still serve purged content. Check that it can reach the control \
              plane over TCP, and over UDP for gossip.",
         ),
         rule(
             "errors",
             Critical,
-            above(Figure::ErrorRate, By::Region, 5.0, 2 * MINUTE),
+            above(AlertMetric::ErrorRate, GroupBy::Region, 5.0, 2 * MINUTE),
             "Viewers are receiving 5xx responses. Run `wcdn origins` and `wcdn nodes` to see whether origins \
              or edges are failing.",
         ),
         rule(
             "traffic-gone",
             Warning,
-            usual(Figure::Requests, 4.0, 10 * MINUTE),
+            anomaly_below(AlertMetric::Requests, 4.0, 10 * MINUTE),
             "Traffic is far lower than at the same hour in previous weeks. Check that DNS and your load \
              balancers still point to the edges.",
         ),
         rule(
             "origins-failing",
             Warning,
-            below(Figure::OriginsHealthy, By::Nothing, 50.0, 10 * MINUTE),
+            below(AlertMetric::OriginsHealthy, GroupBy::Nothing, 50.0, 10 * MINUTE),
             "Run `wcdn origins` to see why origins are failing. Edges keep serving cached content. If the \
              problem persists, add your own aggregator.",
         ),
         rule(
             "origin-lost",
             Warning,
-            above(Figure::OriginsLost, By::Origin, 0.0, 0),
+            above(AlertMetric::OriginsLost, GroupBy::Origin, 0.0, 0),
             "Run `wcdn origins` to see why this origin is down. Edges use the other origins in the meantime. \
              If few remain, add your own aggregator.",
         ),
         rule(
             "disk-full-soon",
             Warning,
-            trend(Figure::Disk, By::Node, 95.0, 6 * HOUR),
+            trend(AlertMetric::Disk, GroupBy::Node, 95.0, 6 * HOUR),
             "Free up space on the file system that contains node.state_dir, or enlarge it.",
         ),
         rule(
             "region-busy",
             Warning,
-            above(Figure::Cpu, By::Region, 85.0, 10 * MINUTE),
+            above(AlertMetric::Cpu, GroupBy::Region, 85.0, 10 * MINUTE),
             "Add an edge to this region. The wcdn_control_wanted_nodes metric shows the recommended number of \
              edges.",
         ),
         rule(
             "uploads-waiting",
             Warning,
-            above(Figure::UploadsWaiting, By::Nothing, 1_000.0, 15 * MINUTE),
+            above(AlertMetric::UploadsWaiting, GroupBy::Nothing, 1_000.0, 15 * MINUTE),
             "Run `wcdn origins` to check that the publishers are healthy, and check whether the daily budget \
              (storing.max_frost_per_day) is used up.",
         ),
         rule(
             "uploads-failed",
             Warning,
-            above(Figure::UploadsFailed, By::Nothing, 0.0, 0),
+            above(AlertMetric::UploadsFailed, GroupBy::Nothing, 0.0, 0),
             "Run `wcdn files` to see why the uploads failed. Fix the cause, then run `wcdn files retry \
              --vault VAULT`.",
         ),
         rule(
             "uploads-retained",
             Warning,
-            above(Figure::UploadsRetained, By::Nothing, 0.0, HOUR),
+            above(AlertMetric::UploadsRetained, GroupBy::Nothing, 0.0, HOUR),
             "Failed uploads use spool space until you retry them with `wcdn files retry` or delete them with \
              `wcdn files rm`.",
         ),
         rule(
             "files-expiring",
             Warning,
-            above(Figure::FilesExpiring, By::Nothing, 0.0, 0),
+            above(AlertMetric::FilesExpiring, GroupBy::Nothing, 0.0, 0),
             "Run `wcdn audit --action vault.expiring` to list the affected vaults. To keep the files, run \
              `wcdn vaults update VAULT --renew`.",
         ),
         rule(
             "renewals-overdue",
             Critical,
-            above(Figure::RenewalsOverdue, By::Nothing, 0.0, 0),
+            above(AlertMetric::RenewalsOverdue, GroupBy::Nothing, 0.0, 0),
             "These files expire at the end of the current Walrus epoch. Check the publishers (`wcdn \
              origins`), their wallets, storing.max_frost_per_day and storing.at_once.",
         ),
         rule(
             "publisher-failing",
             Critical,
-            entries("publisher.failing", 1.0, HOUR),
+            audit_pattern("publisher.failing", 1.0, HOUR),
             "The publisher's wallet may be empty; fund it with WAL and SUI. Uploads use the other publishers \
              in the meantime.",
         ),
         rule(
             "certificate-ends",
             Warning,
-            below(Figure::CertificateDays, By::Nothing, 14.0, 0),
+            below(AlertMetric::CertificateDays, GroupBy::Nothing, 14.0, 0),
             "Renew the certificate in tls.certificate. The control plane reloads the file automatically.",
         ),
         rule(
             "keys-guessed",
             Notice,
-            entries("key.refused", 500.0, 10 * MINUTE),
+            audit_pattern("key.refused", 500.0, 10 * MINUTE),
             "Many requests had an invalid API key. Run `wcdn audit --action key.refused` to see their source \
              addresses. The cause may be an attack or a client that uses an old key.",
         ),
         rule(
             "audit-rewritten",
             Critical,
-            above(Figure::AuditRewritten, By::Nothing, 0.0, 0),
+            above(AlertMetric::AuditRewritten, GroupBy::Nothing, 0.0, 0),
             "The audit log was modified, or the database was restored from a backup that lacks the latest \
              entries. Compare a new audit export with an earlier one.",
         ),
         rule(
             "channel-failing",
             Critical,
-            above(Figure::ChannelsFailing, By::Channel, 0.0, 0),
+            above(AlertMetric::ChannelsFailing, GroupBy::Channel, 0.0, 0),
             "Run `wcdn alerts channels` to see why notifications are failing, and `wcdn alerts test NAME` to \
              test the channel again.",
         ),
     ]
 }
 
-fn rule(name: &str, severity: Severity, on: On, note: &str) -> Rule {
+fn rule(name: &str, severity: Severity, on: RuleCondition, note: &str) -> Rule {
     let (name, note) = (name.to_owned(), note.to_owned());
     Rule { name, on, severity, channels: Vec::new(), enabled: true, note }
 }
 
-fn figure(how: How, figure: Figure, by: By, below: bool, bound: f64, seconds: u64) -> On {
+fn metric_condition(
+    how: DetectionMethod,
+    figure: AlertMetric,
+    by: GroupBy,
+    below: bool,
+    bound: f64,
+    seconds: u64,
+) -> RuleCondition {
     let time = Duration::from_secs(seconds);
-    On::Figure(OnFigure { how, figure, by, below, bound, time })
+    RuleCondition::Figure(MetricCondition { how, figure, by, below, bound, time })
 }
 
-fn above(it: Figure, by: By, bound: f64, seconds: u64) -> On {
-    figure(How::Threshold, it, by, false, bound, seconds)
+fn above(it: AlertMetric, by: GroupBy, bound: f64, seconds: u64) -> RuleCondition {
+    metric_condition(DetectionMethod::Threshold, it, by, false, bound, seconds)
 }
 
-fn below(it: Figure, by: By, bound: f64, seconds: u64) -> On {
-    figure(How::Threshold, it, by, true, bound, seconds)
+fn below(it: AlertMetric, by: GroupBy, bound: f64, seconds: u64) -> RuleCondition {
+    metric_condition(DetectionMethod::Threshold, it, by, true, bound, seconds)
 }
 
-fn trend(it: Figure, by: By, bound: f64, seconds: u64) -> On {
-    figure(How::Trend, it, by, false, bound, seconds)
+fn trend(it: AlertMetric, by: GroupBy, bound: f64, seconds: u64) -> RuleCondition {
+    metric_condition(DetectionMethod::Trend, it, by, false, bound, seconds)
 }
 
 /// Builds an anomaly condition: `spreads` deviations below the baseline.
-fn usual(it: Figure, spreads: f64, seconds: u64) -> On {
-    figure(How::Anomaly, it, By::Nothing, true, spreads, seconds)
+fn anomaly_below(it: AlertMetric, spreads: f64, seconds: u64) -> RuleCondition {
+    metric_condition(DetectionMethod::Anomaly, it, GroupBy::Nothing, true, spreads, seconds)
 }
 
-fn entries(action: &str, count: f64, seconds: u64) -> On {
-    On::Entries { action: action.to_owned(), count, within: Duration::from_secs(seconds) }
+fn audit_pattern(action: &str, count: f64, seconds: u64) -> RuleCondition {
+    RuleCondition::Entries {
+        action: action.to_owned(),
+        count,
+        within: Duration::from_secs(seconds),
+    }
 }
 
 #[cfg(test)]

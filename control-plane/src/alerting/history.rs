@@ -3,26 +3,26 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::{
-    figures::{By, Figure},
-    readings::of_traffic,
-    rule::{How, On, Rule},
-    usual::{Usual, WEEKS},
+    baseline::{Baseline, WEEKS},
+    metrics::{AlertMetric, GroupBy},
+    readings::traffic_metric,
+    rule::{DetectionMethod, Rule, RuleCondition},
 };
 use crate::store::{Store, StoreError};
 
 /// Cached baselines for the current hour. They are reloaded when the hour, the watched metrics or the regions change.
 #[derive(Debug, Default)]
-pub(crate) struct History {
+pub(crate) struct BaselineCache {
     hour: u64,
-    wanted: BTreeSet<(Figure, By)>,
+    wanted: BTreeSet<(AlertMetric, GroupBy)>,
     regions: BTreeSet<String>,
-    pub(crate) usual: HashMap<(Figure, String), Usual>,
+    pub(crate) usual: HashMap<(AlertMetric, String), Baseline>,
 }
 
 const HOUR_MS: u64 = 3_600_000;
 const WEEK_MS: u64 = 7 * 24 * HOUR_MS;
 
-impl History {
+impl BaselineCache {
     /// Reloads the baselines if the cached ones are out of date.
     pub(crate) async fn refresh(
         &mut self,
@@ -32,17 +32,19 @@ impl History {
         now_ms: u64,
     ) -> Result<(), StoreError> {
         let hour = now_ms / HOUR_MS;
-        let wanted: BTreeSet<(Figure, By)> = rules.iter().filter_map(wanted).collect();
+        let wanted: BTreeSet<(AlertMetric, GroupBy)> =
+            rules.iter().filter_map(anomaly_metric).collect();
         if (hour, &wanted, &regions) == (self.hour, &self.wanted, &self.regions) {
             return Ok(());
         }
-        let of_regions = regions.iter().filter(|_| wanted.iter().any(|(_, by)| *by == By::Region));
+        let of_regions =
+            regions.iter().filter(|_| wanted.iter().any(|(_, by)| *by == GroupBy::Region));
         let mut usual = HashMap::new();
         let everywhere = String::new();
         for region in std::iter::once(&everywhere).chain(of_regions) {
-            let by = if region.is_empty() { By::Nothing } else { By::Region };
+            let by = if region.is_empty() { GroupBy::Nothing } else { GroupBy::Region };
             let figures = wanted.iter().filter(|(_, it)| *it == by).map(|(figure, _)| *figure);
-            let figures: Vec<Figure> = figures.collect();
+            let figures: Vec<AlertMetric> = figures.collect();
             if figures.is_empty() {
                 continue;
             }
@@ -51,14 +53,14 @@ impl History {
                 // The same hour, plus the hours before and after it.
                 let from_ms = (hour * HOUR_MS).saturating_sub(week * WEEK_MS + HOUR_MS);
                 let name = Some(region.as_str()).filter(|name| !name.is_empty());
-                let hours = store.hourly(from_ms, from_ms + 3 * HOUR_MS, name, None);
+                let hours = store.hourly_totals(from_ms, from_ms + 3 * HOUR_MS, name, None);
                 weeks.push(store.in_time(hours).await?);
             }
             for figure in figures {
-                let value = |(_, counted): &(u64, _)| of_traffic(figure, counted, 3_600.0);
+                let value = |(_, counted): &(u64, _)| traffic_metric(figure, counted, 3_600.0);
                 let weeks: Vec<Vec<f64>> =
                     weeks.iter().map(|hours| hours.iter().filter_map(value).collect()).collect();
-                let known = Usual::of(&weeks, figure.least_spread());
+                let known = Baseline::from_weeks(&weeks, figure.min_spread());
                 usual.extend(known.map(|known| ((figure, region.clone()), known)));
             }
         }
@@ -67,9 +69,11 @@ impl History {
     }
 }
 
-fn wanted(rule: &Rule) -> Option<(Figure, By)> {
+fn anomaly_metric(rule: &Rule) -> Option<(AlertMetric, GroupBy)> {
     match &rule.on {
-        On::Figure(on) if on.how == How::Anomaly && rule.enabled => Some((on.figure, on.by)),
+        RuleCondition::Figure(on) if on.how == DetectionMethod::Anomaly && rule.enabled => {
+            Some((on.figure, on.by))
+        }
         _ => None,
     }
 }
@@ -92,9 +96,9 @@ mod tests {
         let usual_after = async |number, at_ms, per_second: u64| {
             let records = vec![record(number, at_ms, &[(1, 3_600 * per_second)])];
             store.add_traffic(told("a", 1, records), at_ms).await.unwrap();
-            let mut history = History::default();
+            let mut history = BaselineCache::default();
             history.refresh(&store, &defaults::rules(), BTreeSet::new(), now).await.unwrap();
-            history.usual.get(&(Figure::Requests, String::new())).map(|usual| usual.median)
+            history.usual.get(&(AlertMetric::Requests, String::new())).map(|usual| usual.median)
         };
         assert_eq!(usual_after(1, now - 2 * WEEK_MS, 10).await, None, "one week says nothing");
         assert_eq!(usual_after(2, now - WEEK_MS - 5 * HOUR_MS, 900).await, None, "another hour");

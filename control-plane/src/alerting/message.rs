@@ -25,20 +25,20 @@ impl Message {
             return one.line();
         }
         let (resolved, firing): (Vec<&Item>, Vec<&Item>) =
-            self.items.iter().partition(|item| item.is_over());
+            self.items.iter().partition(|item| item.is_resolved());
         let groups = [group_title(&firing, "firing"), group_title(&resolved, "resolved")];
         groups.into_iter().flatten().collect::<Vec<_>>().join("; ")
     }
 
     /// Sorts firing alerts before resolved ones, most severe first.
     pub(crate) fn sorted(mut self) -> Self {
-        self.items.sort_by_key(|item| (item.is_over(), std::cmp::Reverse(item.alert.severity)));
+        self.items.sort_by_key(|item| (item.is_resolved(), std::cmp::Reverse(item.alert.severity)));
         self
     }
 }
 
 impl Item {
-    pub(crate) fn is_over(&self) -> bool {
+    pub(crate) fn is_resolved(&self) -> bool {
         self.alert.ended_at_ms > 0
     }
 
@@ -51,11 +51,11 @@ impl Item {
     pub(crate) fn line(&self) -> String {
         // The summary may contain user-supplied names.
         let summary = self.alert.summary.replace(char::is_control, " ");
-        if !self.is_over() {
+        if !self.is_resolved() {
             return format!("{}: {summary}", self.severity());
         }
         let lasted = self.alert.ended_at_ms.saturating_sub(self.alert.began_at_ms);
-        format!("resolved after {}; while firing: {summary}", lasted_for(lasted))
+        format!("resolved after {}; while firing: {summary}", format_duration(lasted))
     }
 
     /// Returns the line, followed by the details.
@@ -66,7 +66,7 @@ impl Item {
     /// Returns the rule's name, which a silence needs, and the rule's note while the alert is firing.
     pub(crate) fn details(&self) -> String {
         let mut text = format!("Rule: {}", self.alert.rule);
-        if !self.is_over() && !self.note.is_empty() {
+        if !self.is_resolved() && !self.note.is_empty() {
             text.push('\n');
             text.push_str(&self.note);
         }
@@ -96,7 +96,7 @@ pub(crate) fn severity(severity: Severity) -> &'static str {
     }
 }
 
-fn lasted_for(lasted_ms: u64) -> String {
+fn format_duration(lasted_ms: u64) -> String {
     match lasted_ms / 60_000 {
         0 => "less than a minute".to_owned(),
         minutes @ 1..120 => format!("{minutes} min"),

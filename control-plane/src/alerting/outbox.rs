@@ -8,7 +8,7 @@ use super::{
     channels::{Batch, Retry},
     message::{Item, Message},
 };
-use crate::model::alert::{Delivery, Fate, Notice, Outcome};
+use crate::model::alert::{Delivery, Notice, NoticeDisposition, Outcome};
 
 /// Time after queuing at which a failure becomes permanent. It also caps `Retry-After`.
 const RETRY_WINDOW_MS: u64 = 3_600_000;
@@ -105,7 +105,7 @@ impl Outbox {
             Delivery {
                 alert: queued.item.alert.id.clone(),
                 recipient: recipient.to_owned(),
-                is_resolved: queued.item.is_over(),
+                is_resolved: queued.item.is_resolved(),
                 attempts: earlier.saturating_add(1),
                 outcome,
             }
@@ -119,12 +119,12 @@ impl Outbox {
     }
 
     /// Returns the notices to remove or postpone. Notices that are still due are omitted.
-    pub(super) fn fates(&self, now_ms: u64) -> Vec<(Notice, Fate)> {
+    pub(super) fn dispositions(&self, now_ms: u64) -> Vec<(Notice, NoticeDisposition)> {
         let mut fates = Vec::new();
         for queued in self.alerts.values() {
             let fate = match self.recipients.iter().filter_map(|to| self.due_at(queued, to)).min() {
-                None => Fate::Done,
-                Some(at_ms) if at_ms > now_ms => Fate::Later(at_ms),
+                None => NoticeDisposition::Done,
+                Some(at_ms) if at_ms > now_ms => NoticeDisposition::Later(at_ms),
                 Some(_) => continue,
             };
             fates.extend(queued.notices.iter().map(|notice| (notice.clone(), fate)));
@@ -145,7 +145,7 @@ impl Outbox {
             let until_ms = self.throttled_until_ms.entry(delivery.recipient.clone()).or_default();
             *until_ms = at_ms.max(*until_ms);
         }
-        if delivery.is_resolved == queued.item.is_over() {
+        if delivery.is_resolved == queued.item.is_resolved() {
             queued.deliveries.insert(delivery.recipient.clone(), delivery);
         }
     }

@@ -4,67 +4,76 @@ use std::collections::{BTreeMap, HashMap};
 
 use wcdn_proto::pb::admin::v1::{Figures, LiveNode, NodeLoad};
 
-use super::figures::{By, Figure};
+use super::metrics::{AlertMetric, GroupBy};
 
 /// Metric values by grouping and subject. A metric without data has no entry.
 #[derive(Debug, Default)]
-pub(crate) struct Readings(HashMap<(Figure, By), BTreeMap<String, f64>>);
+pub(crate) struct Readings(HashMap<(AlertMetric, GroupBy), BTreeMap<String, f64>>);
 
 /// Minimum number of requests for rates and latencies to be meaningful.
-const LEAST: u64 = 20;
+const MIN_REQUESTS: u64 = 20;
 
 impl Readings {
-    pub(crate) fn put(&mut self, figure: Figure, by: By, subject: &str, value: f64) {
+    pub(crate) fn put(&mut self, figure: AlertMetric, by: GroupBy, subject: &str, value: f64) {
         if value.is_finite() {
             self.0.entry((figure, by)).or_default().insert(subject.to_owned(), value);
         }
     }
 
     /// Sets a metric's ungrouped value.
-    pub(crate) fn put_all(&mut self, figure: Figure, value: f64) {
-        self.put(figure, By::Nothing, "", value);
+    pub(crate) fn put_total(&mut self, figure: AlertMetric, value: f64) {
+        self.put(figure, GroupBy::Nothing, "", value);
     }
 
     /// Counts `(region, node, is_counted)` items in total, per region and per node.
     pub(crate) fn count<'a>(
         &mut self,
-        figure: Figure,
+        figure: AlertMetric,
         things: impl IntoIterator<Item = (&'a str, &'a str, bool)>,
     ) {
         let mut add = |by, subject: &str, value: f64| {
             let known = self.0.entry((figure, by)).or_default();
             *known.entry(subject.to_owned()).or_default() += value;
         };
-        add(By::Nothing, "", 0.0);
+        add(GroupBy::Nothing, "", 0.0);
         for (region, thing, counts) in things {
             let value = f64::from(u8::from(counts));
-            add(By::Nothing, "", value);
-            add(By::Region, region, value);
-            if figure.by().contains(&By::Node) {
-                add(By::Node, thing, value);
+            add(GroupBy::Nothing, "", value);
+            add(GroupBy::Region, region, value);
+            if figure.by().contains(&GroupBy::Node) {
+                add(GroupBy::Node, thing, value);
             }
         }
     }
 
     /// Returns a metric's value for each subject of a grouping.
-    pub(crate) fn of(&self, figure: Figure, by: By) -> impl Iterator<Item = (&str, f64)> {
+    pub(crate) fn values(
+        &self,
+        figure: AlertMetric,
+        by: GroupBy,
+    ) -> impl Iterator<Item = (&str, f64)> {
         let known = self.0.get(&(figure, by)).into_iter().flatten();
         known.map(|(subject, value)| (subject.as_str(), *value))
     }
 
     /// Records the traffic and host load metrics for a window of `seconds`.
     pub(crate) fn traffic(&mut self, nodes: &[LiveNode], seconds: f64) {
-        let mut sums: BTreeMap<(By, &str), (Figures, Vec<NodeLoad>)> = BTreeMap::new();
+        let mut sums: BTreeMap<(GroupBy, &str), (Figures, Vec<NodeLoad>)> = BTreeMap::new();
         for node in nodes {
-            for of in [(By::Nothing, ""), (By::Region, &*node.region), (By::Node, &*node.node)] {
+            for of in [
+                (GroupBy::Nothing, ""),
+                (GroupBy::Region, &*node.region),
+                (GroupBy::Node, &*node.node),
+            ] {
                 let (figures, loads) = sums.entry(of).or_default();
                 add(figures, &node.figures.unwrap_or_default());
                 loads.extend(node.load);
             }
         }
         for ((by, subject), (figures, loads)) in sums {
-            for figure in Figure::ALL.iter().copied() {
-                let value = of_traffic(figure, &figures, seconds).or(of_loads(figure, &loads));
+            for figure in AlertMetric::ALL.iter().copied() {
+                let value =
+                    traffic_metric(figure, &figures, seconds).or(load_metric(figure, &loads));
                 value.into_iter().for_each(|value| self.put(figure, by, subject, value));
             }
         }
@@ -73,38 +82,40 @@ impl Readings {
 
 /// Computes a traffic metric from counters that cover `seconds`. Returns `None` for other metrics, or with too few
 /// requests.
-pub(crate) fn of_traffic(figure: Figure, counted: &Figures, seconds: f64) -> Option<f64> {
+pub(crate) fn traffic_metric(figure: AlertMetric, counted: &Figures, seconds: f64) -> Option<f64> {
     let hits = counted.memory_hits.saturating_add(counted.redis_hits);
     let looked_up = hits.saturating_add(counted.misses);
-    let is_known = counted.requests >= LEAST;
+    let is_known = counted.requests >= MIN_REQUESTS;
     match figure {
-        Figure::Requests => Some(counted.requests as f64 / seconds),
-        Figure::Bytes => Some(counted.bytes as f64 / seconds),
-        Figure::OriginBytes => Some(counted.origin_bytes as f64 / seconds),
-        Figure::HitRate => percent(hits, looked_up).filter(|_| looked_up >= LEAST),
-        Figure::ErrorRate => percent(counted.server_errors, counted.requests).filter(|_| is_known),
-        Figure::P95 => is_known.then_some(counted.p95_us as f64 / 1e3),
-        Figure::P99 => is_known.then_some(counted.p99_us as f64 / 1e3),
+        AlertMetric::Requests => Some(counted.requests as f64 / seconds),
+        AlertMetric::Bytes => Some(counted.bytes as f64 / seconds),
+        AlertMetric::OriginBytes => Some(counted.origin_bytes as f64 / seconds),
+        AlertMetric::HitRate => percent(hits, looked_up).filter(|_| looked_up >= MIN_REQUESTS),
+        AlertMetric::ErrorRate => {
+            percent(counted.server_errors, counted.requests).filter(|_| is_known)
+        }
+        AlertMetric::P95 => is_known.then_some(counted.p95_us as f64 / 1e3),
+        AlertMetric::P99 => is_known.then_some(counted.p99_us as f64 / 1e3),
         _ => None,
     }
 }
 
-fn of_loads(figure: Figure, loads: &[NodeLoad]) -> Option<f64> {
+fn load_metric(figure: AlertMetric, loads: &[NodeLoad]) -> Option<f64> {
     let fullest = |of: fn(&NodeLoad) -> (u64, u64)| {
         let shares = loads.iter().filter_map(|load| percent(of(load).0, of(load).1));
         shares.reduce(f64::max)
     };
     match figure {
-        Figure::Connections if !loads.is_empty() => {
+        AlertMetric::Connections if !loads.is_empty() => {
             Some(loads.iter().map(|load| load.connections as f64).sum())
         }
-        Figure::Cpu if !loads.is_empty() => {
+        AlertMetric::Cpu if !loads.is_empty() => {
             let sum: f64 = loads.iter().map(|load| f64::from(load.cpu) / 10.0).sum();
             Some(sum / loads.len() as f64)
         }
-        Figure::Memory => fullest(|load| (load.memory_bytes, load.memory_limit_bytes)),
-        Figure::CacheFull => fullest(|load| (load.cache_bytes, load.cache_limit_bytes)),
-        Figure::Disk => {
+        AlertMetric::Memory => fullest(|load| (load.memory_bytes, load.memory_limit_bytes)),
+        AlertMetric::CacheFull => fullest(|load| (load.cache_bytes, load.cache_limit_bytes)),
+        AlertMetric::Disk => {
             fullest(|load| (load.disk_bytes.saturating_sub(load.disk_free_bytes), load.disk_bytes))
         }
         _ => None,
@@ -161,8 +172,8 @@ mod tests {
         LiveNode { node, region, figures: Some(counted), load: Some(load) }
     }
 
-    fn read(readings: &Readings, figure: Figure, by: By) -> Vec<(&str, f64)> {
-        readings.of(figure, by).collect()
+    fn read(readings: &Readings, figure: AlertMetric, by: GroupBy) -> Vec<(&str, f64)> {
+        readings.values(figure, by).collect()
     }
 
     #[test]
@@ -170,23 +181,32 @@ mod tests {
         let mut readings = Readings::default();
         let nodes = [node("a-1", "a", 60, 0), node("a-2", "a", 20, 20), node("b-1", "b", 10, 10)];
         readings.traffic(&nodes, 10.0);
-        assert_eq!(read(&readings, Figure::Requests, By::Nothing), [("", 9.0)]);
-        assert_eq!(read(&readings, Figure::ErrorRate, By::Region), [("a", 25.0)]);
-        assert_eq!(read(&readings, Figure::ErrorRate, By::Node), [("a-1", 0.0), ("a-2", 100.0)]);
-        assert_eq!(read(&readings, Figure::P95, By::Region), [("a", 5.0)]);
-        assert_eq!(read(&readings, Figure::Disk, By::Region), [("a", 60.0), ("b", 10.0)]);
-        assert_eq!(read(&readings, Figure::Cpu, By::Nothing), [("", 50.0)]);
-        assert!(read(&readings, Figure::Memory, By::Node).is_empty(), "nobody told of a limit");
+        assert_eq!(read(&readings, AlertMetric::Requests, GroupBy::Nothing), [("", 9.0)]);
+        assert_eq!(read(&readings, AlertMetric::ErrorRate, GroupBy::Region), [("a", 25.0)]);
+        assert_eq!(
+            read(&readings, AlertMetric::ErrorRate, GroupBy::Node),
+            [("a-1", 0.0), ("a-2", 100.0)]
+        );
+        assert_eq!(read(&readings, AlertMetric::P95, GroupBy::Region), [("a", 5.0)]);
+        assert_eq!(read(&readings, AlertMetric::Disk, GroupBy::Region), [("a", 60.0), ("b", 10.0)]);
+        assert_eq!(read(&readings, AlertMetric::Cpu, GroupBy::Nothing), [("", 50.0)]);
+        assert!(
+            read(&readings, AlertMetric::Memory, GroupBy::Node).is_empty(),
+            "nobody told of a limit"
+        );
     }
 
     #[test]
     fn what_is_counted_is_zero_where_there_is_none() {
         let mut readings = Readings::default();
         let nodes = [("a", "a-1", true), ("a", "a-2", true), ("b", "b-1", false)];
-        readings.count(Figure::NodesLost, nodes);
-        assert_eq!(read(&readings, Figure::NodesLost, By::Nothing), [("", 2.0)]);
-        assert_eq!(read(&readings, Figure::NodesLost, By::Region), [("a", 2.0), ("b", 0.0)]);
-        readings.count(Figure::NodesLive, []);
-        assert_eq!(read(&readings, Figure::NodesLive, By::Nothing), [("", 0.0)]);
+        readings.count(AlertMetric::NodesLost, nodes);
+        assert_eq!(read(&readings, AlertMetric::NodesLost, GroupBy::Nothing), [("", 2.0)]);
+        assert_eq!(
+            read(&readings, AlertMetric::NodesLost, GroupBy::Region),
+            [("a", 2.0), ("b", 0.0)]
+        );
+        readings.count(AlertMetric::NodesLive, []);
+        assert_eq!(read(&readings, AlertMetric::NodesLive, GroupBy::Nothing), [("", 0.0)]);
     }
 }

@@ -7,14 +7,14 @@ use wcdn_proto::{
     pb::admin::v1::{self as admin, RuleKind, Severity},
 };
 
-use super::figures::{By, Figure};
+use super::metrics::{AlertMetric, GroupBy};
 use crate::{model::audit::ACTIONS, refusal::Violation};
 
 /// A validated alert rule.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Rule {
     pub(crate) name: String,
-    pub(crate) on: On,
+    pub(crate) on: RuleCondition,
     pub(crate) severity: Severity,
     /// Channel names; empty means all channels.
     pub(crate) channels: Vec<String>,
@@ -25,8 +25,8 @@ pub(crate) struct Rule {
 
 /// The condition under which a rule fires.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum On {
-    Figure(OnFigure),
+pub(crate) enum RuleCondition {
+    Figure(MetricCondition),
     /// At least `count` audit log entries with this action within the window.
     Entries {
         action: String,
@@ -37,10 +37,10 @@ pub(crate) enum On {
 
 /// A condition on a metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct OnFigure {
-    pub(crate) how: How,
-    pub(crate) figure: Figure,
-    pub(crate) by: By,
+pub(crate) struct MetricCondition {
+    pub(crate) how: DetectionMethod,
+    pub(crate) figure: AlertMetric,
+    pub(crate) by: GroupBy,
     /// Whether the rule fires below the threshold instead of above it.
     pub(crate) below: bool,
     pub(crate) bound: f64,
@@ -50,7 +50,7 @@ pub(crate) struct OnFigure {
 
 /// The way a metric is compared with the threshold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum How {
+pub(crate) enum DetectionMethod {
     /// The current value.
     Threshold,
     /// The number of deviations from the baseline for this hour of the week.
@@ -68,10 +68,10 @@ const MAX_CHANNELS: usize = 50;
 
 /// The maximum duration, and the minimum for a pattern's window or a trend's horizon.
 const MAX_TIME: Duration = Duration::from_secs(30 * 86_400);
-const MIN_WITHIN: Duration = Duration::from_secs(60);
+const MIN_WINDOW: Duration = Duration::from_secs(60);
 
 /// Returns whether `text` is a valid rule or channel name.
-pub(crate) fn is_name(text: &str) -> bool {
+pub(crate) fn is_valid_name(text: &str) -> bool {
     let fits = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     (1..=MAX_NAME).contains(&text.len()) && text.bytes().all(fits)
 }
@@ -83,14 +83,14 @@ impl Rule {
     /// All validation failures.
     pub(crate) fn parse(rule: admin::AlertRule) -> Result<Self, Vec<Violation>> {
         let mut problems = Problems::default();
-        if !is_name(&rule.name) {
+        if !is_valid_name(&rule.name) {
             let shown: String = rule.name.chars().take(MAX_NAME).collect();
             let problem =
                 format!("is {shown:?}; use 1 to {MAX_NAME} lowercase letters, digits or hyphens");
             problems.push("name", problem);
         }
-        let on = on(&rule, &mut problems);
-        let wrong = rule.channels.iter().position(|name| !is_name(name));
+        let on = parse_condition(&rule, &mut problems);
+        let wrong = rule.channels.iter().position(|name| !is_valid_name(name));
         if let Some(n) = wrong.or((rule.channels.len() > MAX_CHANNELS).then_some(MAX_CHANNELS)) {
             let problem = "is not a valid channel; run `wcdn alerts channels` to list the channels";
             problems.push(&format!("channels[{n}]"), problem);
@@ -120,13 +120,13 @@ impl Rule {
             ..admin::AlertRule::default()
         };
         match &self.on {
-            On::Figure(on) => {
-                let OnFigure { how, figure, by, below, bound, time } = on;
+            RuleCondition::Figure(on) => {
+                let MetricCondition { how, figure, by, below, bound, time } = on;
                 rule.kind = how.to_wire().into();
                 (rule.figure, rule.by) = (figure.name().to_owned(), by.as_str().to_owned());
                 (rule.below, rule.bound, rule.for_ms) = (*below, *bound, millis(*time));
             }
-            On::Entries { action, count, within } => {
+            RuleCondition::Entries { action, count, within } => {
                 rule.kind = RuleKind::Pattern.into();
                 rule.figure.clone_from(action);
                 (rule.bound, rule.for_ms) = (*count, millis(*within));
@@ -136,7 +136,7 @@ impl Rule {
     }
 }
 
-impl How {
+impl DetectionMethod {
     fn to_wire(self) -> RuleKind {
         match self {
             Self::Threshold => RuleKind::Threshold,
@@ -155,7 +155,7 @@ impl Problems {
     }
 }
 
-fn on(rule: &admin::AlertRule, problems: &mut Problems) -> Option<On> {
+fn parse_condition(rule: &admin::AlertRule, problems: &mut Problems) -> Option<RuleCondition> {
     let time = Duration::from_millis(rule.for_ms);
     if time > MAX_TIME {
         problems.push("for_ms", format!("is {}; the maximum is 30d", Span::millis(rule.for_ms)));
@@ -164,16 +164,16 @@ fn on(rule: &admin::AlertRule, problems: &mut Problems) -> Option<On> {
         problems.push("bound", "must be a finite number");
     }
     let how = match rule.kind() {
-        RuleKind::Threshold => How::Threshold,
-        RuleKind::Anomaly => How::Anomaly,
-        RuleKind::Trend => How::Trend,
-        RuleKind::Pattern => return entries(rule, time, problems),
+        RuleKind::Threshold => DetectionMethod::Threshold,
+        RuleKind::Anomaly => DetectionMethod::Anomaly,
+        RuleKind::Trend => DetectionMethod::Trend,
+        RuleKind::Pattern => return parse_pattern(rule, time, problems),
         RuleKind::Unspecified => {
             problems.push("kind", "is required; use threshold, anomaly, trend or pattern");
             return None;
         }
     };
-    let Some(figure) = Figure::of_name(&rule.figure) else {
+    let Some(figure) = AlertMetric::from_name(&rule.figure) else {
         let shown: String = rule.figure.chars().take(MAX_NAME).collect();
         let problem = format!(
             "is {shown:?}, which is not a known metric; run `wcdn alerts metrics` to list the metrics"
@@ -181,7 +181,8 @@ fn on(rule: &admin::AlertRule, problems: &mut Problems) -> Option<On> {
         problems.push("figure", problem);
         return None;
     };
-    let by = [By::Nothing].iter().chain(figure.by()).find(|by| by.as_str() == rule.by).copied();
+    let by =
+        [GroupBy::Nothing].iter().chain(figure.by()).find(|by| by.as_str() == rule.by).copied();
     if by.is_none() {
         let ways: Vec<&str> = figure.by().iter().map(|by| by.as_str()).collect();
         let ways = if ways.is_empty() {
@@ -194,25 +195,31 @@ fn on(rule: &admin::AlertRule, problems: &mut Problems) -> Option<On> {
             format!("is not a supported grouping for the metric {}; {ways}", figure.name()),
         );
     }
-    if how == How::Anomaly && !(figure.has_history() && by.is_none_or(|by| by <= By::Region)) {
+    if how == DetectionMethod::Anomaly
+        && !(figure.has_history() && by.is_none_or(|by| by <= GroupBy::Region))
+    {
         problems.push(
             "figure",
             "has no weekly history for an anomaly rule; use a traffic metric, either ungrouped or grouped by \
              region",
         );
     }
-    if how == How::Anomaly && rule.bound <= 0.0 {
+    if how == DetectionMethod::Anomaly && rule.bound <= 0.0 {
         problems.push("bound", "must be greater than 0; in an anomaly rule it is the number of deviations from the usual value");
     }
-    if how == How::Trend && time < MIN_WITHIN {
+    if how == DetectionMethod::Trend && time < MIN_WINDOW {
         problems
             .push("for_ms", "must be at least 1m; in a trend rule it is how far ahead to forecast");
     }
     let (below, bound) = (rule.below, rule.bound);
-    Some(On::Figure(OnFigure { how, figure, by: by?, below, bound, time }))
+    Some(RuleCondition::Figure(MetricCondition { how, figure, by: by?, below, bound, time }))
 }
 
-fn entries(rule: &admin::AlertRule, within: Duration, problems: &mut Problems) -> Option<On> {
+fn parse_pattern(
+    rule: &admin::AlertRule,
+    within: Duration,
+    problems: &mut Problems,
+) -> Option<RuleCondition> {
     if !ACTIONS.contains(&rule.figure.as_str()) {
         let shown: String = rule.figure.chars().take(MAX_NAME).collect();
         let problem = format!("is {shown:?}, which is not an audit log action such as key.refused");
@@ -224,10 +231,10 @@ fn entries(rule: &admin::AlertRule, within: Duration, problems: &mut Problems) -
     if rule.bound < 1.0 {
         problems.push("bound", "must be at least 1; in a pattern rule it is the number of audit log entries that fires the alert");
     }
-    if within < MIN_WITHIN {
+    if within < MIN_WINDOW {
         problems.push("for_ms", "must be at least 1m; in a pattern rule it is the window in which audit log entries are counted");
     }
-    Some(On::Entries { action: rule.figure.clone(), count: rule.bound, within })
+    Some(RuleCondition::Entries { action: rule.figure.clone(), count: rule.bound, within })
 }
 
 fn millis(time: Duration) -> u64 {

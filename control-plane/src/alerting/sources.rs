@@ -11,15 +11,15 @@ use wcdn_daemon::tls::Certificates;
 use wcdn_proto::NodeId;
 
 use super::{
-    figures::{By, Figure},
+    metrics::{AlertMetric, GroupBy},
     readings::{Readings, percent},
 };
 use crate::{
-    analytics::Live,
+    analytics::LiveTrafficStats,
     healing::Cordons,
     health::Monitor,
     metrics::Metrics,
-    model::node::Known,
+    model::node::PersistedNode,
     nodes::{
         Nodes,
         tracker::{NodeStatus, State},
@@ -40,7 +40,7 @@ pub(crate) struct Sources {
     pub(crate) nodes: Arc<Nodes>,
     pub(crate) cordons: Cordons,
     pub(crate) health: Monitor,
-    pub(crate) live: Live,
+    pub(crate) live: LiveTrafficStats,
     pub(crate) metrics: Arc<Metrics>,
     /// This control plane's TLS certificates; `None` without TLS.
     pub(crate) certificates: Option<Certificates>,
@@ -49,28 +49,28 @@ pub(crate) struct Sources {
 }
 
 /// Window of traffic metrics, in seconds. A shorter one is noisy, and a longer one reacts late.
-const WINDOW: u64 = 60;
+const TRAFFIC_WINDOW_SECS: u64 = 60;
 
 /// Time for which a node counts as lost. After that it counts as removed.
-const LOST: Duration = Duration::from_secs(3_600);
+const LOST_WINDOW: Duration = Duration::from_secs(3_600);
 
 /// Minimum number of requests for an origin's error rate to be meaningful.
-const LEAST: u64 = 20;
+const MIN_ORIGIN_REQUESTS: u64 = 20;
 
 impl Sources {
     /// Reads the current value of every metric.
     pub(crate) async fn read(&self, now_ms: u64) -> Result<Readings, StoreError> {
         let mut readings = Readings::default();
-        readings.traffic(&self.live.window(WINDOW), WINDOW as f64);
+        readings.traffic(&self.live.window(TRAFFIC_WINDOW_SECS), TRAFFIC_WINDOW_SECS as f64);
         self.read_nodes(&mut readings).await?;
         self.read_origins(&mut readings, now_ms).await?;
         self.read_store(&mut readings, now_ms).await?;
         let validity = self.certificates.as_ref().and_then(Certificates::validity);
         if let Some(validity) = validity {
             let days = validity.left(SystemTime::now()).as_secs_f64() / 86_400.0;
-            readings.put_all(Figure::CertificateDays, days);
+            readings.put_total(AlertMetric::CertificateDays, days);
         }
-        readings.put_all(Figure::AuditRewritten, self.metrics.audit_rewritten.get() as f64);
+        readings.put_total(AlertMetric::AuditRewritten, self.metrics.audit_rewritten.get() as f64);
         Ok(readings)
     }
 
@@ -94,26 +94,30 @@ impl Sources {
             });
             readings.count(figure, things);
         };
-        count(Figure::NodesLive, &|node| {
-            node.state == State::Live && !self.cordons.has(&node.who.node)
+        count(AlertMetric::NodesLive, &|node| {
+            node.state == State::Live && !self.cordons.is_cordoned(&node.who.node)
         });
-        count(Figure::NodesLost, &|node| {
+        count(AlertMetric::NodesLost, &|node| {
             lost.get(&node.who.node).is_some_and(|it| {
-                it.departure.is_none() && it.lost_ago.is_some_and(|ago| ago < LOST)
+                it.departure.is_none() && it.lost_ago.is_some_and(|ago| ago < LOST_WINDOW)
             })
         });
-        count(Figure::NodesUnconfirmed, &|node| {
+        count(AlertMetric::NodesUnconfirmed, &|node| {
             matches!(node.state, State::Unconfirmed | State::Fenced)
         });
-        readings.put_all(Figure::ReceiptsOpen, receipts as f64);
+        readings.put_total(AlertMetric::ReceiptsOpen, receipts as f64);
         let pins = self.nodes.pins.lock().counts().named();
         let troubled = pins.iter().filter(|(state, _)| ["degraded", "over_budget"].contains(state));
-        readings.put_all(Figure::PinsDegraded, troubled.map(|(_, count)| *count as f64).sum());
+        readings
+            .put_total(AlertMetric::PinsDegraded, troubled.map(|(_, count)| *count as f64).sum());
         Ok(())
     }
 
     /// Returns the lost or stopped nodes from the store, because this control plane may have started after they left.
-    async fn lost(&self, nodes: &[NodeStatus]) -> Result<HashMap<NodeId, Known>, StoreError> {
+    async fn lost(
+        &self,
+        nodes: &[NodeStatus],
+    ) -> Result<HashMap<NodeId, PersistedNode>, StoreError> {
         if nodes.iter().all(|node| node.state != State::Lost) {
             return Ok(HashMap::new());
         }
@@ -134,13 +138,13 @@ impl Sources {
             (*serves, *all) = (*serves + u64::from(!is_ill), *all + 1);
         }
         for (kind, figure) in [
-            (Kind::Aggregator, Figure::OriginsHealthy),
-            (Kind::Publisher, Figure::PublishersHealthy),
+            (Kind::Aggregator, AlertMetric::OriginsHealthy),
+            (Kind::Publisher, AlertMetric::PublishersHealthy),
         ] {
             let share = serving.get(&kind).and_then(|(serves, all)| percent(*serves, *all));
-            share.into_iter().for_each(|share| readings.put_all(figure, share));
+            share.into_iter().for_each(|share| readings.put_total(figure, share));
         }
-        let mut sums: BTreeMap<(By, String), Counts> = BTreeMap::new();
+        let mut sums: BTreeMap<(GroupBy, String), Counts> = BTreeMap::new();
         let (traffic, mut lost) = (self.health.traffic.lock(), 0.0);
         for target in targets.iter().filter(|target| target.key.kind == Kind::Aggregator) {
             let name = &target.key.name;
@@ -153,14 +157,14 @@ impl Sources {
             };
             if let Some(is_lost) = is_lost {
                 let count = f64::from(u8::from(is_lost));
-                readings.put(Figure::OriginsLost, By::Origin, name.as_str(), count);
+                readings.put(AlertMetric::OriginsLost, GroupBy::Origin, name.as_str(), count);
                 lost += count;
             }
             for (region, seen) in traffic.of(name, Instant::now()) {
                 let of = [
-                    (By::Nothing, String::new()),
-                    (By::Region, region.to_string()),
-                    (By::Origin, name.to_string()),
+                    (GroupBy::Nothing, String::new()),
+                    (GroupBy::Region, region.to_string()),
+                    (GroupBy::Origin, name.to_string()),
                 ];
                 for it in of {
                     let sum = sums.entry(it).or_default();
@@ -169,32 +173,32 @@ impl Sources {
             }
         }
         drop(traffic);
-        readings.put_all(Figure::OriginsLost, lost);
+        readings.put_total(AlertMetric::OriginsLost, lost);
         for ((by, subject), counts) in sums {
             let share = percent(counts.failures(), counts.requests);
-            if let Some(share) = share.filter(|_| counts.requests >= LEAST) {
-                readings.put(Figure::OriginErrors, by, &subject, share);
+            if let Some(share) = share.filter(|_| counts.requests >= MIN_ORIGIN_REQUESTS) {
+                readings.put(AlertMetric::OriginErrors, by, &subject, share);
             }
         }
         Ok(())
     }
 
     async fn read_store(&self, readings: &mut Readings, now_ms: u64) -> Result<(), StoreError> {
-        let stored = self.store.in_time(self.store.stored_figures(now_ms)).await?;
-        readings.put_all(Figure::UploadsWaiting, stored.uploads_waiting as f64);
-        readings.put_all(Figure::UploadsRetained, stored.uploads_retained as f64);
-        readings.put_all(Figure::UploadsFailed, stored.uploads_failed as f64);
+        let stored = self.store.in_time(self.store.alert_metrics(now_ms)).await?;
+        readings.put_total(AlertMetric::UploadsWaiting, stored.uploads_waiting as f64);
+        readings.put_total(AlertMetric::UploadsRetained, stored.uploads_retained as f64);
+        readings.put_total(AlertMetric::UploadsFailed, stored.uploads_failed as f64);
         let expiry = self.store.in_time(self.store.expiry_counts()).await?;
-        readings.put_all(Figure::FilesExpiring, expiry.files_expiring as f64);
-        readings.put_all(Figure::RenewalsOverdue, expiry.renewals_overdue as f64);
+        readings.put_total(AlertMetric::FilesExpiring, expiry.files_expiring as f64);
+        readings.put_total(AlertMetric::RenewalsOverdue, expiry.renewals_overdue as f64);
         let spent = percent(stored.spent_frost, self.max_frost);
-        spent.into_iter().for_each(|spent| readings.put_all(Figure::BudgetSpent, spent));
+        spent.into_iter().for_each(|spent| readings.put_total(AlertMetric::BudgetSpent, spent));
         for (figure, by, all) in [
-            (Figure::ChannelsFailing, By::Channel, &stored.channels),
-            (Figure::WebhooksFailing, By::Webhook, &stored.webhooks),
+            (AlertMetric::ChannelsFailing, GroupBy::Channel, &stored.channels),
+            (AlertMetric::WebhooksFailing, GroupBy::Webhook, &stored.webhooks),
         ] {
             let failing = all.iter().filter(|(_, fails)| *fails).count();
-            readings.put_all(figure, failing as f64);
+            readings.put_total(figure, failing as f64);
             for (name, fails) in all {
                 readings.put(figure, by, name, f64::from(u8::from(*fails)));
             }

@@ -10,23 +10,23 @@ pub(crate) struct Trend {
 }
 
 /// The minimum interval between samples, and the maximum number of samples: one hour.
-const BETWEEN_MS: u64 = 60_000;
-const MOST: usize = 60;
+const SAMPLE_INTERVAL_MS: u64 = 60_000;
+const MAX_SAMPLES: usize = 60;
 
 /// Minimum number of samples for a forecast.
-const LEAST: usize = 15;
+const MIN_SAMPLES: usize = 15;
 
 /// Minimum share of the variance that the line must explain (R²).
-const FIT: f64 = 0.7;
+const MIN_R_SQUARED: f64 = 0.7;
 
 impl Trend {
     /// Records a sample, unless the previous one is too recent.
-    pub(crate) fn note(&mut self, value: f64, now_ms: u64) {
+    pub(crate) fn record(&mut self, value: f64, now_ms: u64) {
         let last = self.points.back().map(|(at, _)| *at);
-        if last.is_some_and(|last| now_ms.saturating_sub(last) < BETWEEN_MS) {
+        if last.is_some_and(|last| now_ms.saturating_sub(last) < SAMPLE_INTERVAL_MS) {
             return;
         }
-        let oldest = now_ms.saturating_sub(BETWEEN_MS * MOST as u64);
+        let oldest = now_ms.saturating_sub(SAMPLE_INTERVAL_MS * MAX_SAMPLES as u64);
         self.points.retain(|(at, _)| *at >= oldest && *at < now_ms);
         self.points.push_back((now_ms, value));
     }
@@ -34,12 +34,12 @@ impl Trend {
     /// Returns whether no sample was recorded for an hour.
     pub(crate) fn is_old(&self, now_ms: u64) -> bool {
         let last = self.points.back().map_or(0, |(at, _)| *at);
-        now_ms.saturating_sub(last) > BETWEEN_MS * MOST as u64
+        now_ms.saturating_sub(last) > SAMPLE_INTERVAL_MS * MAX_SAMPLES as u64
     }
 
     /// Forecasts the time until the metric crosses `bound`: `Some(None)` for never, and `None` with too few samples.
-    pub(crate) fn reaches(&self, bound: f64, below: bool) -> Option<Option<Duration>> {
-        if self.points.len() < LEAST {
+    pub(crate) fn time_to_threshold(&self, bound: f64, below: bool) -> Option<Option<Duration>> {
+        if self.points.len() < MIN_SAMPLES {
             return None;
         }
         let (last, value) = *self.points.back()?;
@@ -57,7 +57,7 @@ impl Trend {
             (xx, both, yy) = (xx + x * x, both + x * y, yy + y * y);
         }
         let goes_there = if below { both < 0.0 } else { both > 0.0 };
-        if !goes_there || both * both < FIT * xx * yy {
+        if !goes_there || both * both < MIN_R_SQUARED * xx * yy {
             return Some(None);
         }
         let slope = both / xx;
@@ -79,8 +79,8 @@ mod tests {
         let mut trend = Trend::default();
         for (minute, value) in (1_u64..).zip(values) {
             // Whoever notes more often changes nothing.
-            trend.note(value, minute * 60_000);
-            trend.note(0.0, minute * 60_000 + 10_000);
+            trend.record(value, minute * 60_000);
+            trend.record(0.0, minute * 60_000 + 10_000);
         }
         trend
     }
@@ -88,30 +88,34 @@ mod tests {
     #[test]
     fn what_grows_by_ten_an_hour_is_full_in_time() {
         let disk = trend((0..60).map(|minute| 50.0 + f64::from(minute) / 6.0));
-        let soon = disk.reaches(95.0, false).unwrap().unwrap();
+        let soon = disk.time_to_threshold(95.0, false).unwrap().unwrap();
         assert!(soon > 3 * HOUR && soon < 4 * HOUR, "{soon:?}");
-        assert_eq!(disk.reaches(20.0, true), Some(None), "it goes the other way");
-        assert_eq!(disk.reaches(55.0, false), Some(Some(Duration::ZERO)), "it is there");
-        assert_eq!(trend((0..14).map(f64::from)).reaches(95.0, false), None);
+        assert_eq!(disk.time_to_threshold(20.0, true), Some(None), "it goes the other way");
+        assert_eq!(disk.time_to_threshold(55.0, false), Some(Some(Duration::ZERO)), "it is there");
+        assert_eq!(trend((0..14).map(f64::from)).time_to_threshold(95.0, false), None);
     }
 
     #[test]
     fn what_is_older_than_an_hour_does_not_count() {
         let disk = trend((0..200).map(|minute| f64::from(minute.min(100))));
-        assert_eq!(disk.reaches(110.0, false), Some(None), "it has been the same for an hour");
+        assert_eq!(
+            disk.time_to_threshold(110.0, false),
+            Some(None),
+            "it has been the same for an hour"
+        );
         assert!(!disk.is_old(200 * 60_000) && disk.is_old(300 * 60_000));
     }
 
     proptest! {
         #[test]
         fn noise_goes_nowhere_soon(noise in prop::collection::vec(49.0_f64..51.0, 60)) {
-            let soon = trend(noise).reaches(95.0, false).unwrap();
+            let soon = trend(noise).time_to_threshold(95.0, false).unwrap();
             prop_assert!(soon.is_none_or(|soon| soon > 6 * HOUR), "{soon:?}");
         }
 
         #[test]
         fn any_numbers_give_a_time_or_none(values in prop::collection::vec(any::<f64>(), 0..70), bound: f64) {
-            let _time_or_none = trend(values).reaches(bound, true).is_some();
+            let _time_or_none = trend(values).time_to_threshold(bound, true).is_some();
         }
     }
 }

@@ -8,38 +8,43 @@ use wcdn_proto::ContentId;
 use crate::store::{
     Store, StoreError,
     jobs::Fence,
-    traffic::{Asked, Step, Subject, Tally, by_time},
+    traffic::{Step, Subject, Tally, TrafficFilter, sum_by_time},
 };
 
 /// Time allowed after midnight for nodes to report the previous day's traffic.
-const LATE_MS: u64 = 15 * 60_000;
+const REPORT_GRACE_MS: u64 = 15 * 60_000;
 
 /// Number of most-requested content IDs in the summary.
-const NAMED: usize = 3;
+const TOP_CONTENTS: usize = 3;
 
 /// Records yesterday's summary, unless it is already recorded or there was no traffic.
-pub(super) async fn tell(store: &Store, now_ms: u64, fence: Fence) -> Result<(), StoreError> {
-    let today_ms = Step::Day.begin(now_ms.saturating_sub(LATE_MS));
+pub(super) async fn record_summary(
+    store: &Store,
+    now_ms: u64,
+    fence: Fence,
+) -> Result<(), StoreError> {
+    let today_ms = Step::Day.bucket_start(now_ms.saturating_sub(REPORT_GRACE_MS));
     let day_ms = today_ms.saturating_sub(Step::Day.millis());
     if store.in_time(store.reported_day()).await? >= day_ms {
         return Ok(());
     }
-    let of = |subject| Asked::all(subject, Step::Day, day_ms, today_ms);
-    let days = by_time(store.in_time(store.figures(&of(Subject::Region))).await?);
+    let of = |subject| TrafficFilter::all(subject, Step::Day, day_ms, today_ms);
+    let days = sum_by_time(store.in_time(store.traffic_rows(&of(Subject::Region))).await?);
     let Some(tally) = days.get(&day_ms) else { return Ok(()) };
-    let mut contents = store.in_time(store.contents(&of(Subject::RegionContents), false)).await?;
+    let mut contents =
+        store.in_time(store.top_contents(&of(Subject::RegionContents), false)).await?;
     contents.sort_by_key(|taken| Reverse(taken.requests));
-    let contents = contents.iter().take(NAMED).filter_map(|taken| {
+    let contents = contents.iter().take(TOP_CONTENTS).filter_map(|taken| {
         let id = ContentId::try_from(&taken.content[..]).ok()?;
         Some(json!({"id": id.to_string(), "requests": taken.requests}))
     });
-    let detail = told(tally, contents.collect());
+    let detail = summary_json(tally, contents.collect());
     let day = jiff::Timestamp::from_millisecond(i64::try_from(day_ms).unwrap_or(0));
     let day = day.map(|day| day.strftime("%Y-%m-%d").to_string()).unwrap_or_default();
     store.report_day(day_ms, &day, detail, fence).await
 }
 
-fn told(tally: &Tally, contents: Vec<Value>) -> Value {
+fn summary_json(tally: &Tally, contents: Vec<Value>) -> Value {
     let figures = tally.figures();
     json!({
         "requests": figures.requests,
@@ -76,7 +81,7 @@ mod tests {
         let records = vec![record(1, noon, &[(1, 5), (2, 7)])];
         store.add_traffic(told("a", 1, records), noon).await.unwrap();
         for (time, count) in [("00:14", 0), ("00:16", 1), ("00:17", 1)] {
-            tell(&store, at(&format!("2026-12-23T{time}:00Z")), fence).await.unwrap();
+            record_summary(&store, at(&format!("2026-12-23T{time}:00Z")), fence).await.unwrap();
             assert_eq!(store.outbox().await.len(), count, "at {time}");
         }
         let event = &store.outbox().await[0];

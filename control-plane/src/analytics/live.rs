@@ -23,14 +23,14 @@ use wcdn_proto::{
 use crate::store::{now_ms, traffic::Tally};
 
 /// Number of one-second samples kept per node.
-const KEPT: usize = 300;
+const MAX_SAMPLES: usize = 300;
 
 /// Time without a report after which a node's current traffic is unknown.
-const SILENT: Duration = Duration::from_secs(3);
+const STALE_AFTER: Duration = Duration::from_secs(3);
 
 /// Recent per-second traffic of every node. Clones share the same state.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Live(Arc<Mutex<HashMap<NodeId, Arc<Mutex<Node>>>>>);
+pub(crate) struct LiveTrafficStats(Arc<Mutex<HashMap<NodeId, Arc<Mutex<Node>>>>>);
 
 #[derive(Debug)]
 struct Node {
@@ -41,23 +41,29 @@ struct Node {
     seconds: VecDeque<(Instant, Tally)>,
 }
 
-impl Live {
+impl LiveTrafficStats {
     /// Records a node's report of its cumulative counters.
-    pub(crate) fn heard(&self, node: &NodeId, region: &Region, live: &edge::Live, now: Instant) {
+    pub(crate) fn record_report(
+        &self,
+        node: &NodeId,
+        region: &Region,
+        live: &edge::Live,
+        now: Instant,
+    ) {
         let known = self.0.lock().get(node).cloned();
         let Some(known) = known else {
             let (region, last) = (region.clone(), live.clone());
             let new = Node { region, last, heard: now, seconds: VecDeque::new() };
             let mut nodes = self.0.lock();
             // Evict nodes that have stopped reporting.
-            nodes.retain(|_, node| node.lock().is_of(now, KEPT as u64));
+            nodes.retain(|_, node| node.lock().reported_within(now, MAX_SAMPLES as u64));
             nodes.insert(node.clone(), Arc::new(Mutex::new(new)));
             return;
         };
         let mut known = known.lock();
-        let second = since(&known.last, live).unwrap_or_default();
+        let second = delta(&known.last, live).unwrap_or_default();
         known.seconds.push_back((now, second));
-        if known.seconds.len() > KEPT {
+        if known.seconds.len() > MAX_SAMPLES {
             known.seconds.pop_front();
         }
         (known.region, known.last, known.heard) = (region.clone(), live.clone(), now);
@@ -71,28 +77,28 @@ impl Live {
             let young =
                 node.seconds.iter().rev().take_while(|(at, _)| is_within(*at, now, seconds));
             young.for_each(|(_, second)| sum.add(second));
-            node.is_of(now, seconds).then(|| node.told(id, &sum))
+            node.reported_within(now, seconds).then(|| node.to_wire(id, &sum))
         };
         self.nodes().iter().filter_map(|(id, node)| sum(id, &node.lock())).collect()
     }
 
     /// Returns the latest sample of each node, and their total.
-    pub(crate) fn told(&self) -> WatchTrafficResponse {
+    pub(crate) fn snapshot(&self) -> WatchTrafficResponse {
         let (mut total, mut nodes) = (Tally::default(), Vec::new());
-        for (node, second) in self.seconds() {
+        for (node, second) in self.latest_samples() {
             total.add(&second);
             nodes.push(node);
         }
         WatchTrafficResponse { at_ms: now_ms(), total: Some(total.figures()), nodes }
     }
 
-    fn seconds(&self) -> Vec<(LiveNode, Tally)> {
+    fn latest_samples(&self) -> Vec<(LiveNode, Tally)> {
         let now = Instant::now();
         let second = |(id, node): (NodeId, Arc<Mutex<Node>>)| {
             let node = node.lock();
             let (_, second) = node.seconds.back()?;
-            let is_live = node.is_of(now, SILENT.as_secs());
-            is_live.then(|| (node.told(&id, second), second.clone()))
+            let is_live = node.reported_within(now, STALE_AFTER.as_secs());
+            is_live.then(|| (node.to_wire(&id, second), second.clone()))
         };
         self.nodes().into_iter().filter_map(second).collect()
     }
@@ -110,11 +116,11 @@ impl Live {
 
 impl Node {
     /// Returns whether the node has reported in the last `seconds` seconds.
-    fn is_of(&self, now: Instant, seconds: u64) -> bool {
+    fn reported_within(&self, now: Instant, seconds: u64) -> bool {
         is_within(self.heard, now, seconds)
     }
 
-    fn told(&self, id: &NodeId, tally: &Tally) -> LiveNode {
+    fn to_wire(&self, id: &NodeId, tally: &Tally) -> LiveNode {
         let last = &self.last;
         LiveNode {
             node: id.to_string(),
@@ -140,9 +146,9 @@ fn is_within(at: Instant, now: Instant, seconds: u64) -> bool {
 }
 
 /// Returns the difference between two reports, or `None` if the node restarted or reports in between were missed.
-fn since(before: &edge::Live, live: &edge::Live) -> Option<Tally> {
+fn delta(before: &edge::Live, live: &edge::Live) -> Option<Tally> {
     let more = |of: fn(&edge::Live) -> u64| of(live).checked_sub(of(before));
-    if more(|it| it.uptime_s)? > SILENT.as_secs() {
+    if more(|it| it.uptime_s)? > STALE_AFTER.as_secs() {
         return None;
     }
     let counted = |live: &edge::Live| {
@@ -198,20 +204,20 @@ mod tests {
     }
 
     /// Reports a second apart; what the last second is known to have been after each.
-    async fn requests(live: &Live, reports: &[(u64, u64)]) -> Vec<u64> {
+    async fn requests(live: &LiveTrafficStats, reports: &[(u64, u64)]) -> Vec<u64> {
         let (node, region) = ("a".parse().unwrap(), "eu".parse().unwrap());
         let mut seen = Vec::new();
         for (requests, uptime_s) in reports {
             advance(Duration::from_secs(1)).await;
-            live.heard(&node, &region, &told(*requests, *uptime_s), Instant::now());
-            seen.push(live.told().total.as_ref().unwrap().requests);
+            live.record_report(&node, &region, &told(*requests, *uptime_s), Instant::now());
+            seen.push(live.snapshot().total.as_ref().unwrap().requests);
         }
         seen
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_second_is_what_came_to_it_and_never_more() {
-        let live = Live::default();
+        let live = LiveTrafficStats::default();
         let seen = requests(&live, &[(1_000, 50), (1_010, 51), (1_030, 52), (5, 1), (9, 2)]).await;
         assert_eq!(seen, [0, 10, 20, 0, 4], "it started anew");
         assert_eq!(requests(&live, &[(900, 60), (901, 61)]).await, [0, 1], "others were missed");
@@ -219,24 +225,29 @@ mod tests {
         let figures = all[0].figures.as_ref().unwrap();
         assert_eq!((figures.requests, figures.bytes, figures.p50_us), (35, 350, 7));
         assert_eq!(last[0].figures.as_ref().unwrap().requests, 1);
-        assert_eq!(live.told().nodes[0].load.as_ref().unwrap().cpu, 5);
+        assert_eq!(live.snapshot().nodes[0].load.as_ref().unwrap().cpu, 5);
     }
 
     #[tokio::test(start_paused = true)]
     async fn whoever_is_silent_does_nothing_and_is_forgotten() {
-        let live = Live::default();
+        let live = LiveTrafficStats::default();
         requests(&live, &[(1, 1), (2, 2)]).await;
-        advance(SILENT).await;
-        assert!(live.told().nodes.is_empty() && live.window(300).len() == 1);
+        advance(STALE_AFTER).await;
+        assert!(live.snapshot().nodes.is_empty() && live.window(300).len() == 1);
         advance(Duration::from_secs(300)).await;
         assert!(live.window(300).is_empty());
-        live.heard(&"b".parse().unwrap(), &"eu".parse().unwrap(), &told(1, 1), Instant::now());
+        live.record_report(
+            &"b".parse().unwrap(),
+            &"eu".parse().unwrap(),
+            &told(1, 1),
+            Instant::now(),
+        );
         assert_eq!(live.0.lock().len(), 1);
     }
 
     #[tokio::test(start_paused = true)]
     async fn five_minutes_are_kept() {
-        let live = Live::default();
+        let live = LiveTrafficStats::default();
         let reports: Vec<(u64, u64)> = (0..400).map(|second| (second, second)).collect();
         requests(&live, &reports).await;
         assert_eq!(live.window(u64::MAX)[0].figures.as_ref().unwrap().requests, 300);

@@ -14,32 +14,33 @@ use crate::{
 };
 
 /// Interval between passes that add control-plane activity to the metrics.
-const NEWS: Duration = Duration::from_secs(5);
+const ACTIVITY_INTERVAL: Duration = Duration::from_secs(5);
 
 const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Starts the maintenance job. It runs here only while no other control plane runs it.
 pub(crate) fn start(jobs: &Jobs, store: Store, metrics: Arc<Metrics>, keeps: &config::Analytics) {
-    let work = Work { store, metrics, keeps: keeps.clone() };
+    let work = Maintenance { store, metrics, keeps: keeps.clone() };
     jobs.run_as_singleton("analytics", move |fence| work.clone().run(fence));
 }
 
 #[derive(Clone)]
-struct Work {
+struct Maintenance {
     store: Store,
     metrics: Arc<Metrics>,
     keeps: config::Analytics,
 }
 
-impl Work {
+impl Maintenance {
     async fn run(self, fence: Fence) {
-        let (mut news, mut minute, mut hour) = (every(NEWS), every(MINUTE), every(HOUR));
+        let (mut news, mut minute, mut hour) =
+            (every(ACTIVITY_INTERVAL), every(MINUTE), every(HOUR));
         loop {
             let (chore, done) = tokio::select! {
-                _ = news.tick() => ("traffic_news", self.take_news(fence).await),
-                _ = minute.tick() => ("traffic_contents", self.close(fence).await),
-                _ = hour.tick() => ("traffic_old", self.forget(fence).await),
+                _ = news.tick() => ("traffic_news", self.ingest_activity(fence).await),
+                _ = minute.tick() => ("traffic_contents", self.roll_up(fence).await),
+                _ = hour.tick() => ("traffic_old", self.prune_old(fence).await),
             };
             if let Err(error) = done {
                 self.metrics.chore_failed(chore);
@@ -49,20 +50,20 @@ impl Work {
         }
     }
 
-    async fn take_news(&self, fence: Fence) -> Result<(), StoreError> {
-        while self.store.take_news(fence).await? {}
+    async fn ingest_activity(&self, fence: Fence) -> Result<(), StoreError> {
+        while self.store.aggregate_activity(fence).await? {}
         Ok(())
     }
 
-    async fn close(&self, fence: Fence) -> Result<(), StoreError> {
-        self.store.pack_contents(now_ms(), fence).await?;
-        daily::tell(&self.store, now_ms(), fence).await
+    async fn roll_up(&self, fence: Fence) -> Result<(), StoreError> {
+        self.store.compact_contents(now_ms(), fence).await?;
+        daily::record_summary(&self.store, now_ms(), fence).await
     }
 
-    async fn forget(&self, fence: Fence) -> Result<(), StoreError> {
-        self.store.note_stored(now_ms(), fence).await?;
+    async fn prune_old(&self, fence: Fence) -> Result<(), StoreError> {
+        self.store.snapshot_stored_bytes(now_ms(), fence).await?;
         // Prune in small batches so that other writers are not starved.
-        let prune = || self.store.prune_figures(&self.keeps, now_ms(), fence);
+        let prune = || self.store.prune_analytics(&self.keeps, now_ms(), fence);
         while self.store.in_time(prune()).await? {}
         Ok(())
     }

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use wcdn_daemon::proxy::Customer;
 
 use crate::model::{
-    audit::{Class, Draft, Outcome},
+    audit::{AuditDraft, Class, Outcome},
     author::Author,
 };
 
@@ -27,7 +27,7 @@ pub(crate) struct Recorder(Mutex<Waiting>);
 
 #[derive(Debug, Default)]
 struct Waiting {
-    drafts: Vec<Draft>,
+    drafts: Vec<AuditDraft>,
     /// What happens often.
     often: HashMap<Kind, Counted>,
     /// Those of them that are of strangers.
@@ -91,12 +91,12 @@ const VARIOUS: &str = "various";
 
 impl Recorder {
     /// To be written down.
-    pub(crate) fn note(&self, draft: Draft) {
+    pub(crate) fn note(&self, draft: AuditDraft) {
         self.0.lock().push(draft, MAX_WAITING);
     }
 
     /// To be written down, if it is the first of its kind for a minute, or else to be counted.
-    pub(crate) fn note_often(&self, draft: Draft, now: Instant) {
+    pub(crate) fn note_often(&self, draft: AuditDraft, now: Instant) {
         let mut waiting = self.0.lock();
         let mut kind = Kind::of(&draft);
         if waiting.counts(&kind, &draft) {
@@ -115,7 +115,7 @@ impl Recorder {
     }
 
     /// What is to be written down now; with `all`, also what is still being counted.
-    pub(crate) fn take(&self, now: Instant, all: bool) -> Vec<Draft> {
+    pub(crate) fn take(&self, now: Instant, all: bool) -> Vec<AuditDraft> {
         let mut waiting = self.0.lock();
         let Waiting { drafts, often, anonymous, lost } = &mut *waiting;
         let mut taken = std::mem::take(drafts);
@@ -131,14 +131,14 @@ impl Recorder {
         if lost > 0 {
             let detail =
                 json!({"reason": "audit events arrived faster than they could be written"});
-            taken.push(Draft { count: lost, ..Draft::system("audit.lost", "", detail) });
+            taken.push(AuditDraft { count: lost, ..AuditDraft::system("audit.lost", "", detail) });
         }
         taken
     }
 }
 
 impl Waiting {
-    fn push(&mut self, draft: Draft, most: usize) {
+    fn push(&mut self, draft: AuditDraft, most: usize) {
         match self.drafts.len() < most {
             true => self.drafts.push(draft),
             false => self.lost = self.lost.saturating_add(draft.count),
@@ -146,7 +146,7 @@ impl Waiting {
     }
 
     /// Counts it, if it is not the first of its kind.
-    fn counts(&mut self, kind: &Kind, draft: &Draft) -> bool {
+    fn counts(&mut self, kind: &Kind, draft: &AuditDraft) -> bool {
         let Some(counted) = self.often.get_mut(kind) else { return false };
         counted.count += draft.count;
         let address = &draft.author.address;
@@ -168,8 +168,8 @@ impl Waiting {
 }
 
 impl Kind {
-    fn of(draft: &Draft) -> Self {
-        let Draft { class, outcome, .. } = *draft;
+    fn of(draft: &AuditDraft) -> Self {
+        let AuditDraft { class, outcome, .. } = *draft;
         let Author { key_id, name, address, .. } = &draft.author;
         let is_beyond = outcome == Outcome::Refused && BEYOND_LIMITS.contains(&&*draft.target);
         let from = match address.parse::<IpAddr>() {
@@ -202,13 +202,13 @@ impl Kind {
     }
 
     /// What was counted, if anything was.
-    fn summary(&self, counted: &mut Counted) -> Option<Draft> {
+    fn summary(&self, counted: &mut Counted) -> Option<AuditDraft> {
         let address = counted.address.take()?;
         let (key_id, name) = (self.key_id.clone(), self.key_name.clone());
         let author = Author { key_id, name, address, request_id: String::new() };
-        let done = Draft::done(self.class, &self.action, author);
+        let done = AuditDraft::done(self.class, &self.action, author);
         let (outcome, target) = (self.outcome, self.target.clone());
-        Some(Draft { outcome, target, count: counted.count, ..done })
+        Some(AuditDraft { outcome, target, count: counted.count, ..done })
     }
 }
 

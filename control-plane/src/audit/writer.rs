@@ -9,7 +9,7 @@ use tokio::{sync::Mutex, time::Instant};
 
 use super::Recorder;
 use crate::{
-    model::audit::Draft,
+    model::audit::AuditDraft,
     store::{Store, StoreError},
 };
 
@@ -25,7 +25,7 @@ pub(crate) struct Writer {
 #[derive(Debug)]
 struct Write {
     number: u64,
-    drafts: Vec<Draft>,
+    drafts: Vec<AuditDraft>,
 }
 
 impl Writer {

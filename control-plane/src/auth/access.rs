@@ -14,7 +14,7 @@ use crate::{
     limits::{Decision, Limiter},
     model::{
         api_key,
-        audit::{Class, Draft, Outcome},
+        audit::{AuditDraft, Class, Outcome},
         author::Author,
         hook,
         key::Presented,
@@ -78,7 +78,7 @@ impl Access {
         address: Option<IpAddr>,
     ) -> Result<Caller, Refusal> {
         let (admitted, draft) = self.decide(records, headers, address, Operation::GetCaller).await;
-        let sign_in = Draft { action: SIGN_IN.to_owned(), detail: json!({}), ..draft.clone() };
+        let sign_in = AuditDraft { action: SIGN_IN.to_owned(), detail: json!({}), ..draft.clone() };
         for draft in [draft, sign_in] {
             records.audit.note_often(draft, Instant::now());
         }
@@ -92,13 +92,13 @@ impl Access {
         headers: &HeaderMap,
         address: Option<IpAddr>,
         operation: Operation,
-    ) -> (Result<Caller, Refusal>, Draft) {
+    ) -> (Result<Caller, Refusal>, AuditDraft) {
         let mut author = Author {
             address: address.map(|address| address.to_string()).unwrap_or_default(),
             request_id: request_id(headers),
             ..Author::default()
         };
-        let admitted = match self.recognise(records, headers, address, &mut author).await {
+        let admitted = match self.authenticate(records, headers, address, &mut author).await {
             Ok((presented, changes)) => {
                 let Presented { key, hash, until_ms } = &*presented;
                 let grant = Grant { hash: *hash, until_ms: *until_ms, changes, operation };
@@ -106,7 +106,7 @@ impl Access {
                 let budget = self.limiter.key(&key.id, key.settings.per_minute).await;
                 let grant = Some(grant);
                 let caller = Caller { key, address, request_id, budget, deadline: None, grant };
-                within_budget(caller.budget.as_ref())
+                check_rate_limit(caller.budget.as_ref())
                     .and_then(|()| caller.may(operation))
                     .map(|()| caller)
             }
@@ -120,13 +120,13 @@ impl Access {
             Ok(_) => json!({}),
             Err(_) => json!({"asked": operation.name()}),
         };
-        let draft = Draft::done(Class::Authentication, action, author);
-        (admitted, Draft { outcome, target, detail, ..draft })
+        let draft = AuditDraft::done(Class::Authentication, action, author);
+        (admitted, AuditDraft { outcome, target, detail, ..draft })
     }
 
     /// Looks up the presented key and checks that it is valid now and from this address. Returns it with the key change
     /// counter at the time of the lookup, and fills in `author` as far as it is known.
-    async fn recognise(
+    async fn authenticate(
         &self,
         records: &Records,
         headers: &HeaderMap,
@@ -134,10 +134,10 @@ impl Access {
         author: &mut Author,
     ) -> Result<(Arc<Presented>, u64), Refusal> {
         let Some(shown) = shown(headers) else {
-            return Err(self.anonymous(address).await.err().unwrap_or(Refusal::KeyMissing));
+            return Err(self.limit_anonymous(address).await.err().unwrap_or(Refusal::KeyMissing));
         };
         if api_key::is_damaged(shown) {
-            return Err(self.anonymous(address).await.err().unwrap_or(Refusal::KeyDamaged));
+            return Err(self.limit_anonymous(address).await.err().unwrap_or(Refusal::KeyDamaged));
         }
         let changes = records.log.key_changes();
         let turn =
@@ -147,7 +147,7 @@ impl Access {
         author.key_id = presented.key.id.to_string();
         author.name.clone_from(&presented.key.name);
         let now_ms = now_ms();
-        is_good(&presented, address, now_ms)?;
+        check_key_valid(&presented, address, now_ms)?;
         let key = &presented.key;
         self.keyring.uses.note(&key.id, &key.name, address, now_ms);
         Ok((presented, changes))
@@ -157,12 +157,12 @@ impl Access {
     ///
     /// # Errors
     /// [`Refusal::RateLimited`].
-    pub(crate) async fn anonymous(
+    pub(crate) async fn limit_anonymous(
         &self,
         address: Option<IpAddr>,
     ) -> Result<Option<Decision>, Refusal> {
         let budget = self.limiter.anonymous(address).await;
-        within_budget(budget.as_ref()).map(|()| budget)
+        check_rate_limit(budget.as_ref()).map(|()| budget)
     }
 
     /// Returns the client address: the forwarded address if the peer is a trusted proxy, otherwise the peer's.
@@ -175,7 +175,7 @@ impl Access {
 ///
 /// # Errors
 /// [`Refusal::RateLimited`].
-pub(crate) fn within_budget(budget: Option<&Decision>) -> Result<(), Refusal> {
+pub(crate) fn check_rate_limit(budget: Option<&Decision>) -> Result<(), Refusal> {
     match budget.filter(|budget| budget.wait.is_some()) {
         Some(budget) => Err(Refusal::RateLimited { budget: budget.clone().into() }),
         None => Ok(()),
@@ -186,7 +186,7 @@ pub(crate) fn within_budget(budget: Option<&Decision>) -> Result<(), Refusal> {
 ///
 /// # Errors
 /// The key is revoked, expired, rotated or not allowed from `address`.
-pub(super) fn is_good(
+pub(super) fn check_key_valid(
     presented: &Presented,
     address: Option<IpAddr>,
     now_ms: u64,

@@ -4,7 +4,7 @@ use std::{future::pending, sync::Arc, time::Duration};
 
 use tokio::time::sleep;
 
-use super::{Access, Caller, Operation, access::is_good};
+use super::{Access, Caller, Operation, access::check_key_valid};
 use crate::{model::api_key::ApiKeyHash, records::Records, refusal::Refusal, store::now_ms};
 
 /// By what a caller was let in.
@@ -61,7 +61,7 @@ async fn look(
 ) -> Result<(), Refusal> {
     let presented = access.keyring.again(&records.store, grant.changes, &grant.hash).await?;
     let presented = presented.ok_or(Refusal::KeyUnknown)?;
-    is_good(&presented, caller.address, now_ms())?;
+    check_key_valid(&presented, caller.address, now_ms())?;
     caller.key = Arc::clone(&presented.key);
     grant.until_ms = presented.until_ms;
     caller.may(grant.operation)

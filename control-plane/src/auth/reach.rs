@@ -4,7 +4,7 @@ use super::Caller;
 use crate::{
     model::{
         member::{Membership, Role},
-        vault::{Reach, Vault},
+        vault::{Vault, VaultScope},
     },
     refusal::Refusal,
     store::Store,
@@ -16,36 +16,37 @@ impl Caller {
     ///
     /// # Errors
     /// Database errors.
-    pub(crate) async fn reach(&self, store: &Store) -> Result<Reach, Refusal> {
-        let Reach::Only { owners, mut vaults } = Reach::of(&self.key.settings) else {
-            return Ok(Reach::All);
+    pub(crate) async fn accessible_vaults(&self, store: &Store) -> Result<VaultScope, Refusal> {
+        let VaultScope::Only { owners, mut vaults } = VaultScope::of(&self.key.settings) else {
+            return Ok(VaultScope::All);
         };
         let shared = self.memberships(store).await?;
-        let may = shared.into_iter().filter(|shared| shared.role >= self.role());
+        let may = shared.into_iter().filter(|shared| shared.role >= self.required_role());
         vaults.extend(may.map(|shared| shared.vault));
-        Ok(Reach::Only { owners, vaults })
+        Ok(VaultScope::Only { owners, vaults })
     }
 
     /// Returns whether the caller may perform the requested operation in `vault`.
     ///
     /// # Errors
     /// [`Refusal::RoleMissing`] if the caller is a member whose role is too low, and database errors.
-    pub(crate) async fn touches(&self, store: &Store, vault: &Vault) -> Result<bool, Refusal> {
+    pub(crate) async fn can_access(&self, store: &Store, vault: &Vault) -> Result<bool, Refusal> {
         if self.owns(vault) {
             return Ok(true);
         }
         match self.membership(store, vault).await? {
             None => Ok(false),
-            Some(shared) if shared.role >= self.role() => Ok(true),
-            Some(_) => {
-                Err(Refusal::RoleMissing { vault: vault.name.clone(), role: self.role().as_str() })
-            }
+            Some(shared) if shared.role >= self.required_role() => Ok(true),
+            Some(_) => Err(Refusal::RoleMissing {
+                vault: vault.name.clone(),
+                role: self.required_role().as_str(),
+            }),
         }
     }
 
     /// Returns whether the key's own settings give full access to `vault`, within the key's scopes.
     pub(crate) fn owns(&self, vault: &Vault) -> bool {
-        Reach::of(&self.key.settings).has(vault)
+        VaultScope::of(&self.key.settings).includes(vault)
     }
 
     /// Returns whether the caller has full access to `vault`, through its key or as a member with the owner role.
@@ -72,7 +73,7 @@ impl Caller {
     }
 
     /// Returns the member role that the requested operation needs.
-    fn role(&self) -> Role {
+    fn required_role(&self) -> Role {
         self.grant.as_ref().map_or(Role::Owner, |grant| grant.operation.role())
     }
 }

@@ -14,12 +14,12 @@ use super::{
     parse,
 };
 use crate::{
-    alerting::{Alerting, book::silences, figures::Figure, rule::Rule},
+    alerting::{Alerting, evaluator::silence_applies, metrics::AlertMetric, rule::Rule},
     auth::Caller,
-    model::alert::{AlertId, SilenceId, Watched},
+    model::alert::{AlertId, RuleSubject, SilenceId},
     records::Records,
     refusal::{Refusal, Violation},
-    store::{alerts::Full, now_ms},
+    store::{alerts::RowLimitReached, now_ms},
 };
 
 /// Maximum duration of a silence.
@@ -42,8 +42,8 @@ pub(crate) async fn list(
     let (mut alerts, next_page_token) = page.finish();
     let (known, now) = (store.in_time(store.silences()).await?, now_ms());
     for alert in alerts.iter_mut().filter(|alert| alert.ended_at_ms == 0) {
-        let watched = Watched { rule: alert.rule.clone(), subject: alert.subject.clone() };
-        alert.silenced = known.iter().any(|silence| silences(silence, &watched, now));
+        let watched = RuleSubject { rule: alert.rule.clone(), subject: alert.subject.clone() };
+        alert.silenced = known.iter().any(|silence| silence_applies(silence, &watched, now));
     }
     Ok(admin::ListAlertsResponse { alerts, next_page_token })
 }
@@ -56,7 +56,7 @@ pub(crate) async fn list_rules(
     let rules = alerting.rules().await?;
     Ok(admin::ListRulesResponse {
         rules: rules.values().map(|(rule, built_in)| rule.to_wire(*built_in)).collect(),
-        figures: Figure::ALL.iter().map(|figure| figure.to_wire()).collect(),
+        figures: AlertMetric::ALL.iter().map(|figure| figure.to_wire()).collect(),
     })
 }
 
@@ -82,7 +82,7 @@ pub(crate) async fn set_rule(
     }
     let (rule, by) = (rule.to_wire(false), caller.author());
     let set = store.in_time(store.set_alert_rule(&rule, &by)).await?;
-    set.map_err(|Full(most)| Refusal::LimitReached { what: "alert rules", most })?;
+    set.map_err(|RowLimitReached(most)| Refusal::LimitReached { what: "alert rules", most })?;
     Ok(admin::SetRuleResponse { rule: Some(rule) })
 }
 
@@ -133,7 +133,7 @@ pub(crate) async fn create_silence(
     };
     let (store, by) = (&records.store, caller.author());
     let added = store.in_time(store.add_silence(&silence, &by)).await?;
-    added.map_err(|Full(most)| Refusal::LimitReached { what: "silences", most })?;
+    added.map_err(|RowLimitReached(most)| Refusal::LimitReached { what: "silences", most })?;
     Ok(admin::CreateSilenceResponse { silence: Some(silence) })
 }
 

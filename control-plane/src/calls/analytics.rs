@@ -2,8 +2,8 @@
 //!
 //! Submodules handle traffic reports from nodes, the time range and filter of a query, and top lists.
 
-mod asked;
-mod told;
+mod ingest;
+mod query;
 mod tops;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -11,11 +11,11 @@ use std::{collections::BTreeMap, time::Duration};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use wcdn_proto::{moment_ms, pb::admin::v1 as admin};
 
-use self::asked::{Of, Past, Range};
-pub(crate) use self::{told::take, tops::list as tops};
+use self::query::{QueryFilter, Range, RetainedHistory};
+pub(crate) use self::{ingest::ingest_report, tops::list as tops};
 use super::streams::{Responses, Streams};
 use crate::{
-    analytics::Live,
+    analytics::LiveTrafficStats,
     auth::Caller,
     config,
     nodes::{Nodes, tracker::State},
@@ -23,7 +23,7 @@ use crate::{
     refusal::Refusal,
     store::{
         now_ms,
-        traffic::{Step, Tally, by_time},
+        traffic::{Step, Tally, sum_by_time},
     },
 };
 
@@ -34,13 +34,13 @@ pub(crate) async fn traffic(
     caller: &Caller,
     request: admin::GetTrafficRequest,
 ) -> Result<admin::GetTrafficResponse, Refusal> {
-    let past = Past { keeps, now_ms: now_ms() };
-    let of = Of::read(records, nodes, caller, request.filter).await?;
+    let past = RetainedHistory { keeps, now_ms: now_ms() };
+    let of = QueryFilter::resolve(records, nodes, caller, request.filter).await?;
     let times = (request.from_ms, request.until_ms);
-    let range = Range::read(times, request.step_ms, of.subject, past)?;
-    let stretches = within(records, &of, range).await?;
-    let before = match range.before(of.subject, past) {
-        Some(before) => within(records, &of, before).await?,
+    let range = Range::parse(times, request.step_ms, of.subject, past)?;
+    let stretches = load_buckets(records, &of, range).await?;
+    let before = match range.previous(of.subject, past) {
+        Some(before) => load_buckets(records, &of, before).await?,
         None => BTreeMap::new(),
     };
     let nothing = Tally::default();
@@ -49,23 +49,27 @@ pub(crate) async fn traffic(
         admin::TrafficPoint { at_ms, figures: Some(figures) }
     };
     Ok(admin::GetTrafficResponse {
-        total: Some(together(&stretches)),
-        before: Some(together(&before)),
-        points: range.stretches(past.now_ms).map(point).collect(),
+        total: Some(sum_buckets(&stretches)),
+        before: Some(sum_buckets(&before)),
+        points: range.bucket_starts(past.now_ms).map(point).collect(),
         step_ms: range.step.millis(),
         complete_until_ms: complete_until(records, nodes, past.now_ms).await?,
     })
 }
 
-async fn within(records: &Records, of: &Of, range: Range) -> Result<BTreeMap<u64, Tally>, Refusal> {
-    let (store, asked) = (&records.store, of.within(range));
+async fn load_buckets(
+    records: &Records,
+    of: &QueryFilter,
+    range: Range,
+) -> Result<BTreeMap<u64, Tally>, Refusal> {
+    let (store, asked) = (&records.store, of.to_query(range));
     Ok(match &of.content {
         Some(content) => store.in_time(store.content_by_time(&asked, content)).await?,
-        None => by_time(store.in_time(store.figures(&asked)).await?),
+        None => sum_by_time(store.in_time(store.traffic_rows(&asked)).await?),
     })
 }
 
-fn together(stretches: &BTreeMap<u64, Tally>) -> admin::Figures {
+fn sum_buckets(stretches: &BTreeMap<u64, Tally>) -> admin::Figures {
     let mut sum = Tally::default();
     stretches.values().for_each(|tally| sum.add(tally));
     sum.figures()
@@ -74,7 +78,7 @@ fn together(stretches: &BTreeMap<u64, Tally>) -> admin::Figures {
 /// Returns the time up to which all present nodes have reported. A node that has never reported runs a version without
 /// analytics, and is ignored.
 async fn complete_until(records: &Records, nodes: &Nodes, now_ms: u64) -> Result<u64, Refusal> {
-    let told = records.store.in_time(records.store.told_until()).await?;
+    let told = records.store.in_time(records.store.reported_until()).await?;
     let here = nodes.tracker.lock().nodes(Instant::now());
     let here = here.iter().filter(|node| node.state != State::Lost);
     let until = here.filter_map(|node| told.get(node.who.node.as_str())).min();
@@ -88,8 +92,8 @@ pub(crate) async fn usage(
     request: admin::GetUsageRequest,
 ) -> Result<admin::GetUsageResponse, Refusal> {
     let now_ms = now_ms();
-    let month_ms = month(&request.month, now_ms)?;
-    let reach = caller.reach(&records.store).await?;
+    let month_ms = parse_month(&request.month, now_ms)?;
+    let reach = caller.accessible_vaults(&records.store).await?;
     let found = records.store.in_time(records.store.usage(month_ms, now_ms, &reach)).await?;
     let usage = |((vault, owner), tally): ((String, String), Tally)| admin::Usage {
         owner,
@@ -110,13 +114,13 @@ pub(crate) async fn usage(
     let mut usages: Vec<admin::Usage> = found.into_iter().map(usage).filter(is_wanted).collect();
     usages.sort_by(|one, other| (&one.owner, &one.vault).cmp(&(&other.owner, &other.vault)));
     let complete_until_ms = complete_until(records, nodes, now_ms).await?;
-    Ok(admin::GetUsageResponse { month: written(month_ms), usages, complete_until_ms })
+    Ok(admin::GetUsageResponse { month: format_month(month_ms), usages, complete_until_ms })
 }
 
 /// Parses a month such as "2026-12" and returns its start. An empty string means the current month.
-fn month(text: &str, now_ms: u64) -> Result<u64, Refusal> {
+fn parse_month(text: &str, now_ms: u64) -> Result<u64, Refusal> {
     if text.is_empty() {
-        return Ok(Step::Month.begin(now_ms));
+        return Ok(Step::Month.bucket_start(now_ms));
     }
     let begin = moment_ms(&format!("{text}-01")).ok().filter(|_| text.len() == "2026-12".len());
     let problem = || {
@@ -134,13 +138,13 @@ fn month(text: &str, now_ms: u64) -> Result<u64, Refusal> {
     }
 }
 
-fn written(month_ms: u64) -> String {
+fn format_month(month_ms: u64) -> String {
     let at = i64::try_from(month_ms).ok().and_then(|at| jiff::Timestamp::from_millisecond(at).ok());
     at.map(|at| at.strftime("%Y-%m").to_string()).unwrap_or_default()
 }
 
 pub(crate) fn watch(
-    live: &Live,
+    live: &LiveTrafficStats,
     streams: &Streams,
     caller: &Caller,
     _: admin::WatchTrafficRequest,
@@ -151,7 +155,7 @@ pub(crate) fn watch(
         seconds.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             seconds.tick().await;
-            sender.send(live.told()).await?;
+            sender.send(live.snapshot()).await?;
         }
     }))
 }
@@ -164,14 +168,14 @@ mod tests {
     fn a_month_is_written_as_it_is_read() {
         let now_ms = moment_ms("2028-02-29T13:00:00Z").unwrap();
         for (text, begin) in [("", "2028-02-01"), ("2026-12", "2026-12-01")] {
-            let month_ms = month(text, now_ms).unwrap();
+            let month_ms = parse_month(text, now_ms).unwrap();
             assert_eq!(month_ms, moment_ms(begin).unwrap());
-            assert_eq!(written(month_ms), begin.strip_suffix("-01").unwrap());
+            assert_eq!(format_month(month_ms), begin.strip_suffix("-01").unwrap());
         }
         for text in ["2026", "2026-13", "2026-12-01", "12-2026", "December"] {
-            assert!(month(text, now_ms).is_err(), "{text}");
+            assert!(parse_month(text, now_ms).is_err(), "{text}");
         }
-        let Err(Refusal::Invalid { violations }) = month("2028-03", now_ms) else {
+        let Err(Refusal::Invalid { violations }) = parse_month("2028-03", now_ms) else {
             panic!("it begins tomorrow")
         };
         assert_eq!(violations[0].problem, "is 2028-03, which is in the future");

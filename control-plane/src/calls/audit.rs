@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     auth::Caller,
-    model::audit::{Class, Draft},
+    model::audit::{AuditDraft, Class},
     records::Records,
     refusal::Refusal,
     store::audit::{Ends, Filter, Order},
@@ -65,8 +65,8 @@ pub(crate) async fn export(
     };
     let filter = filter(request.filter)?;
     let room = streams.permit(caller)?;
-    let draft = Draft::done(Class::Operation, "audit.export", caller.author());
-    records.audit.note(Draft { target: format.as_str_name().to_owned(), ..draft });
+    let draft = AuditDraft::done(Class::Operation, "audit.export", caller.author());
+    records.audit.note(AuditDraft { target: format.as_str_name().to_owned(), ..draft });
     // What has happened so far is in it.
     records.audit.write(false).await?;
     let export =

@@ -98,7 +98,7 @@ async fn add_urls(
         match resolver.resolve(&url).await? {
             Ok(contents) => list.blocks.extend(contents.into_iter().map(|id| (id, reason.clone()))),
             Err(problem) => {
-                let (text, problem) = (urls::shown(&url), format!("the URL {problem}"));
+                let (text, problem) = (urls::redacted_url(&url), format!("the URL {problem}"));
                 unresolved.push(admin::DamagedLine { number: line, text, problem });
             }
         }

@@ -9,12 +9,12 @@ use std::sync::Arc;
 use tokio::time::Instant;
 use wcdn_proto::pb::admin::v1 as admin;
 
-pub(crate) use self::purge::{named, purge};
+pub(crate) use self::purge::{purge, selector_from_fields};
 use super::parse;
 use crate::{
     auth::Caller,
     model::{
-        audit::{Class, Draft, Outcome},
+        audit::{AuditDraft, Class, Outcome},
         author::Author,
         change::{self, Action},
     },
@@ -110,6 +110,6 @@ pub(crate) fn note_refused(records: &Records, action: &str, by: Author, refusal:
     let target = refusal.reason().to_owned();
     let outcome =
         if matches!(refusal, Refusal::StoreFailed) { Outcome::Failed } else { Outcome::Refused };
-    let draft = Draft::done(Class::Operation, action, by);
-    records.audit.note_often(Draft { outcome, target, ..draft }, Instant::now());
+    let draft = AuditDraft::done(Class::Operation, action, by);
+    records.audit.note_often(AuditDraft { outcome, target, ..draft }, Instant::now());
 }

@@ -9,7 +9,7 @@ use wcdn_proto::{
     pb::edge::v1::{self as edge, find_copy_request::Content},
 };
 
-use crate::{records::Records, refusal::Refusal, store::uploaded::copies::Copied};
+use crate::{records::Records, refusal::Refusal, store::uploaded::aliases::BlobWithCid};
 
 /// Returns the blob ID and CID of some content, given either. Blocked content is not found, so it cannot be served
 /// under its other ID.
@@ -37,11 +37,11 @@ pub(crate) async fn find(
         None => return Err(Refusal::invalid("content", "is missing; specify a blob ID or a CID")),
     };
     let is_withheld = |id| records.log.state().read().blocks().contains(&ContentId::Blob(id));
-    let is_free = |found: &Copied| {
+    let is_free = |found: &BlobWithCid| {
         !is_withheld(found.blob) && !ipfs::withheld_by(&found.cid).into_iter().any(is_withheld)
     };
     let found = found.filter(is_free).ok_or(Refusal::NoCopy)?;
-    let Copied { blob, cid, length } = found;
+    let BlobWithCid { blob, cid, length } = found;
     Ok(edge::FindCopyResponse {
         blob: blob.as_bytes().to_vec().into(),
         cid: cid.to_bytes().into(),

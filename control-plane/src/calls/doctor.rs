@@ -8,7 +8,7 @@ use crate::{
     committee::Committees,
     doctor::{Deployment, Doctor},
     health::Monitor,
-    model::audit::{Class, Draft},
+    model::audit::{AuditDraft, Class},
     nodes::Nodes,
     records::Records,
     refusal::Refusal,
@@ -25,7 +25,7 @@ pub(crate) async fn diagnose(
 ) -> Result<admin::DiagnoseResponse, Refusal> {
     let blob = Some(request.blob_id).filter(|id| !id.is_empty()).map(|id| id.parse::<BlobId>());
     let blob = blob.transpose().map_err(|error| Refusal::invalid("blob_id", error.to_string()))?;
-    let draft = Draft::done(Class::Operation, "doctor.run", caller.author());
+    let draft = AuditDraft::done(Class::Operation, "doctor.run", caller.author());
     records.audit.note_often(draft, Instant::now());
     let deployment = Deployment { store: &records.store, nodes, health, committees };
     Ok(admin::DiagnoseResponse { checks: Box::pin(doctor.run(deployment, blob)).await? })

@@ -10,7 +10,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 pub(crate) use self::{
     list::{list, list_level},
-    view::{View, encoded},
+    view::{FileView, encode_path},
 };
 use super::{
     changes::bulk,
@@ -40,7 +40,7 @@ use crate::{
 const MAX_FILES: usize = 1_000;
 
 /// Polling interval for file state changes that do not appear in the event log.
-const AGAIN: std::time::Duration = std::time::Duration::from_secs(1);
+const WATCH_POLL_INTERVAL: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// Finds a file that the caller can access, by ID or by `vault/name`. A trashed file is found only by ID.
 ///
@@ -81,7 +81,7 @@ pub(crate) async fn find(
 
 pub(crate) async fn get(
     records: &Records,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     request: admin::GetFileRequest,
 ) -> Result<admin::GetFileResponse, Refusal> {
@@ -92,14 +92,14 @@ pub(crate) async fn get(
 pub(crate) async fn update(
     records: &Records,
     intake: &Intake,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     request: admin::UpdateFileRequest,
 ) -> Result<admin::UpdateFileResponse, Refusal> {
     let before = find(records, caller, &request.file).await?;
     let name = request.name.as_deref().map(parse::file_name).transpose()?;
     if let Some(name) = name.as_ref().filter(|name| **name != before.name) {
-        may_be_called(records, intake, &before, name).await?;
+        check_rename(records, intake, &before, name).await?;
     }
     let vault = match &request.vault {
         Some(vault) => Some(destination(records, caller, &before, vault).await?),
@@ -114,12 +114,12 @@ pub(crate) async fn update(
     let updating = records.store.update_file(&before.id, request.revision, change, &by);
     let file = records.store.in_time(updating).await??;
     let is_moved = (&file.vault, &file.name) != (&before.vault, &before.name);
-    let change = told(records, caller, is_moved && file.trashed_at_ms == 0).await;
+    let change = notify_if_moved(records, caller, is_moved && file.trashed_at_ms == 0).await;
     Ok(admin::UpdateFileResponse { file: Some(view.file(&file)), change })
 }
 
 /// Checks that the new name is allowed for the media type of every version, because all versions are served under it.
-async fn may_be_called(
+async fn check_rename(
     records: &Records,
     intake: &Intake,
     file: &File,
@@ -130,12 +130,16 @@ async fn may_be_called(
     // The vault was deleted concurrently.
     let vault = vault.ok_or_else(|| Refusal::NoFile { file: file.id.to_string() })?;
     let kinds = store.in_time(store.media_types(&file.id)).await?;
-    kinds.iter().try_for_each(|media| intake.may_be_called(&vault, media, &file.name, name))
+    kinds.iter().try_for_each(|media| intake.check_rename(&vault, media, &file.name, name))
 }
 
 /// Notifies edges if a name changed, and returns the change. Trashed files have no name that resolves.
-async fn told(records: &Records, caller: &Caller, is_moved: bool) -> Option<admin::Change> {
-    if is_moved { vaults::tell(records, caller).await } else { None }
+async fn notify_if_moved(
+    records: &Records,
+    caller: &Caller,
+    is_moved: bool,
+) -> Option<admin::Change> {
+    if is_moved { vaults::try_notify_edges(records, caller).await } else { None }
 }
 
 /// Resolves and checks the destination of a move. Files cannot enter or leave an encrypted vault, because each has its
@@ -161,7 +165,7 @@ async fn destination(
 
 pub(crate) async fn versions(
     records: &Records,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     request: admin::ListVersionsRequest,
 ) -> Result<admin::ListVersionsResponse, Refusal> {
@@ -183,7 +187,7 @@ pub(crate) async fn versions(
 
 pub(crate) async fn use_version(
     records: &Records,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     request: admin::UseVersionRequest,
 ) -> Result<admin::UseVersionResponse, Refusal> {
@@ -192,7 +196,7 @@ pub(crate) async fn use_version(
     let using = records.store.use_version(&before.id, request.number, &by);
     let file = records.store.in_time(using).await??;
     let is_moved = file.current.number != before.current.number;
-    let change = told(records, caller, is_moved && file.trashed_at_ms == 0).await;
+    let change = notify_if_moved(records, caller, is_moved && file.trashed_at_ms == 0).await;
     Ok(admin::UseVersionResponse { file: Some(view.file(&file)), change })
 }
 
@@ -201,7 +205,7 @@ pub(crate) async fn trash(
     caller: &Caller,
     request: admin::TrashFilesRequest,
 ) -> Result<admin::TrashFilesResponse, Refusal> {
-    let (results, change) = each(records, caller, request.files, true).await?;
+    let (results, change) = set_trashed_all(records, caller, request.files, true).await?;
     Ok(admin::TrashFilesResponse { results, change })
 }
 
@@ -210,7 +214,7 @@ pub(crate) async fn restore(
     caller: &Caller,
     request: admin::RestoreFilesRequest,
 ) -> Result<admin::RestoreFilesResponse, Refusal> {
-    let (results, change) = each(records, caller, request.files, false).await?;
+    let (results, change) = set_trashed_all(records, caller, request.files, false).await?;
     Ok(admin::RestoreFilesResponse { results, change })
 }
 
@@ -219,7 +223,7 @@ pub(crate) async fn delete(
     caller: &Caller,
     request: admin::DeleteFilesRequest,
 ) -> Result<admin::DeleteFilesResponse, Refusal> {
-    some(&request.files)?;
+    check_file_count(&request.files)?;
     let (mut results, mut ids) = (Vec::new(), Vec::new());
     for asked in request.files {
         let found = find(records, caller, &asked).await;
@@ -228,7 +232,7 @@ pub(crate) async fn delete(
         {
             ids.push(file.id.clone());
         }
-        results.push(result(asked, found.map(|file| file.id))?);
+        results.push(file_result(asked, found.map(|file| file.id))?);
     }
     let change = match ids.is_empty() {
         true => None,
@@ -239,7 +243,7 @@ pub(crate) async fn delete(
 
 pub(crate) async fn watch(
     records: &Records,
-    view: &Arc<View>,
+    view: &Arc<FileView>,
     streams: &Streams,
     caller: &Caller,
     request: admin::WatchFileRequest,
@@ -248,13 +252,13 @@ pub(crate) async fn watch(
     let file = find(records, caller, &request.file).await?;
     let (records, view, by) = (records.clone(), Arc::clone(view), caller.clone());
     Ok(streams.begin(room, caller, |sender| async move {
-        follow(&records, &view, &by, &sender, &file.id).await
+        stream_updates(&records, &view, &by, &sender, &file.id).await
     }))
 }
 
-async fn follow(
+async fn stream_updates(
     records: &Records,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     sender: &Sender<admin::WatchFileResponse>,
     id: &FileId,
@@ -273,18 +277,18 @@ async fn follow(
             return Ok(());
         }
         // Certification appears in the log, but fetches by regions do not, so also poll.
-        drop(timeout(AGAIN.saturating_sub(began.elapsed()), heads.changed()).await);
+        drop(timeout(WATCH_POLL_INTERVAL.saturating_sub(began.elapsed()), heads.changed()).await);
     }
 }
 
 /// Trashes or restores files. Returns the result for each, and the change that updates their names on edges.
-async fn each(
+async fn set_trashed_all(
     records: &Records,
     caller: &Caller,
     files: Vec<String>,
     is_trashed: bool,
 ) -> Result<(Vec<admin::FileResult>, Option<admin::Change>), Refusal> {
-    some(&files)?;
+    check_file_count(&files)?;
     let (mut results, mut is_moved, by) = (Vec::new(), false, caller.author());
     for asked in files {
         let done = match find(records, caller, &asked).await {
@@ -297,14 +301,14 @@ async fn each(
             }
             Err(refusal) => Err(refusal),
         };
-        results.push(result(asked, done)?);
+        results.push(file_result(asked, done)?);
     }
-    let change = told(records, caller, is_moved).await;
+    let change = notify_if_moved(records, caller, is_moved).await;
     Ok((results, change))
 }
 
 /// Parses the IDs that a list is limited to.
-fn ids(ids: &[String]) -> Result<Vec<FileId>, Refusal> {
+fn parse_ids(ids: &[String]) -> Result<Vec<FileId>, Refusal> {
     if ids.len() > MAX_FILES {
         let problem = format!("has {} entries; the limit is {MAX_FILES}", ids.len());
         return Err(Refusal::invalid("ids", problem));
@@ -313,7 +317,7 @@ fn ids(ids: &[String]) -> Result<Vec<FileId>, Refusal> {
     ids.map_err(|()| Refusal::invalid("ids", "has an entry that is not a file ID (fil_…)"))
 }
 
-fn some(files: &[String]) -> Result<(), Refusal> {
+fn check_file_count(files: &[String]) -> Result<(), Refusal> {
     match files.len() {
         0 => Err(Refusal::invalid("files", "is empty; specify at least one file")),
         1..=MAX_FILES => Ok(()),
@@ -325,7 +329,7 @@ fn some(files: &[String]) -> Result<(), Refusal> {
 }
 
 /// Builds the result for one file of a batch. A database failure fails the whole batch.
-fn result(file: String, done: Result<FileId, Refusal>) -> Result<admin::FileResult, Refusal> {
+fn file_result(file: String, done: Result<FileId, Refusal>) -> Result<admin::FileResult, Refusal> {
     let told = |id: String, reason: &str, message| admin::FileResult {
         file,
         id,

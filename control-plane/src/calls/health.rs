@@ -14,7 +14,7 @@ use super::streams::{Responses, Sender, Streams};
 use crate::{
     auth::Caller,
     health::Monitor,
-    model::audit::{Class, Draft},
+    model::audit::{AuditDraft, Class},
     origin::{
         probe::Probe,
         record::{Change, Origin, State},
@@ -76,9 +76,9 @@ pub(crate) fn probe(
 ) -> Result<Responses<admin::ProbeOriginsResponse>, Refusal> {
     let targets = chosen(health, &request.names, request.kind())?;
     let room = streams.permit(caller)?;
-    let draft = Draft::done(Class::Operation, "origins.probe", caller.author());
+    let draft = AuditDraft::done(Class::Operation, "origins.probe", caller.author());
     let detail = json!({"origins": targets.len()});
-    records.audit.note_often(Draft { detail, ..draft }, Instant::now());
+    records.audit.note_often(AuditDraft { detail, ..draft }, Instant::now());
     let health = health.clone();
     Ok(streams.begin(room, caller, move |sender| async move {
         probe_all(&health, &sender, targets).await

@@ -11,7 +11,7 @@ use super::{
     parse,
 };
 use crate::{
-    auth::{Access, Caller, Operation, request_id, within_budget},
+    auth::{Access, Caller, Operation, check_rate_limit, request_id},
     base32,
     limits::Attempt,
     model::{
@@ -240,7 +240,7 @@ impl HookCall<'_> {
             }
         };
         let budget = access.limiter.key(&hook.id, hook.bounds.per_minute).await;
-        within_budget(budget.as_ref())?;
+        check_rate_limit(budget.as_ref())?;
         parse::entries::check_json(body)?;
         let asked = serde_json::from_slice(body).map_err(|error| {
             Refusal::invalid("body", format!("is not a valid purge request: {error}"))
@@ -253,7 +253,7 @@ impl HookCall<'_> {
         let caller = Caller { key, address, request_id, budget, deadline: None, grant: None };
         // A hook that is made anew under an old name has calls of its own.
         let idempotency_token = format!("{}.{id}", hook.id);
-        let files = changes::named(&ids, all, [vault, owner, tag, prefix, pattern])?;
+        let files = changes::selector_from_fields(&ids, all, [vault, owner, tag, prefix, pattern])?;
         let request = admin::PurgeRequest { ids, all, force, idempotency_token, files, dry_run };
         let purged = changes::purge(records, nodes, &caller, request).await?;
         // It did what it should: that this is noted is not worth an error.

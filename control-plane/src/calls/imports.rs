@@ -11,8 +11,8 @@ use wcdn_proto::{
 use super::{changes::note_refused, page::Page, parse, vaults};
 use crate::{
     auth::Caller,
-    importing::{Importing, Linkable},
-    intake::Head,
+    importing::{Importer, Linkable},
+    intake::UploadSpec,
     model::{
         import::{Counts, Import, ImportId},
         key::is_legible,
@@ -33,7 +33,7 @@ const MAX_PREFIX: usize = 50;
 
 pub(crate) async fn begin(
     records: &Records,
-    importing: &Importing,
+    importing: &Importer,
     caller: &Caller,
     request: admin::BeginImportRequest,
 ) -> Result<admin::BeginImportResponse, Refusal> {
@@ -113,7 +113,7 @@ pub(crate) async fn stop(
 /// Adds what a list names, each by itself: what one lacks hinders no other.
 pub(crate) async fn add(
     records: &Records,
-    importing: &Importing,
+    importing: &Importer,
     caller: &Caller,
     request: admin::ImportFilesRequest,
 ) -> Result<admin::ImportFilesResponse, Refusal> {
@@ -152,14 +152,14 @@ pub(crate) async fn add(
 
 /// A file of a list, and how many bytes Walrus has of it.
 async fn found(
-    importing: &Importing,
+    importing: &Importer,
     caller: &Caller,
     vault: Vault,
     file: admin::ListedFile,
-) -> Result<(Head, Linkable), Refusal> {
+) -> Result<(UploadSpec, Linkable), Refusal> {
     let content = file.content_id.parse::<ContentId>();
     let content = content.map_err(|error| Refusal::invalid("content_id", error.to_string()))?;
-    let head = Head {
+    let head = UploadSpec {
         vault,
         name: parse::file_name(&file.name)?,
         tags: parse::tags(file.tags)?,
@@ -171,7 +171,7 @@ async fn found(
         by: caller.author(),
         fence: None,
     };
-    let linkable = importing.look(&head.vault, content).await?;
+    let linkable = importing.look_up(&head.vault, content).await?;
     // An imported file is stored again when its vault renews, so a tenant's file size limit applies.
     let most = caller.key.settings.max_file;
     if caller.key.settings.is_bound() && most > 0 && linkable.bytes > most {

@@ -43,8 +43,8 @@ pub(crate) async fn create(
 ) -> Result<admin::CreateKeyResponse, Refusal> {
     let name = parse::key_name(request.name)?;
     let given = request.settings.clone().unwrap_or_default();
-    let settings = rotation::applied(settings::parse(request.settings)?, &given, None)?;
-    let settings = vaults::by_id(records, settings, &[]).await?;
+    let settings = rotation::apply_schedule(settings::parse(request.settings)?, &given, None)?;
+    let settings = vaults::resolve_ids(records, settings, &[]).await?;
     within(records, access, caller, &settings)?;
     let made = ApiKey::generate();
     let id = made.id().parse().expect("a new key has an id");
@@ -67,7 +67,7 @@ pub(crate) async fn list(
     while let Some(rows) = page.next_batch() {
         let keys = records.store.list_keys(&page.text_cursor()?, ended_ms, rows).await?;
         let mut keys: Vec<_> = keys.into_iter().map(|key| with_last_use(access, key)).collect();
-        vaults::name(records, &mut keys).await;
+        vaults::fill_names(records, &mut keys).await;
         page.extend(keys.into_iter().map(|key| (key.id.clone().into_bytes(), key)));
     }
     let (keys, next_page_token) = page.finish();
@@ -112,8 +112,8 @@ pub(crate) async fn update_if(
         // The version before knows nothing of these, and sends back what it has read of the others.
         let member_only = given.member_only.unwrap_or(key.settings.member_only);
         let asked = Settings { member_only, ..asked.clone() };
-        let asked = rotation::applied(asked, &given, Some(&key.settings))?;
-        let settings = vaults::by_id(records, asked, &key.settings.vaults).await?;
+        let asked = rotation::apply_schedule(asked, &given, Some(&key.settings))?;
+        let settings = vaults::resolve_ids(records, asked, &key.settings.vaults).await?;
         within(records, access, caller, &settings)?;
         within(records, access, caller, &key.settings)?;
         let (id, seen) = (key.id.clone(), seen(&key, &replaces)?);
@@ -271,7 +271,7 @@ async fn as_it_is(records: &Records, access: &Access, known: Key) -> admin::ApiK
 /// A key as callers see it.
 async fn shown(records: &Records, access: &Access, key: Key) -> admin::ApiKey {
     let mut shown = with_last_use(access, key);
-    vaults::name(records, std::slice::from_mut(&mut shown)).await;
+    vaults::fill_names(records, std::slice::from_mut(&mut shown)).await;
     shown
 }
 

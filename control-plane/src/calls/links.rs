@@ -12,14 +12,14 @@ use wcdn_proto::{
 };
 
 use super::{
-    files::{View, encoded},
+    files::{FileView, encode_path},
     keys,
-    vaults::{find, tell},
+    vaults::{find, try_notify_edges},
 };
 use crate::{
     auth::{Access, Caller},
     model::{
-        audit::{Class, Draft},
+        audit::{AuditDraft, Class},
         file::FileName,
         link::MAX_LINK_KEYS,
         vault::Vault,
@@ -30,22 +30,22 @@ use crate::{
 };
 
 /// Default and maximum lifetime of a signed URL.
-const GOOD: Duration = Duration::from_secs(3_600);
-const MAX_GOOD: Duration = Duration::from_secs(3_653 * 86_400);
+const DEFAULT_TTL: Duration = Duration::from_secs(3_600);
+const MAX_TTL: Duration = Duration::from_secs(3_653 * 86_400);
 
 /// Maximum lifetime for callers who cannot revoke signed URLs: one day, plus five minutes for clock skew. It is short
 /// because a URL outlives a revoked key or a removed membership.
-const MAX_GOOD_OF_OTHERS: Duration = Duration::from_secs(86_400 + 300);
+const MAX_UNREVOCABLE_TTL: Duration = Duration::from_secs(86_400 + 300);
 
 pub(crate) async fn create(
     records: &Records,
     access: &Access,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     request: admin::CreateLinkRequest,
 ) -> Result<admin::CreateLinkResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let (path, covers) = linked(&request.path)?;
+    let (path, covers) = parse_path(&request.path)?;
     let network: Option<IpNet> = match request.network.as_str() {
         "" => None,
         text => Some(keys::network("network", text)?),
@@ -54,14 +54,14 @@ pub(crate) async fn create(
         caller.is_owner(&records.store, &vault).await? && caller.needs(Scope::FilesWrite).is_ok();
     let own_end_ms = match may_withdraw {
         true => None,
-        false => Some(own_end(records, caller, &vault).await?),
+        false => Some(access_expiry(records, caller, &vault).await?),
     };
-    let until_s = end(now_ms(), request.until_ms, own_end_ms)?;
-    let (key, secret) = latest(records, access, &vault).await?;
+    let until_s = url_expiry(now_ms(), request.until_ms, own_end_ms)?;
+    let (key, secret) = current_signing_key(records, access, &vault).await?;
     let link = Link { until_s, key, covers, is_head_only: request.head_only, network };
     let signed = link.sign(&secret, &path);
-    let path = address(&signed, called(&vault, &request.vault), &path, covers);
-    note(records, caller, "link.create", &vault);
+    let path = signed_url_path(&signed, vault_segment(&vault, &request.vault), &path, covers);
+    record_audit(records, caller, "link.create", &vault);
     let url = |(region, base): (String, String)| (region, format!("{base}{path}"));
     let urls = view.regions().into_iter().map(url).collect();
     Ok(admin::CreateLinkResponse { path, urls, until_ms: until_s.saturating_mul(1_000) })
@@ -74,8 +74,8 @@ pub(crate) async fn secret(
     request: admin::GetLinkSecretRequest,
 ) -> Result<admin::GetLinkSecretResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let (number, secret) = latest(records, access, &vault).await?;
-    note(records, caller, "link.secret", &vault);
+    let (number, secret) = current_signing_key(records, access, &vault).await?;
+    record_audit(records, caller, "link.secret", &vault);
     let secret = Bytes::copy_from_slice(secret.as_bytes());
     Ok(admin::GetLinkSecretResponse { secret, number })
 }
@@ -87,7 +87,7 @@ pub(crate) async fn rotate(
 ) -> Result<admin::RotateLinkKeyResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     // No signed URL is valid for longer.
-    let grace_ms = request.grace_s.saturating_mul(1_000).min(millis(MAX_GOOD));
+    let grace_ms = request.grace_s.saturating_mul(1_000).min(millis(MAX_TTL));
     let by = caller.author();
     let rotating = records.store.rotate_link_key(&vault.id, grace_ms, &by);
     let rotated = records.store.in_time(rotating).await?;
@@ -102,11 +102,11 @@ pub(crate) async fn rotate(
             Refusal::invalid("grace_s", problem)
         }
     })?;
-    Ok(admin::RotateLinkKeyResponse { number, change: tell(records, caller).await })
+    Ok(admin::RotateLinkKeyResponse { number, change: try_notify_edges(records, caller).await })
 }
 
 /// Returns the number and secret of the vault's current signing key.
-async fn latest(
+async fn current_signing_key(
     records: &Records,
     access: &Access,
     vault: &Vault,
@@ -120,14 +120,14 @@ async fn latest(
 }
 
 /// Records in the audit log who issued a signed URL or read the secret, because using the URL needs no API key.
-fn note(records: &Records, caller: &Caller, action: &str, vault: &Vault) {
-    let draft = Draft::done(Class::Operation, action, caller.author());
+fn record_audit(records: &Records, caller: &Caller, action: &str, vault: &Vault) {
+    let draft = AuditDraft::done(Class::Operation, action, caller.author());
     let target = vault.id.to_string();
-    records.audit.note_often(Draft { target, ..draft }, Instant::now());
+    records.audit.note_often(AuditDraft { target, ..draft }, Instant::now());
 }
 
 /// Parses the requested path into the path to sign and what the signature covers.
-fn linked(text: &str) -> Result<(String, Covers), Refusal> {
+fn parse_path(text: &str) -> Result<(String, Covers), Refusal> {
     let named = |text: &str| match FileName::parse(text) {
         Ok(name) => Ok(name.to_string()),
         Err(error) => Err(Refusal::invalid("path", format!("is invalid: {error}"))),
@@ -147,7 +147,7 @@ fn linked(text: &str) -> Result<(String, Covers), Refusal> {
 }
 
 /// Returns when the caller's own read access to the vault is currently due to expire, in Unix milliseconds.
-async fn own_end(records: &Records, caller: &Caller, vault: &Vault) -> Result<u64, Refusal> {
+async fn access_expiry(records: &Records, caller: &Caller, vault: &Vault) -> Result<u64, Refusal> {
     let shared_ms = match caller.owns(vault) {
         true => 0,
         false => caller.membership(&records.store, vault).await?.map_or(0, |it| it.until_ms),
@@ -158,12 +158,12 @@ async fn own_end(records: &Records, caller: &Caller, vault: &Vault) -> Result<u6
 
 /// Returns the URL's expiry in Unix seconds, never later than requested. For a caller who cannot revoke signed URLs,
 /// `own_end_ms` is when its own access expires.
-fn end(now_ms: u64, asked_ms: u64, own_end_ms: Option<u64>) -> Result<u64, Refusal> {
+fn url_expiry(now_ms: u64, asked_ms: u64, own_end_ms: Option<u64>) -> Result<u64, Refusal> {
     let after = |span: Duration| now_ms.saturating_add(millis(span));
-    let latest_ms = own_end_ms.map_or(u64::MAX, |own| own.min(after(MAX_GOOD_OF_OTHERS)));
-    let asked_ms = if asked_ms == 0 { after(GOOD).min(latest_ms) } else { asked_ms };
+    let latest_ms = own_end_ms.map_or(u64::MAX, |own| own.min(after(MAX_UNREVOCABLE_TTL)));
+    let asked_ms = if asked_ms == 0 { after(DEFAULT_TTL).min(latest_ms) } else { asked_ms };
     let until_s = asked_ms / 1_000;
-    if until_s.saturating_mul(1_000) <= now_ms || asked_ms > after(MAX_GOOD) {
+    if until_s.saturating_mul(1_000) <= now_ms || asked_ms > after(MAX_TTL) {
         return Err(Refusal::invalid("until_ms", "must be within the next ten years"));
     }
     if asked_ms > latest_ms {
@@ -175,7 +175,7 @@ fn end(now_ms: u64, asked_ms: u64, own_end_ms: Option<u64>) -> Result<u64, Refus
 }
 
 /// Returns the vault segment of the URL: the name, or the ID if the request used it, so that the URL survives a rename.
-fn called<'a>(vault: &'a Vault, asked: &str) -> &'a str {
+fn vault_segment<'a>(vault: &'a Vault, asked: &str) -> &'a str {
     match vault.name.as_str() {
         // URL normalization removes these segments, even when encoded.
         "." | ".." => vault.id.as_str(),
@@ -185,9 +185,9 @@ fn called<'a>(vault: &'a Vault, asked: &str) -> &'a str {
 }
 
 /// Returns the path of a signed URL, which is the same on every edge.
-fn address(link: &str, vault: &str, path: &str, covers: Covers) -> String {
+fn signed_url_path(link: &str, vault: &str, path: &str, covers: Covers) -> String {
     let end = if covers == Covers::File { "" } else { "/" };
-    format!("/cdn/l/{link}{}{end}", encoded(vault, path))
+    format!("/cdn/l/{link}{}{end}", encode_path(vault, path))
 }
 
 fn millis(span: Duration) -> u64 {

@@ -9,7 +9,7 @@ use wcdn_proto::{KeyId, Scope, pb::admin::v1 as admin};
 pub(crate) use self::secrets::{add_secret, seal_secrets, secrets};
 use super::{
     changes::note_refused,
-    vaults::{find, tell},
+    vaults::{find, try_notify_edges},
 };
 use crate::{
     auth::Caller,
@@ -28,8 +28,8 @@ use crate::{
 const CONTEXT: &str = "wcdn 2026 vault invitation";
 
 /// Default and maximum lifetime of an invitation.
-const INVITED: Duration = Duration::from_secs(7 * 86_400);
-const MAX_INVITED: Duration = Duration::from_secs(31 * 86_400);
+const DEFAULT_INVITATION_TTL: Duration = Duration::from_secs(7 * 86_400);
+const MAX_INVITATION_TTL: Duration = Duration::from_secs(31 * 86_400);
 
 /// Maximum number of keys that can accept one invitation.
 const MAX_USES: u32 = 1_000;
@@ -53,7 +53,9 @@ pub(crate) async fn list(
 ) -> Result<admin::ListMembersResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let members = records.store.in_time(records.store.members(&vault.id)).await?;
-    Ok(admin::ListMembersResponse { members: visible(records, caller, &vault, &members).await? })
+    Ok(admin::ListMembersResponse {
+        members: visible_members(records, caller, &vault, &members).await?,
+    })
 }
 
 pub(crate) async fn set(
@@ -62,13 +64,14 @@ pub(crate) async fn set(
     request: admin::SetMemberRequest,
 ) -> Result<admin::SetMemberResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let role = role(request.role)?;
+    let role = parse_role(request.role)?;
     let recipient = secrets::recipient_or_none(request.recipient)?;
-    let key = key(records, caller, &request.key).await?;
+    let key = find_member_key(records, caller, &request.key).await?;
     if key.revoked_at_ms > 0 {
         return Err(Refusal::KeyEnded { key: request.key });
     }
-    let until_ms = until(records, caller, &vault, Some(&key.id), request.until_ms).await?;
+    let until_ms =
+        membership_expiry(records, caller, &vault, Some(&key.id), request.until_ms).await?;
     let member = Member {
         key: key.id,
         name: key.name,
@@ -81,9 +84,9 @@ pub(crate) async fn set(
     let by = caller.author();
     let member = records.store.in_time(records.store.set_member(&vault.id, &member, &by)).await??;
     // Edges also cache whether a member may read the vault.
-    tell(records, caller).await;
+    try_notify_edges(records, caller).await;
     Ok(admin::SetMemberResponse {
-        member: visible(records, caller, &vault, &[member]).await?.pop(),
+        member: visible_members(records, caller, &vault, &[member]).await?.pop(),
     })
 }
 
@@ -97,7 +100,7 @@ pub(crate) async fn remove(
         None => {
             caller.needs(Scope::FilesWrite)?;
             let vault = find(records, caller, &request.vault).await?;
-            (vault, key(records, caller, &request.key).await?.id)
+            (vault, find_member_key(records, caller, &request.key).await?.id)
         }
     };
     let by = caller.author();
@@ -105,7 +108,7 @@ pub(crate) async fn remove(
     if !records.store.in_time(removing).await? {
         return Err(Refusal::NoMember { key: request.key });
     }
-    tell(records, caller).await;
+    try_notify_edges(records, caller).await;
     Ok(admin::RemoveMemberResponse {})
 }
 
@@ -115,8 +118,8 @@ pub(crate) async fn invite(
     request: admin::CreateInvitationRequest,
 ) -> Result<admin::CreateInvitationResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let role = role(request.role)?;
-    let until_ms = until(records, caller, &vault, None, request.until_ms).await?;
+    let role = parse_role(request.role)?;
+    let until_ms = membership_expiry(records, caller, &vault, None, request.until_ms).await?;
     if request.uses > MAX_USES {
         let problem = format!("is {}; the maximum is {MAX_USES}", request.uses);
         return Err(Refusal::invalid("uses", problem));
@@ -128,7 +131,7 @@ pub(crate) async fn invite(
         vault: vault.id,
         role,
         until_ms,
-        expires_at_ms: expiry(now, request.expires_at_ms)?,
+        expires_at_ms: invitation_expiry(now, request.expires_at_ms)?,
         uses: request.uses.max(1),
         recipient: secrets::recipient_or_none(request.recipient)?,
         created_at_ms: now,
@@ -179,7 +182,7 @@ pub(crate) async fn accept(
     // Audit failures so that code guessing is visible.
     let (vault, member) = accepted
         .inspect_err(|refusal| note_refused(records, "invitation.accept", by.clone(), refusal))?;
-    tell(records, caller).await;
+    try_notify_edges(records, caller).await;
     Ok(admin::AcceptInvitationResponse {
         vault_id: vault.id.to_string(),
         vault: vault.name,
@@ -203,7 +206,7 @@ async fn vault_to_leave(
 }
 
 /// Returns members as the caller may see them. For a tenant, the ID replaces the name of a key that has not consented.
-async fn visible(
+async fn visible_members(
     records: &Records,
     caller: &Caller,
     vault: &Vault,
@@ -226,7 +229,11 @@ async fn visible(
 
 /// Finds the API key of a current or future member. A tenant must use the key's ID, because names belong to other
 /// tenants.
-async fn key(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Key, Refusal> {
+async fn find_member_key(
+    records: &Records,
+    caller: &Caller,
+    id_or_name: &str,
+) -> Result<Key, Refusal> {
     let unknown = || Refusal::NoKey { key: id_or_name.chars().take(100).collect() };
     let is_hidden = caller.key.settings.is_bound() && id_or_name.parse::<KeyId>().is_err();
     if is_hidden || id_or_name.contains('\0') {
@@ -235,14 +242,14 @@ async fn key(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Key
     records.store.in_time(records.store.key(id_or_name)).await?.ok_or_else(unknown)
 }
 
-fn role(number: i32) -> Result<Role, Refusal> {
+fn parse_role(number: i32) -> Result<Role, Refusal> {
     let problem = "is missing or invalid; use viewer, contributor or owner";
     Role::of(number.into()).ok_or_else(|| Refusal::invalid("role", problem))
 }
 
 /// Validates a membership's expiry, which must not be later than the caller's own access. The caller's own membership
 /// may outlast its key's expiry: that can be extended, and the membership is unusable without the key.
-async fn until(
+async fn membership_expiry(
     records: &Records,
     caller: &Caller,
     vault: &Vault,
@@ -270,11 +277,11 @@ async fn until(
 }
 
 /// Validates an invitation's expiry, or returns the default.
-fn expiry(now_ms: u64, asked_ms: u64) -> Result<u64, Refusal> {
+fn invitation_expiry(now_ms: u64, asked_ms: u64) -> Result<u64, Refusal> {
     let within = |span: Duration| now_ms.saturating_add(span.as_secs() * 1_000);
     match asked_ms {
-        0 => Ok(within(INVITED)),
-        asked if asked > now_ms && asked <= within(MAX_INVITED) => Ok(asked),
+        0 => Ok(within(DEFAULT_INVITATION_TTL)),
+        asked if asked > now_ms && asked <= within(MAX_INVITATION_TTL) => Ok(asked),
         _ => Err(Refusal::invalid("expires_at_ms", "must be within the next 31 days")),
     }
 }
@@ -291,10 +298,12 @@ mod tests {
     #[test]
     fn an_invitation_ends_within_a_month() {
         let day = 86_400_000;
-        assert_eq!(expiry(1, 0).unwrap(), 1 + 7 * day);
-        assert_eq!(expiry(1, 31 * day).unwrap(), 31 * day);
+        assert_eq!(invitation_expiry(1, 0).unwrap(), 1 + 7 * day);
+        assert_eq!(invitation_expiry(1, 31 * day).unwrap(), 31 * day);
         for wrong in [1, 2 + 31 * day, u64::MAX] {
-            let Err(Refusal::Invalid { violations }) = expiry(1, wrong) else { panic!("{wrong}") };
+            let Err(Refusal::Invalid { violations }) = invitation_expiry(1, wrong) else {
+                panic!("{wrong}")
+            };
             assert_eq!(violations[0].problem, "must be within the next 31 days");
         }
     }

@@ -13,7 +13,7 @@ use crate::{
         key::Key,
         link::LinkKey,
         member::Membership,
-        vault::{Reach, Vault},
+        vault::{Vault, VaultScope},
     },
     records::Records,
     refusal::Refusal,
@@ -33,7 +33,10 @@ const READ: Operation = Operation::GetFile;
 ///
 /// # Errors
 /// Event log errors. Edges are still notified, slightly later.
-pub(crate) async fn tell(records: &Records, caller: &Caller) -> Result<admin::Change, Refusal> {
+pub(crate) async fn notify_edges(
+    records: &Records,
+    caller: &Caller,
+) -> Result<admin::Change, Refusal> {
     records.log.drain_names(&records.store).await?;
     let request = Request { action: Action::MoveNames, by: caller.author(), token: None };
     Ok(records.log.append(request).await?.to_wire())
@@ -48,7 +51,7 @@ pub(crate) async fn find(
     request: edge::FindNamesRequest,
 ) -> Result<edge::FindNamesResponse, Refusal> {
     let edge::FindNamesRequest { vault, paths, file, version, key_id } = request;
-    is_bounded(&vault, &paths)?;
+    check_limits(&vault, &paths)?;
     let key = match key_id.as_str() {
         "" => None,
         text => {
@@ -76,19 +79,19 @@ pub(crate) async fn find(
         });
     }
     let reads = match key {
-        Some(key) => Some(reads(records, &key, &vault).await?),
+        Some(key) => Some(read_access(records, &key, &vault).await?),
         None => None,
     };
     let link_keys = store.in_time(store.link_keys(&vault.id)).await?;
     Ok(edge::FindNamesResponse {
         position,
-        vault: Some(named(&vault, &link_keys)),
+        vault: Some(to_named_vault(&vault, &link_keys)),
         names: names.iter().map(Name::to_wire).collect(),
         reads,
     })
 }
 
-fn is_bounded(vault: &str, paths: &[String]) -> Result<(), Refusal> {
+fn check_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
     if paths.len() > MAX_PATHS {
         let problem = format!("has {} entries; the maximum is {MAX_PATHS}", paths.len());
         return Err(Refusal::invalid("paths", problem));
@@ -104,7 +107,7 @@ fn is_bounded(vault: &str, paths: &[String]) -> Result<(), Refusal> {
 }
 
 /// Converts a vault to the form that edges use.
-fn named(vault: &Vault, link_keys: &[LinkKey]) -> edge::NamedVault {
+fn to_named_vault(vault: &Vault, link_keys: &[LinkKey]) -> edge::NamedVault {
     let link_key = |key: &LinkKey| edge::LinkKey { number: key.number, until_ms: key.until_ms };
     edge::NamedVault {
         id: vault.id.to_string(),
@@ -116,7 +119,11 @@ fn named(vault: &Vault, link_keys: &[LinkKey]) -> edge::NamedVault {
 }
 
 /// Looks up whether an API key may read a vault.
-async fn reads(records: &Records, key: &KeyId, vault: &Vault) -> Result<edge::KeyReads, Refusal> {
+async fn read_access(
+    records: &Records,
+    key: &KeyId,
+    vault: &Vault,
+) -> Result<edge::KeyReads, Refusal> {
     let store = &records.store;
     let Some(key) = store.in_time(store.key(key.as_str())).await? else {
         return Ok(edge::KeyReads::default());
@@ -134,7 +141,7 @@ fn may_read(key: &Key, vault: &Vault, shared: &[Membership], now_ms: u64) -> edg
         // The client address is unknown here.
         && settings.admits(None);
     let is_here = |shared: &&Membership| shared.vault == vault.id && shared.role >= READ.role();
-    let until_ms = match Reach::of(settings).has(vault) {
+    let until_ms = match VaultScope::of(settings).includes(vault) {
         true => Some(0),
         false => shared.iter().find(is_here).map(|shared| shared.until_ms),
     };
@@ -233,9 +240,9 @@ mod tests {
     #[test]
     fn a_question_has_few_paths_and_none_without_end() {
         let paths = |count, length| vec!["x".repeat(length); count];
-        assert!(is_bounded("photos", &paths(MAX_PATHS, MAX_TEXT)).is_ok());
-        assert!(is_bounded("photos", &paths(MAX_PATHS + 1, 1)).is_err());
-        assert!(is_bounded("photos", &paths(1, MAX_TEXT + 1)).is_err());
-        assert!(is_bounded(&"x".repeat(MAX_TEXT + 1), &[]).is_err());
+        assert!(check_limits("photos", &paths(MAX_PATHS, MAX_TEXT)).is_ok());
+        assert!(check_limits("photos", &paths(MAX_PATHS + 1, 1)).is_err());
+        assert!(check_limits("photos", &paths(1, MAX_TEXT + 1)).is_err());
+        assert!(check_limits(&"x".repeat(MAX_TEXT + 1), &[]).is_err());
     }
 }

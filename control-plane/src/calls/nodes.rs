@@ -8,7 +8,7 @@ use wcdn_proto::{NodeId, pb::admin::v1 as admin};
 
 use super::parse;
 use crate::{
-    analytics::Live,
+    analytics::LiveTrafficStats,
     auth::Caller,
     committee::Committees,
     healing::Cordons,
@@ -32,7 +32,7 @@ pub(crate) fn list(
     records: &Records,
     nodes: &Nodes,
     cordons: &Cordons,
-    live: &Live,
+    live: &LiveTrafficStats,
     _: &Caller,
     _: admin::ListNodesRequest,
 ) -> Result<admin::ListNodesResponse, Refusal> {
@@ -49,7 +49,7 @@ pub(crate) async fn cordon(
     records: &Records,
     nodes: &Nodes,
     cordons: &Cordons,
-    live: &Live,
+    live: &LiveTrafficStats,
     caller: &Caller,
     request: admin::CordonNodeRequest,
 ) -> Result<admin::CordonNodeResponse, Refusal> {
@@ -59,7 +59,7 @@ pub(crate) async fn cordon(
     let id = known.who.node.clone();
     let (store, by) = (&records.store, caller.author());
     if cordoned {
-        if known.has_session && !cordons.are_heeded_by(&id) {
+        if known.has_session && !cordons.are_supported_by(&id) {
             let version = &known.who.version;
             let problem = format!(
                 "runs version {version}, which does not support cordoning; upgrade the node first"
@@ -102,7 +102,7 @@ fn find(nodes: &Nodes, name: String) -> Result<NodeStatus, Refusal> {
 }
 
 /// How the machines of nodes are, by their names.
-fn loads(live: &Live) -> HashMap<String, admin::NodeLoad> {
+fn loads(live: &LiveTrafficStats) -> HashMap<String, admin::NodeLoad> {
     live.window(JUST_NOW).into_iter().filter_map(|node| Some((node.node, node.load?))).collect()
 }
 
@@ -112,7 +112,7 @@ fn to_wire(
     loads: &HashMap<String, admin::NodeLoad>,
 ) -> admin::Node {
     let NodeStatus { who, applied, state, confirmed_ago, has_session } = node;
-    let cordon = cordons.of(&who.node);
+    let cordon = cordons.get(&who.node);
     admin::Node {
         node: who.node.to_string(),
         region: who.region.to_string(),

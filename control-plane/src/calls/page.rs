@@ -6,8 +6,8 @@ use prost::Message;
 use crate::refusal::Refusal;
 
 /// Default and maximum number of entries per page.
-const PAGE: u32 = 100;
-const MAX_PAGE: u32 = 1_000;
+const DEFAULT_PAGE_SIZE: u32 = 100;
+const MAX_PAGE_SIZE: u32 = 1_000;
 
 /// Maximum size of a page, as measured by [`size_of`]. It fits 1,000 ordinary files, and is half the default message limit of gRPC
 /// clients. A page always has at least one row, however large.
@@ -47,7 +47,7 @@ impl<T: Message> Page<T> {
         Ok(Self {
             items: Vec::new(),
             cursor: URL_SAFE_NO_PAD.decode(token).map_err(|_| invalid_token())?,
-            rows_left: if size == 0 { PAGE } else { size.min(MAX_PAGE) },
+            rows_left: if size == 0 { DEFAULT_PAGE_SIZE } else { size.min(MAX_PAGE_SIZE) },
             bytes_left: MAX_BYTES,
             largest: None,
             state: State::Filling,

@@ -13,13 +13,13 @@ use wcdn_tusky::Dialect;
 use wcdn_walrus::BaseUrl;
 
 pub(crate) use self::files::{
-    epochs, file_name, metadata, named, replaced_metadata, replaced_tags, searched, selector,
-    sought, tag_count, tags,
+    content_filter, display_name, epochs, file_name, metadata, replaced_metadata, replaced_tags,
+    search_terms, selector, tag_count, tags,
 };
 use crate::{
     model::{
         key::{is_legible, unfit_name},
-        node::Registered,
+        node::NodeRegistration,
     },
     refusal::{Refusal, Violation},
 };
@@ -264,7 +264,7 @@ fn origins(problems: &mut Problems, list: &str, origins: &[edge::Origin]) {
 }
 
 /// A node, and how far it has applied the log.
-pub(crate) fn register(register: edge::Register) -> Result<(Registered, Position), Refusal> {
+pub(crate) fn register(register: edge::Register) -> Result<(NodeRegistration, Position), Refusal> {
     let lease = Duration::from_millis(register.lease_ms);
     let mut problems = Problems::default();
     let node = register.node.parse();
@@ -286,7 +286,7 @@ pub(crate) fn register(register: edge::Register) -> Result<(Registered, Position
         text("register.edge_url", register.edge_url)?,
     );
     problems.none()?;
-    let who = Registered {
+    let who = NodeRegistration {
         node: node.expect("a wrong one is a problem"),
         region: region.expect("a wrong one is a problem"),
         incarnation: register.incarnation,

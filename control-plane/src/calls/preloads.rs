@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     auth::Caller,
-    model::audit::{Class, Draft},
+    model::audit::{AuditDraft, Class},
     nodes::Nodes,
     records::Records,
     refusal::Refusal,
@@ -40,9 +40,9 @@ pub(crate) async fn begin(
         }
         other => other,
     })?;
-    let draft = Draft::done(Class::Operation, "preload", caller.author());
+    let draft = AuditDraft::done(Class::Operation, "preload", caller.author());
     let detail = json!({"ids": ids.len(), "regions": request.regions});
-    records.audit.note(Draft { target: id.clone(), detail, ..draft });
+    records.audit.note(AuditDraft { target: id.clone(), detail, ..draft });
     tracing::info!(job = id, by = caller.key.name, blobs = ids.len(), "preload started");
     Ok(admin::PreloadResponse { job: preloads.standing(&id) })
 }

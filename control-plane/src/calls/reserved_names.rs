@@ -11,7 +11,7 @@ pub(crate) async fn list(
     request: admin::ListReservedNamesRequest,
 ) -> Result<admin::ListReservedNamesResponse, Refusal> {
     let mut page = Page::new(request.page_size, &request.page_token)?;
-    parse::searched([("owner", &request.owner)])?;
+    parse::search_terms([("owner", &request.owner)])?;
     while let Some(rows) = page.next_batch() {
         let after = page.text_cursor()?;
         let listing = records.store.reserved_names(&request.owner, &after, rows);

@@ -23,10 +23,10 @@ use crate::{
 const MAX_READS: usize = 16;
 
 /// Number of messages buffered for the client.
-const WAITING: usize = 16;
+const BUFFER_SIZE: usize = 16;
 
 /// Timeout for sending the error that ends a stream.
-const LAST_WORD: Duration = Duration::from_secs(1);
+const FINAL_ERROR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The receiving end of a response stream.
 pub(crate) type Responses<T> = ReceiverStream<Result<T, Refusal>>;
@@ -100,7 +100,7 @@ impl Streams {
 
     /// Creates both ends of a stream.
     pub(crate) fn channel<T>(&self) -> (Sender<T>, Responses<T>) {
-        let (sender, receiver) = mpsc::channel(WAITING);
+        let (sender, receiver) = mpsc::channel(BUFFER_SIZE);
         let sender = Sender { sender, stall: self.stall, metrics: Arc::clone(&self.metrics) };
         (sender, ReceiverStream::new(receiver))
     }
@@ -142,7 +142,7 @@ impl Streams {
             let ended = tokio::select! {
                 biased;
                 () = ending.cancelled() => Err(Refusal::Draining),
-                () = passed(deadline) => Err(Refusal::Deadline),
+                () = wait_for_deadline(deadline) => Err(Refusal::Deadline),
                 () = sender.abandoned() => Ok(()),
                 refusal = reason => Err(refusal),
                 ended = work => ended,
@@ -173,7 +173,7 @@ impl<T> Sender<T> {
         self.metrics.refused(refusal.reason());
         let last = self.sender.send(Err(refusal));
         // A client that does not read it in time is treated as gone.
-        drop(timeout(LAST_WORD, last).await);
+        drop(timeout(FINAL_ERROR_TIMEOUT, last).await);
     }
 
     /// Waits until the client disconnects.
@@ -182,7 +182,7 @@ impl<T> Sender<T> {
     }
 }
 
-async fn passed(deadline: Option<Instant>) {
+async fn wait_for_deadline(deadline: Option<Instant>) {
     match deadline {
         Some(deadline) => sleep_until(deadline).await,
         None => std::future::pending().await,

@@ -22,20 +22,20 @@ use wcdn_proto::{
 };
 
 pub(crate) use self::{
-    accepted::Accepted,
+    accepted::AcceptedFiles,
     head::read as read_head,
-    parts::{Begun, begin, find, go_on, join, remove},
+    parts::{UploadParams, append_part, begin, concatenate, find, remove},
     wait::until_served,
 };
 use super::{
     changes::note_refused,
-    files::{self, View},
+    files::{self, FileView},
     parse,
 };
 use crate::{
     auth::Caller,
     base32,
-    intake::{self, Bringing, Head, Intake, NewUpload},
+    intake::{self, Intake, NewUpload, UploadSpec, UploadStream},
     model::{
         file::{File, FileName},
         vault::Vault,
@@ -52,33 +52,33 @@ use crate::{
 const CONTEXT: &str = "wcdn 2026 upload token";
 
 /// Receives and stores a file. Rejected uploads are recorded in the audit log.
-pub(crate) async fn take(
+pub(crate) async fn ingest(
     records: &Records,
     intake: &Intake,
-    head: &Head,
-    bytes: Bringing<'_>,
+    head: &UploadSpec,
+    bytes: UploadStream<'_>,
 ) -> Result<File, Refusal> {
-    let taken = intake.take(head, bytes).await;
+    let taken = intake.ingest(head, bytes).await;
     taken.inspect_err(|refusal| note_refused(records, "file.upload", head.by.clone(), refusal))
 }
 
 pub(crate) async fn stream(
     records: &Records,
     intake: &Intake,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     messages: Streaming<admin::UploadFileRequest>,
 ) -> Result<admin::UploadFileResponse, Refusal> {
     let (records, taking, by) = (records.clone(), intake.clone(), caller.clone());
     let work = async move { receive(&records, &taking, &by, messages).await };
-    let (head, file) = intake.to_its_end(work).await?;
-    let (file, terms) = (Some(shown(view, caller, &file)), Some(view.terms(&head)));
+    let (head, file) = intake.run_detached(work).await?;
+    let (file, terms) = (Some(uploader_view(view, caller, &file)), Some(view.terms(&head)));
     Ok(admin::UploadFileResponse { file, terms })
 }
 
 /// Returns the file as its uploader may see it. The upload may have replaced an existing file, so tags and metadata are
 /// hidden from callers without read access.
-pub(crate) fn shown(view: &View, caller: &Caller, file: &File) -> admin::File {
+pub(crate) fn uploader_view(view: &FileView, caller: &Caller, file: &File) -> admin::File {
     let mut shown = view.file(file);
     if caller.needs(Scope::FilesRead).is_err() {
         shown.tags.clear();
@@ -91,23 +91,24 @@ pub(crate) fn shown(view: &View, caller: &Caller, file: &File) -> admin::File {
 pub(crate) async fn get(
     records: &Records,
     intake: &Intake,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     request: admin::GetUploadRequest,
 ) -> Result<admin::GetUploadResponse, Refusal> {
     let token = parse::token(request.token)?.ok_or(Refusal::NoUpload)?;
-    let upload = intake.upload(&id_of(&caller.key.id, &token), caller.key.id.as_str()).await?;
+    let upload =
+        intake.upload(&token_upload_id(&caller.key.id, &token), caller.key.id.as_str()).await?;
     let file = match &upload.became {
-        Some(_) => Some(became(records, intake, caller, &upload).await?),
+        Some(_) => Some(finished_file(records, intake, caller, &upload).await?),
         None => None,
     };
-    let file = file.map(|file| shown(view, caller, &file));
+    let file = file.map(|file| uploader_view(view, caller, &file));
     Ok(admin::GetUploadResponse { received: upload.received, file })
 }
 
 /// Returns the file of a finished upload. If the file no longer matches, deletes the upload so that the client sends it
 /// again.
-async fn became(
+async fn finished_file(
     records: &Records,
     intake: &Intake,
     caller: &Caller,
@@ -116,7 +117,7 @@ async fn became(
     if let Some(file) = current_file(records, caller, upload).await? {
         return Ok(file);
     }
-    intake.forget(&upload.id).await?;
+    intake.delete_upload(&upload.id).await?;
     Err(Refusal::NoUpload)
 }
 
@@ -147,7 +148,9 @@ async fn current_file(
         return Ok(None);
     }
     match files::find(records, caller, became.file.as_str()).await {
-        Ok(file) if file.current.number == became.version && is_there(&file, &upload.head) => {
+        Ok(file)
+            if file.current.number == became.version && matches_upload(&file, &upload.head) =>
+        {
             Ok(Some(file))
         }
         Ok(_) | Err(Refusal::NoFile { .. }) => Ok(None),
@@ -156,7 +159,7 @@ async fn current_file(
 }
 
 /// Returns whether the file is still at the uploaded path, and is on Walrus or queued for it.
-fn is_there(file: &File, said: &admin::UploadHead) -> bool {
+fn matches_upload(file: &File, said: &admin::UploadHead) -> bool {
     let is_lost = matches!(file.current.stored.state, VersionState::Failed | VersionState::Expired);
     let is_in_vault =
         file.vault.as_str() == said.vault || composed(&file.vault_name) == composed(&said.vault);
@@ -169,8 +172,8 @@ async fn receive(
     intake: &Intake,
     caller: &Caller,
     mut messages: Streaming<admin::UploadFileRequest>,
-) -> Result<(Head, File), Refusal> {
-    let first = timeout(intake.patience(), messages.message()).await;
+) -> Result<(UploadSpec, File), Refusal> {
+    let first = timeout(intake.stall_timeout(), messages.message()).await;
     let first = first.map_err(|_| Refusal::UploadBroken)?.map_err(|status| unreadable(&status))?;
     let Some(Message::Head(said)) = first.and_then(|first| first.part) else {
         return Err(Refusal::invalid(
@@ -185,14 +188,22 @@ async fn receive(
     }));
     let Some(token) = token else {
         return match offset {
-            0 => take(records, intake, &head, bytes).await.map(|file| (head, file)),
+            0 => ingest(records, intake, &head, bytes).await.map(|file| (head, file)),
             _ => Err(Refusal::invalid(
                 "token",
                 "is missing; an upload without a token must start at offset 0",
             )),
         };
     };
-    let file = under(records, intake, caller, &head.vault, (token.as_str(), said), offset, bytes);
+    let file = receive_resumable(
+        records,
+        intake,
+        caller,
+        &head.vault,
+        (token.as_str(), said),
+        offset,
+        bytes,
+    );
     file.await.map(|file| (head, file))
 }
 
@@ -218,20 +229,20 @@ fn unreadable(status: &Status) -> Refusal {
 }
 
 /// Resumes the upload with this token, or starts it.
-async fn under(
+async fn receive_resumable(
     records: &Records,
     intake: &Intake,
     caller: &Caller,
     vault: &Vault,
     (token, said): (&str, admin::UploadHead),
     at: u64,
-    bytes: Bringing<'_>,
+    bytes: UploadStream<'_>,
 ) -> Result<File, Refusal> {
-    let (id, key) = (id_of(&caller.key.id, token), caller.key.id.as_str());
+    let (id, key) = (token_upload_id(&caller.key.id, token), caller.key.id.as_str());
     let max_file = caller.key.settings.max_file;
     let known = match intake.upload(&id, key).await {
         Ok(upload) if upload.became.is_some() => {
-            match became(records, intake, caller, &upload).await {
+            match finished_file(records, intake, caller, &upload).await {
                 Err(Refusal::NoUpload) => None,
                 file => return file,
             }
@@ -249,7 +260,7 @@ async fn under(
         }
         Some(upload) => intake.resume(&upload.id, max_file).await?,
         None => {
-            head::could_be_held(vault, said.size)?;
+            head::check_fits_quota(vault, said.size)?;
             let (length, metadata, kind) = (said.size, String::new(), Kind::Whole);
             let key = key.to_owned();
             let new = NewUpload { id, key, head: said, metadata, length, kind, max_file };
@@ -257,17 +268,19 @@ async fn under(
         }
     };
     let part = intake::Part { at, is_last: true, ..intake::Part::default() };
-    match go_on(records, caller, writing, part, bytes).await? {
+    match append_part(records, caller, writing, part, bytes).await? {
         // Return the file as stored: another client may already have uploaded a newer version.
         (_, Some(file)) => Ok(file),
-        (upload, None) if upload.became.is_some() => became(records, intake, caller, &upload).await,
+        (upload, None) if upload.became.is_some() => {
+            finished_file(records, intake, caller, &upload).await
+        }
         // The stream ended before the declared size.
         (_, None) => Err(Refusal::UploadBroken),
     }
 }
 
 /// Derives the upload ID from a key and a token, so that any control plane can find the upload but no other key can.
-fn id_of(key: &KeyId, token: &str) -> String {
+fn token_upload_id(key: &KeyId, token: &str) -> String {
     let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
     hasher.update(key.as_str().as_bytes()).update(b"\n").update(token.as_bytes());
     base32::encode(&hasher.finalize().as_bytes()[..20])

@@ -7,7 +7,7 @@ use crate::{
     auth::Caller,
     model::{
         file_change::Deletion,
-        vault::{Access, LEFT_TO_TUSKY, Vault, VaultId, VaultSettings},
+        vault::{Access, TUSKY_SETTINGS_CONFLICT, Vault, VaultId, VaultSettings},
     },
     records::Records,
     refusal::Refusal,
@@ -41,17 +41,17 @@ pub(crate) async fn find(
     }
     let found = records.store.in_time(records.store.vault(id_or_name)).await?;
     let vault = found.ok_or_else(unknown)?;
-    if caller.touches(&records.store, &vault).await? { Ok(vault) } else { Err(unknown()) }
+    if caller.can_access(&records.store, &vault).await? { Ok(vault) } else { Err(unknown()) }
 }
 
 /// Creates a vault after checking that its backend is configured.
-pub(crate) async fn create_at(
+pub(crate) async fn create_with_backend(
     records: &Records,
     tusky: &TuskyEndpoints,
     caller: &Caller,
     request: admin::CreateVaultRequest,
 ) -> Result<admin::CreateVaultResponse, Refusal> {
-    is_known(tusky, &request.backend)?;
+    check_backend(tusky, &request.backend)?;
     create(records, caller, request).await
 }
 
@@ -60,14 +60,14 @@ pub(crate) async fn create(
     caller: &Caller,
     request: admin::CreateVaultRequest,
 ) -> Result<admin::CreateVaultResponse, Refusal> {
-    let name = name(request.name)?;
+    let name = parse_name(request.name)?;
     let access = match request.access {
         0 => Access::default(),
-        number => access(number)?,
+        number => parse_access(number)?,
     };
     let now = now_ms();
     let settings = VaultSettings {
-        owner: owner(caller, request.owner)?,
+        owner: resolve_owner(caller, request.owner)?,
         tags: parse::tags(request.tags)?,
         epochs: parse::epochs(request.epochs)?,
         renews: request.renew,
@@ -79,8 +79,8 @@ pub(crate) async fn create(
         max_age_s: max_age(request.max_age_s)?,
         is_site: request.site,
     };
-    if settings.ask_too_much() {
-        return Err(Refusal::invalid("backend", LEFT_TO_TUSKY));
+    if settings.conflicts_with_tusky() {
+        return Err(Refusal::invalid("backend", TUSKY_SETTINGS_CONFLICT));
     }
     let vault = Vault {
         id: VaultId::new(now),
@@ -94,7 +94,7 @@ pub(crate) async fn create(
     };
     let vault = records.store.in_time(records.store.add_vault(&vault, &caller.author())).await??;
     // Edges may have cached that this name does not exist.
-    tell(records, caller).await;
+    try_notify_edges(records, caller).await;
     Ok(admin::CreateVaultResponse { vault: Some(vault.to_wire()) })
 }
 
@@ -113,9 +113,13 @@ pub(crate) async fn list(
     request: admin::ListVaultsRequest,
 ) -> Result<admin::ListVaultsResponse, Refusal> {
     let mut page = Page::new(request.page_size, &request.page_token)?;
-    parse::searched([("query", &request.query), ("owner", &request.owner), ("tag", &request.tag)])?;
+    parse::search_terms([
+        ("query", &request.query),
+        ("owner", &request.owner),
+        ("tag", &request.tag),
+    ])?;
     let query = VaultQuery {
-        reach: caller.reach(&records.store).await?,
+        reach: caller.accessible_vaults(&records.store).await?,
         text: folded(&request.query),
         owner: request.owner,
         tag: request.tag,
@@ -130,13 +134,13 @@ pub(crate) async fn list(
 }
 
 /// Updates a vault after checking that any new backend is configured.
-pub(crate) async fn update_at(
+pub(crate) async fn update_with_backend(
     records: &Records,
     tusky: &TuskyEndpoints,
     caller: &Caller,
     request: admin::UpdateVaultRequest,
 ) -> Result<admin::UpdateVaultResponse, Refusal> {
-    is_known(tusky, request.backend.as_deref().unwrap_or_default())?;
+    check_backend(tusky, request.backend.as_deref().unwrap_or_default())?;
     update(records, caller, request).await
 }
 
@@ -150,23 +154,23 @@ pub(crate) async fn update(
         return Err(Refusal::VaultsOnly { key: caller.key.name.clone() });
     }
     let change = VaultChange {
-        name: request.name.map(name).transpose()?,
-        owner: request.owner.map(|name| parse::named("owner", name)).transpose()?,
+        name: request.name.map(parse_name).transpose()?,
+        owner: request.owner.map(|name| parse::display_name("owner", name)).transpose()?,
         tags: request.tags.map(|tags| parse::tags(tags.tags)).transpose()?,
         epochs: request.epochs.map(parse::epochs).transpose()?,
         renews: request.renew,
         batches: request.batch,
         max_bytes: request.max_bytes.map(|bytes| bytes.min(MAX_BYTES)),
         backend: request.backend,
-        access: request.access.map(access).transpose()?,
+        access: request.access.map(parse_access).transpose()?,
         max_age_s: request.max_age_s.map(max_age).transpose()?,
         is_site: request.site,
     };
     let by = caller.author();
     let updating = records.store.update_vault(&before.id, request.revision, change, &by);
     let vault = records.store.in_time(updating).await??;
-    let change = match vault.is_news_to_edges(&before) {
-        true => tell(records, caller).await,
+    let change = match vault.needs_edge_update(&before) {
+        true => try_notify_edges(records, caller).await,
         false => None,
     };
     Ok(admin::UpdateVaultResponse { vault: Some(vault.to_wire()), change })
@@ -174,8 +178,8 @@ pub(crate) async fn update(
 
 /// Notifies edges of name changes that were just committed. A failure does not fail the request: edges are notified
 /// slightly later, and there is no receipt.
-pub(super) async fn tell(records: &Records, caller: &Caller) -> Option<admin::Change> {
-    match names::tell(records, caller).await {
+pub(super) async fn try_notify_edges(records: &Records, caller: &Caller) -> Option<admin::Change> {
+    match names::notify_edges(records, caller).await {
         Ok(change) => Some(change),
         Err(refusal) => {
             tracing::warn!(
@@ -193,7 +197,7 @@ pub(crate) async fn empty(
     request: admin::EmptyVaultRequest,
 ) -> Result<admin::EmptyVaultResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let changes = emptied(records, caller, &vault, false).await?;
+    let changes = delete_all_files(records, caller, &vault, false).await?;
     Ok(admin::EmptyVaultResponse { files: vault.files, changes })
 }
 
@@ -204,7 +208,7 @@ pub(crate) async fn delete(
 ) -> Result<admin::DeleteVaultResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let changes = match request.files {
-        true => emptied(records, caller, &vault, true).await?,
+        true => delete_all_files(records, caller, &vault, true).await?,
         false => Vec::new(),
     };
     let (store, running) = (&records.store, changes.iter().any(bulk::is_running));
@@ -214,13 +218,13 @@ pub(crate) async fn delete(
     }
     let by = caller.author();
     records.store.in_time(records.store.remove_vault(&vault.id, &by)).await??;
-    tell(records, caller).await;
+    try_notify_edges(records, caller).await;
     let files = if request.files { vault.files } else { 0 };
     Ok(admin::DeleteVaultResponse { files, changes })
 }
 
 /// Deletes every file of a vault. Returns the change, if there were files.
-async fn emptied(
+async fn delete_all_files(
     records: &Records,
     caller: &Caller,
     vault: &Vault,
@@ -238,7 +242,7 @@ async fn emptied(
 ///
 /// # Errors
 /// No Tusky endpoint has this name.
-fn is_known(tusky: &TuskyEndpoints, backend: &str) -> Result<(), Refusal> {
+fn check_backend(tusky: &TuskyEndpoints, backend: &str) -> Result<(), Refusal> {
     if backend.is_empty() || tusky.get(backend).is_some() {
         return Ok(());
     }
@@ -251,7 +255,7 @@ fn is_known(tusky: &TuskyEndpoints, backend: &str) -> Result<(), Refusal> {
     Err(Refusal::invalid("backend", problem))
 }
 
-fn name(text: String) -> Result<String, Refusal> {
+fn parse_name(text: String) -> Result<String, Refusal> {
     let name = parse::name(composed(&text))?;
     // The vault name is a segment of paths and URLs, where "." and ".." are normalized away.
     let is_dots = name == "." || name == "..";
@@ -264,7 +268,7 @@ fn name(text: String) -> Result<String, Refusal> {
     Ok(name)
 }
 
-fn access(number: i32) -> Result<Access, Refusal> {
+fn parse_access(number: i32) -> Result<Access, Refusal> {
     let problem = || format!("is {number}; use 1 (public), 2 (key) or 3 (private)");
     Access::of(number.into()).ok_or_else(|| Refusal::invalid("access", problem()))
 }
@@ -278,11 +282,11 @@ fn max_age(seconds: u32) -> Result<u32, Refusal> {
 }
 
 /// Determines the owner of a new vault.
-fn owner(caller: &Caller, asked: String) -> Result<String, Refusal> {
+fn resolve_owner(caller: &Caller, asked: String) -> Result<String, Refusal> {
     let settings = &caller.key.settings;
     match (settings.is_bound(), asked.is_empty()) {
         (false, true) => Ok(caller.key.name.clone()),
-        (false, false) => parse::named("owner", asked),
+        (false, false) => parse::display_name("owner", asked),
         (true, true) if settings.owners.len() == 1 => Ok(settings.owners[0].clone()),
         (true, _) if settings.owners.contains(&asked) => Ok(asked),
         (true, true) if !settings.owners.is_empty() => {

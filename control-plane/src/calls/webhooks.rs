@@ -13,7 +13,7 @@ use super::{parse, vaults};
 use crate::{
     auth::Caller,
     model::{
-        audit::{Class, Draft},
+        audit::{AuditDraft, Class},
         vault::VaultId,
         webhook::{
             Event, Origin, Url, Webhook, WebhookId,
@@ -23,7 +23,7 @@ use crate::{
     },
     records::Records,
     refusal::Refusal,
-    sending::Sending,
+    sending::WebhookSender,
     store::{
         now_ms,
         webhooks::{WebhookChange, WebhookRefused},
@@ -31,7 +31,7 @@ use crate::{
 };
 
 /// Maximum number of event patterns, and of vaults, per webhook.
-const MAX_NAMED: usize = 100;
+const MAX_FILTER_ENTRIES: usize = 100;
 
 /// Default and maximum time for which the previous secret also signs deliveries after a rotation.
 const GRACE: Duration = Duration::from_secs(86_400);
@@ -42,7 +42,7 @@ const MAX_DATA: usize = 16 << 10;
 
 pub(crate) async fn create(
     records: &Records,
-    sending: &Sending,
+    sending: &WebhookSender,
     caller: &Caller,
     request: admin::CreateWebhookRequest,
 ) -> Result<admin::CreateWebhookResponse, Refusal> {
@@ -52,7 +52,7 @@ pub(crate) async fn create(
         name: parse::name(request.name)?,
         url: url(sending, &request.url)?,
         events: patterns(caller, &request.events)?,
-        vaults: vaults_of(records, caller, &request.vaults).await?,
+        vaults: resolve_vaults(records, caller, &request.vaults).await?,
         enabled: true,
         disabled_reason: String::new(),
         created_at_ms: now,
@@ -66,7 +66,7 @@ pub(crate) async fn create(
     };
     let by = caller.author();
     let adding = records.store.in_time(records.store.add_webhook(&webhook, &by)).await?;
-    adding.map_err(|refused| refuse(refused, &webhook))?;
+    adding.map_err(|refused| to_refusal(refused, &webhook))?;
     let secret = sending.secret(&webhook);
     Ok(admin::CreateWebhookResponse { webhook: Some(webhook.to_wire()), secret })
 }
@@ -92,18 +92,18 @@ pub(crate) async fn list(
 
 pub(crate) async fn update(
     records: &Records,
-    sending: &Sending,
+    sending: &WebhookSender,
     caller: &Caller,
     request: admin::UpdateWebhookRequest,
 ) -> Result<admin::UpdateWebhookResponse, Refusal> {
     let before = find(records, caller, &request.webhook).await?;
-    hears_as_much(caller, &before)?;
+    check_event_scopes(caller, &before)?;
     let change = WebhookChange {
         name: request.name.map(parse::name).transpose()?,
         url: request.url.map(|text| url(sending, &text)).transpose()?,
         events: request.events.map(|events| patterns(caller, &events.items)).transpose()?,
         vaults: match request.vaults {
-            Some(vaults) => Some(vaults_of(records, caller, &vaults.items).await?),
+            Some(vaults) => Some(resolve_vaults(records, caller, &vaults.items).await?),
             None => None,
         },
         enabled: request.enabled,
@@ -112,7 +112,7 @@ pub(crate) async fn update(
     let by = caller.author();
     let updating = records.store.update_webhook(&asked.id, change, &by);
     let updated = records.store.in_time(updating).await?;
-    let webhook = updated.map_err(|refused| refuse(refused, &asked))?;
+    let webhook = updated.map_err(|refused| to_refusal(refused, &asked))?;
     Ok(admin::UpdateWebhookResponse { webhook: Some(webhook.to_wire()) })
 }
 
@@ -126,18 +126,18 @@ pub(crate) async fn delete(
     let removing = records.store.remove_webhook(&webhook.id, &by);
     match records.store.in_time(removing).await? {
         true => Ok(admin::DeleteWebhookResponse {}),
-        false => Err(unknown(&request.webhook)),
+        false => Err(not_found(&request.webhook)),
     }
 }
 
 pub(crate) async fn rotate(
     records: &Records,
-    sending: &Sending,
+    sending: &WebhookSender,
     caller: &Caller,
     request: admin::RotateWebhookSecretRequest,
 ) -> Result<admin::RotateWebhookSecretResponse, Refusal> {
     let webhook = find(records, caller, &request.webhook).await?;
-    hears_as_much(caller, &webhook)?;
+    check_event_scopes(caller, &webhook)?;
     let grace_ms = request.grace_ms.unwrap_or_else(|| millis(GRACE));
     if grace_ms > millis(MAX_GRACE) {
         let [grace, most] = [grace_ms, millis(MAX_GRACE)].map(Span::millis);
@@ -148,13 +148,13 @@ pub(crate) async fn rotate(
     let former_until_ms = now_ms().saturating_add(grace_ms);
     let rotating = records.store.rotate_webhook(&webhook.id, former_until_ms, &by);
     let rotated = records.store.in_time(rotating).await?;
-    let webhook = rotated.ok_or_else(|| unknown(&request.webhook))?;
+    let webhook = rotated.ok_or_else(|| not_found(&request.webhook))?;
     Ok(admin::RotateWebhookSecretResponse { secret: sending.secret(&webhook) })
 }
 
 pub(crate) async fn send_event(
     records: &Records,
-    sending: &Sending,
+    sending: &WebhookSender,
     caller: &Caller,
     request: admin::SendEventRequest,
 ) -> Result<admin::SendEventResponse, Refusal> {
@@ -187,13 +187,13 @@ pub(crate) async fn send_event(
         sender_id: caller.key.id.as_str(),
     };
     let body = message_from(Some(origin), &kind, now_ms(), &data);
-    let draft = Draft::done(Class::Operation, "event.send", caller.author());
-    records.audit.note_often(Draft { target: kind.clone(), ..draft }, Instant::now());
+    let draft = AuditDraft::done(Class::Operation, "event.send", caller.author());
+    records.audit.note_often(AuditDraft { target: kind.clone(), ..draft }, Instant::now());
     let mut event = Event { kind, body, ..Event::default() };
     if let Some(vault) = vault {
         (event.vault, event.owner) = (vault.id.to_string(), vault.settings.owner);
     }
-    let webhooks = records.store.in_time(sending.tell(event)).await?;
+    let webhooks = records.store.in_time(sending.queue_custom_event(event)).await?;
     Ok(admin::SendEventResponse { webhooks })
 }
 
@@ -201,21 +201,21 @@ pub(crate) async fn send_event(
 async fn find(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Webhook, Refusal> {
     // Stored text never contains NUL.
     if id_or_name.contains('\0') {
-        return Err(unknown(id_or_name));
+        return Err(not_found(id_or_name));
     }
     let found = records.store.in_time(records.store.webhook(id_or_name)).await?;
     let is_bound = caller.key.settings.is_bound();
     let found = found.filter(|webhook| !is_bound || webhook.created_by == caller.key.name);
-    found.ok_or_else(|| unknown(id_or_name))
+    found.ok_or_else(|| not_found(id_or_name))
 }
 
-fn unknown(id_or_name: &str) -> Refusal {
+fn not_found(id_or_name: &str) -> Refusal {
     Refusal::NoWebhook { webhook: id_or_name.chars().take(100).collect() }
 }
 
-fn refuse(refused: WebhookRefused, webhook: &Webhook) -> Refusal {
+fn to_refusal(refused: WebhookRefused, webhook: &Webhook) -> Refusal {
     match refused {
-        WebhookRefused::Unknown => unknown(webhook.id.as_str()),
+        WebhookRefused::Unknown => not_found(webhook.id.as_str()),
         WebhookRefused::NameTaken => Refusal::WebhookNameTaken { name: webhook.name.clone() },
         WebhookRefused::Full { what, most } => Refusal::LimitReached { what, most },
         WebhookRefused::MakerEnded => {
@@ -231,32 +231,33 @@ fn refuse(refused: WebhookRefused, webhook: &Webhook) -> Refusal {
 
 /// Checks that the caller has the scopes for every event of another key's webhook. Redirecting the webhook or reading
 /// its deliveries would otherwise leak those events.
-fn hears_as_much(caller: &Caller, webhook: &Webhook) -> Result<(), Refusal> {
+fn check_event_scopes(caller: &Caller, webhook: &Webhook) -> Result<(), Refusal> {
     if webhook.created_by == caller.key.name {
         return Ok(());
     }
     let wants = |kind: &&str| {
         webhook.events.is_empty() || webhook.events.iter().any(|pattern| pattern.matches(kind))
     };
-    let mut needed = events::known().into_iter().filter(wants).filter_map(events::needed);
+    let mut needed =
+        events::builtin_types().into_iter().filter(wants).filter_map(events::required_scope);
     needed.try_for_each(|scope| caller.needs(scope))
 }
 
-fn url(sending: &Sending, text: &str) -> Result<Url, Refusal> {
+fn url(sending: &WebhookSender, text: &str) -> Result<Url, Refusal> {
     let wrong = |problem: String| Refusal::invalid("url", format!("is invalid: {problem}"));
     let url: Url = text.parse().map_err(|error| wrong(format!("{error}")))?;
-    sending.courier().admits(&url).map_err(|error| wrong(error.to_string()))?;
+    sending.outbound_client().check_url(&url).map_err(|error| wrong(error.to_string()))?;
     Ok(url)
 }
 
 /// Parses event patterns and checks that the caller may see those events. A key always receives events about itself.
 fn patterns(caller: &Caller, texts: &[String]) -> Result<Vec<Pattern>, Refusal> {
-    at_most("events", texts.len())?;
+    check_count("events", texts.len())?;
     let pattern = |(n, text): (usize, &String)| {
         let wrong =
             |error| Refusal::invalid(format!("events[{n}]"), format!("is invalid: {error}"));
         let pattern: Pattern = text.parse().map_err(wrong)?;
-        match pattern.needed().filter(|scope| *scope != Scope::KeysAdmin) {
+        match pattern.required_scope().filter(|scope| *scope != Scope::KeysAdmin) {
             Some(scope) => caller.needs(scope).map(|()| pattern),
             None => Ok(pattern),
         }
@@ -264,12 +265,12 @@ fn patterns(caller: &Caller, texts: &[String]) -> Result<Vec<Pattern>, Refusal> 
     texts.iter().enumerate().map(pattern).collect()
 }
 
-async fn vaults_of(
+async fn resolve_vaults(
     records: &Records,
     caller: &Caller,
     texts: &[String],
 ) -> Result<Vec<VaultId>, Refusal> {
-    at_most("vaults", texts.len())?;
+    check_count("vaults", texts.len())?;
     let mut ids = Vec::with_capacity(texts.len());
     for text in texts {
         ids.push(vaults::find(records, caller, text).await?.id);
@@ -277,11 +278,14 @@ async fn vaults_of(
     Ok(ids)
 }
 
-fn at_most(field: &str, count: usize) -> Result<(), Refusal> {
-    if count <= MAX_NAMED {
+fn check_count(field: &str, count: usize) -> Result<(), Refusal> {
+    if count <= MAX_FILTER_ENTRIES {
         return Ok(());
     }
-    Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {MAX_NAMED}")))
+    Err(Refusal::invalid(
+        field,
+        format!("has {count} entries; the maximum is {MAX_FILTER_ENTRIES}"),
+    ))
 }
 
 fn millis(time: Duration) -> u64 {

@@ -9,36 +9,36 @@ pub(super) struct Schedule {
 }
 
 /// Refresh interval within an epoch. Addresses and keys can change at any time.
-const CALM: Duration = Duration::from_secs(3_600);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// First delay after a failure or an overdue epoch change. It doubles with each attempt.
-const SOON: Duration = Duration::from_secs(1);
+const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Maximum delay during an epoch change.
-const CHANGING: Duration = Duration::from_secs(60);
+const MAX_EPOCH_CHANGE_BACKOFF: Duration = Duration::from_secs(60);
 
 /// Random fraction added to or subtracted from delays, so that control planes do not poll together.
 const JITTER: f64 = 0.1;
 
 impl Schedule {
     /// Returns the delay after a successful read. `ends_at_ms` is `None` during an epoch change.
-    pub(super) fn after(&mut self, ends_at_ms: Option<u64>, now_ms: u64) -> Duration {
+    pub(super) fn after_success(&mut self, ends_at_ms: Option<u64>, now_ms: u64) -> Duration {
         let left = ends_at_ms.map_or(0, |end| end.saturating_sub(now_ms));
         if left == 0 {
-            return jittered(self.next().min(CHANGING));
+            return jittered(self.next_backoff().min(MAX_EPOCH_CHANGE_BACKOFF));
         }
         self.in_vain = 0;
         // No jitter on the epoch's end: an earlier read would find nothing new.
-        jittered(CALM).min(Duration::from_millis(left))
+        jittered(REFRESH_INTERVAL).min(Duration::from_millis(left))
     }
 
     /// Returns the delay after a failed read.
     pub(super) fn after_failure(&mut self) -> Duration {
-        jittered(self.next().min(CALM))
+        jittered(self.next_backoff().min(REFRESH_INTERVAL))
     }
 
-    fn next(&mut self) -> Duration {
-        let pause = SOON * (1 << self.in_vain);
+    fn next_backoff(&mut self) -> Duration {
+        let pause = INITIAL_BACKOFF * (1 << self.in_vain);
         self.in_vain = (self.in_vain + 1).min(12);
         pause
     }
@@ -60,14 +60,14 @@ mod tests {
     #[test]
     fn it_is_read_hourly_and_when_the_epoch_ends_and_often_until_the_next_has_begun() {
         let mut schedule = Schedule::default();
-        assert!(is_about(schedule.after(Some(90_000_000), 0), 3_600));
-        assert_eq!(schedule.after(Some(90_000), 30_000), Duration::from_secs(60));
+        assert!(is_about(schedule.after_success(Some(90_000_000), 0), 3_600));
+        assert_eq!(schedule.after_success(Some(90_000), 30_000), Duration::from_secs(60));
         for seconds in [1, 2, 4, 8, 16, 32, 60, 60] {
-            assert!(is_about(schedule.after(Some(90_000), 90_001), seconds));
+            assert!(is_about(schedule.after_success(Some(90_000), 90_001), seconds));
         }
-        assert!(is_about(schedule.after(None, 90_001), 60), "the change is under way");
-        schedule.after(Some(180_000_000), 90_001);
-        assert!(is_about(schedule.after(None, 0), 1));
+        assert!(is_about(schedule.after_success(None, 90_001), 60), "the change is under way");
+        schedule.after_success(Some(180_000_000), 90_001);
+        assert!(is_about(schedule.after_success(None, 0), 1));
     }
 
     #[test]
@@ -76,7 +76,7 @@ mod tests {
         for seconds in [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 3_600, 3_600, 3_600] {
             assert!(is_about(schedule.after_failure(), seconds));
         }
-        schedule.after(Some(90_000), 0);
+        schedule.after_success(Some(90_000), 0);
         assert!(is_about(schedule.after_failure(), 1));
     }
 }

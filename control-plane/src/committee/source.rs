@@ -32,7 +32,7 @@ pub(super) struct Chain {
 
 /// The result of one read.
 #[derive(Debug)]
-pub(super) struct Read {
+pub(super) struct CommitteeSnapshot {
     pub(super) committee: Committee,
     /// Epoch number; 0 if unknown.
     pub(super) epoch: u32,
@@ -74,22 +74,25 @@ pub(super) enum SourceError {
 }
 
 /// Interval between reads of the committee file.
-const LOOK: Duration = Duration::from_secs(60);
+const FILE_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Source {
     /// Returns the configured source, or `None` if proofs are disabled or there is no source.
-    pub(super) fn of(walrus: &Walrus, headers: Headers) -> Option<Self> {
+    pub(super) fn from_config(walrus: &Walrus, headers: Headers) -> Option<Self> {
         if !walrus.proofs {
             return None;
         }
         if let Some(file) = &walrus.committee_file {
             return Some(Self::File(file.clone()));
         }
-        Some(Self::Chain(Chain::of(walrus, headers)?.into()))
+        Some(Self::Chain(Chain::from_config(walrus, headers)?.into()))
     }
 
     /// Reads the committee. Nodes with private addresses are omitted unless `allow_private` is set.
-    pub(super) async fn read(&mut self, allow_private: bool) -> Result<Read, SourceError> {
+    pub(super) async fn read(
+        &mut self,
+        allow_private: bool,
+    ) -> Result<CommitteeSnapshot, SourceError> {
         let mut read = match self {
             Self::Chain(chain) => chain.read().await?,
             Self::File(path) => read_file(path).await?,
@@ -103,14 +106,14 @@ impl Source {
 
 impl Chain {
     /// Returns the network's chain source. A private network has none unless a full node is configured.
-    pub(super) fn of(walrus: &Walrus, headers: Headers) -> Option<Self> {
+    pub(super) fn from_config(walrus: &Walrus, headers: Headers) -> Option<Self> {
         let (url, staking) = walrus.chain()?;
         let http = HttpClient::new(HttpOptions::default());
         let full_node = FullNode::new(&http, &url, headers);
         Some(Self { full_node, staking, n_shards: walrus.n_shards, version: 0 })
     }
 
-    pub(super) async fn read(&mut self) -> Result<Read, SourceError> {
+    pub(super) async fn read(&mut self) -> Result<CommitteeSnapshot, SourceError> {
         let found = self.full_node.committee(&self.staking).await?;
         if found.n_shards != self.n_shards {
             return Err(SourceError::Shards { found: found.n_shards, expected: self.n_shards });
@@ -120,11 +123,11 @@ impl Chain {
         }
         self.version = found.version;
         let (committee, ends_at_ms) = (found.committee, found.ends_at_ms);
-        Ok(Read { committee, epoch: found.epoch, at_ms: now_ms(), ends_at_ms })
+        Ok(CommitteeSnapshot { committee, epoch: found.epoch, at_ms: now_ms(), ends_at_ms })
     }
 }
 
-async fn read_file(path: &Path) -> Result<Read, SourceError> {
+async fn read_file(path: &Path) -> Result<CommitteeSnapshot, SourceError> {
     let failed = |cause| SourceError::File { path: path.to_owned(), cause };
     let written = tokio::fs::metadata(path).await.and_then(|it| it.modified()).map_err(failed)?;
     let text = tokio::fs::read(path).await.map_err(failed)?;
@@ -133,6 +136,6 @@ async fn read_file(path: &Path) -> Result<Read, SourceError> {
         committee.map_err(|cause| SourceError::Content { path: path.to_owned(), cause })?;
     let written = written.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
     let at_ms = u64::try_from(written).unwrap_or(u64::MAX).max(1);
-    let look = u64::try_from(LOOK.as_millis()).unwrap_or(u64::MAX);
-    Ok(Read { committee, epoch: 0, at_ms, ends_at_ms: Some(now_ms() + look) })
+    let look = u64::try_from(FILE_POLL_INTERVAL.as_millis()).unwrap_or(u64::MAX);
+    Ok(CommitteeSnapshot { committee, epoch: 0, at_ms, ends_at_ms: Some(now_ms() + look) })
 }

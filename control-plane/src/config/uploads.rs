@@ -102,7 +102,7 @@ impl Uploads {
 
 impl MediaRange {
     /// Returns whether `media_type` is in this range, ignoring its parameters.
-    pub(crate) fn has(&self, media_type: &str) -> bool {
+    pub(crate) fn matches(&self, media_type: &str) -> bool {
         let essence = media_type.split(';').next().unwrap_or_default().trim();
         essence.split_once('/').is_some_and(|(kind, subtype)| {
             kind.eq_ignore_ascii_case(&self.kind)
@@ -190,7 +190,7 @@ mod tests {
 
     #[test]
     fn a_kind_has_all_of_its_types_and_a_type_has_itself() {
-        let has = |range: &str, media: &str| range.parse::<MediaRange>().unwrap().has(media);
+        let has = |range: &str, media: &str| range.parse::<MediaRange>().unwrap().matches(media);
         assert!(has("image/*", "image/png") && has("Image/PNG", "image/png"));
         assert!(has("text/html", "text/html; charset=utf-8"));
         assert!(!has("image/*", "text/html") && !has("image/png", "image/svg+xml"));

@@ -17,27 +17,27 @@ use wcdn_daemon::{
     proxy::{Proxies, Proxy},
 };
 
-use super::{Addresses, ControlPlane, opening::opened, watching};
+use super::{Addresses, ControlPlane, monitoring, open_store::open_with_retry};
 use crate::{
-    analytics::{self, Live},
+    analytics::{self, LiveTrafficStats},
     audit::AuditLog,
     auth::{Access, Keyring, MAX_KEYS},
     background::Background,
-    calls::{files::View, streams::Streams},
+    calls::{files::FileView, streams::Streams},
     committee::Committees,
     config::{Config, Limits},
     doctor::Doctor,
     first_key, grpc,
     health::Monitor,
-    importing::{self, Importing},
-    intake::{self, Identifier, Intake},
+    importing::{self, Importer},
+    intake::{self, ContentHasher, Intake},
     jobs::Jobs,
     lifecycle::Lifecycle,
     limits::{Limiter, connections::ConnectionLimits},
     listeners::Listeners,
     log::{Log, LogLimits, OnCommit},
     metrics::Metrics,
-    model::audit::Draft,
+    model::audit::AuditDraft,
     nodes::{
         Nodes,
         gossip::{self, Gossip},
@@ -46,7 +46,7 @@ use crate::{
     records::Records,
     rest::{self, Cors},
     secrets::{Secrets, ServerTls},
-    sending::Sending,
+    sending::WebhookSender,
     services::Services,
     spool::Spool,
     store::{Location, Store, StoreError, log::Most},
@@ -85,7 +85,7 @@ const REOPEN_MS: u64 = 10 * 60 * 1_000;
 const MAX_REOPENED: u32 = 16_384;
 
 /// Interval between checks of the certificate files for changes.
-const CERTIFICATES_EVERY: Duration = Duration::from_secs(10);
+const CERTIFICATE_RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Starts a control plane on bound sockets. It runs until `shutdown`, then drains.
 ///
@@ -101,17 +101,17 @@ pub async fn start(
     let addresses = Addresses::of(&listeners)?;
     let location = Location::of(&config.store)?;
     let lock = location.lock().await?;
-    let store = opened(&location, &shutdown).await?;
+    let store = open_with_retry(&location, &shutdown).await?;
     let opening = Box::pin(Spool::open(&config.uploads, &location, &store));
-    let spool = opening.await.map_err(system("the spool"))?;
-    let first_key = first_key::make(&store, &secrets).await?;
+    let spool = opening.await.map_err(system_error("the spool"))?;
+    let first_key = first_key::ensure_exists(&store, &secrets).await?;
     let (metrics, mut registry) = Metrics::new();
     let (background, writing) = (TaskTracker::new(), TaskTracker::new());
     let close = CancellationToken::new();
     let rest = close.child_token();
     let unfinished = close.clone().drop_guard();
 
-    let tracker = Arc::new(Mutex::new(tracker(&config, &store).await?));
+    let tracker = Arc::new(Mutex::new(restore_tracker(&config, &store).await?));
     let gossip = match (listeners.gossip, secrets.sealing) {
         (Some(socket), Some(keys)) => {
             let (signing, store) = (Arc::clone(&secrets.signing), store.clone());
@@ -119,7 +119,7 @@ pub async fn start(
             let parts = gossip::Parts { config: &config, socket, keys, signing, issuers, store };
             let registry = registry.sub_registry_with_prefix("wcdn");
             let gossip = Gossip::start(parts, registry, &close, &background);
-            Some(gossip.map_err(system("gossip"))?)
+            Some(gossip.map_err(system_error("gossip"))?)
         }
         _ => None,
     };
@@ -135,7 +135,7 @@ pub async fn start(
         &writing,
     )
     .await?;
-    first_key::end_former(&store, &log, secrets.fixed_keys.as_deref()).await?;
+    first_key::revoke_removed(&store, &log, secrets.fixed_keys.as_deref()).await?;
 
     let registered = registry.sub_registry_with_prefix("wcdn");
     let jobs = Jobs::new(store.clone(), &config.gossip.node, background.clone(), rest.clone());
@@ -172,10 +172,10 @@ pub async fn start(
         &config.limits,
     );
     let nodes = Arc::new(Nodes::new(tracker, gossip, secrets.issuers, max_sessions));
-    let live = Live::default();
+    let live = LiveTrafficStats::default();
     let tusky = TuskyEndpoints::new(&config, &secrets.tusky);
-    let identifier = Identifier::new(config.walrus.encoding(), &config.uploads);
-    let parts = storing::Parts {
+    let identifier = ContentHasher::new(config.walrus.encoding(), &config.uploads);
+    let parts = storing::StoringDeps {
         records: records.clone(),
         spool: spool.clone(),
         identifier: identifier.clone(),
@@ -204,11 +204,12 @@ pub async fn start(
         nodes: Arc::clone(&nodes),
         health: health.clone(),
     };
-    let importing = Importing::start(&config, parts, &jobs);
+    let importing = Importer::start(&config, parts, &jobs);
     let registered = registry.sub_registry_with_prefix("wcdn");
     let root = access.hook_root.clone();
-    let sending = Sending::start(&config.outgoing, records.store.clone(), root, registered, &jobs);
-    let parts = watching::Parts {
+    let sending =
+        WebhookSender::start(&config.outgoing, records.store.clone(), root, registered, &jobs);
+    let parts = monitoring::Parts {
         config: &config,
         records: &records,
         nodes: &nodes,
@@ -217,10 +218,10 @@ pub async fn start(
         metrics: &metrics,
         tls: secrets.tls.as_ref(),
         sealer: secrets.sealer,
-        courier: sending.courier(),
+        courier: sending.outbound_client(),
     };
-    let (cordons, alerting) = Box::pin(watching::start(parts, &mut registry, &jobs)).await?;
-    let view = Arc::new(View::new(Arc::clone(&nodes), committees.clone(), &config));
+    let (cordons, alerting) = Box::pin(monitoring::start(parts, &mut registry, &jobs)).await?;
+    let view = Arc::new(FileView::new(Arc::clone(&nodes), committees.clone(), &config));
     let services = Services {
         instance,
         issuer,
@@ -266,7 +267,7 @@ pub async fn start(
 }
 
 /// Returns a closure that wraps an I/O error from starting `what`.
-fn system(what: &'static str) -> impl Fn(io::Error) -> StartError {
+fn system_error(what: &'static str) -> impl Fn(io::Error) -> StartError {
     move |cause| StartError::System { what, cause }
 }
 
@@ -274,16 +275,16 @@ impl Addresses {
     fn of(listeners: &Listeners) -> Result<Self, StartError> {
         let gossip = listeners.gossip.as_ref().map(UdpSocket::local_addr).transpose();
         Ok(Self {
-            grpc: listeners.grpc.local_addr().map_err(system("the gRPC port"))?,
-            admin: listeners.admin.local_addr().map_err(system("the admin port"))?,
-            http: listeners.http.local_addr().map_err(system("the REST port"))?,
-            gossip: gossip.map_err(system("the gossip port"))?,
+            grpc: listeners.grpc.local_addr().map_err(system_error("the gRPC port"))?,
+            admin: listeners.admin.local_addr().map_err(system_error("the admin port"))?,
+            http: listeners.http.local_addr().map_err(system_error("the REST port"))?,
+            gossip: gossip.map_err(system_error("the gossip port"))?,
         })
     }
 }
 
 /// Restores the tracker with the previous run's nodes, and reopens unsettled receipts.
-async fn tracker(config: &Config, store: &Store) -> Result<Tracker, StoreError> {
+async fn restore_tracker(config: &Config, store: &Store) -> Result<Tracker, StoreError> {
     let now = Instant::now();
     let (head, now_ms) = store.head_and_time().await?;
     let mut tracker = Tracker::new(Windows::of(&config.receipts), head, store.nodes().await?, now);
@@ -333,7 +334,8 @@ impl ControlPlane {
         self.background.spawn(admin::serve(sockets.admin, pages, self.close.clone()));
         self.run_background(config, jobs);
         if let Some(ServerTls { certificates, .. }) = tls.clone() {
-            self.background.spawn(certificates.keep_fresh(CERTIFICATES_EVERY, self.close.clone()));
+            self.background
+                .spawn(certificates.keep_fresh(CERTIFICATE_RELOAD_INTERVAL, self.close.clone()));
         }
         let (services, refuse) = (Arc::clone(&self.services), self.refuse.clone());
         let cors = Cors::new(&config.cors);
@@ -362,7 +364,7 @@ impl ControlPlane {
             "version": env!("CARGO_PKG_VERSION"), "node": config.gossip.node.to_string(),
             "position": format!("{}:{}", head.epoch, head.seq),
         });
-        audit.note(Draft::system("control_plane.start", "", detail));
+        audit.note(AuditDraft::system("control_plane.start", "", detail));
         let Addresses { grpc, http, admin, .. } = self.addresses;
         tracing::info!(
             %grpc, %http, %admin, epoch = head.epoch, seq = head.seq, issuer_key = %self.issuer,

@@ -61,7 +61,7 @@ pub(super) fn read(edge: &Edge, blob: Option<BlobId>) -> Check {
 }
 
 /// Checks each aggregator across all regions.
-pub(super) fn each(regions: &[Edge]) -> Vec<Check> {
+pub(super) fn check_each(regions: &[Edge]) -> Vec<Check> {
     let mut by_name = BTreeMap::<_, Vec<_>>::new();
     for edge in regions {
         for probe in &edge.result.aggregators {

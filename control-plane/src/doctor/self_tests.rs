@@ -13,7 +13,7 @@ use wcdn_proto::{
 
 use super::check::Subject;
 use crate::{
-    model::node::Registered,
+    model::node::NodeRegistration,
     nodes::{Nodes, sessions::Unanswered, tracker::NodeStatus},
     store::now_ms,
 };
@@ -25,7 +25,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(22);
 /// An edge and the result of its self-test.
 #[derive(Debug, Clone)]
 pub(super) struct Edge {
-    pub(super) who: Registered,
+    pub(super) who: NodeRegistration,
     pub(super) result: SelfTestResult,
     /// How far its clock is ahead, at least; negative if it is behind.
     pub(super) skew_ms: i64,
@@ -53,7 +53,7 @@ pub(super) async fn probe_regions(nodes: &Nodes, edges: &[Edge], blob: Option<Bl
 
 async fn run(
     nodes: &Nodes,
-    edges: impl Iterator<Item = &Registered>,
+    edges: impl Iterator<Item = &NodeRegistration>,
     request: SelfTestRequest,
     timeout: Duration,
 ) -> Results {
@@ -70,7 +70,7 @@ async fn run(
 
 async fn run_one(
     nodes: &Nodes,
-    who: &Registered,
+    who: &NodeRegistration,
     request: SelfTestRequest,
     timeout: Duration,
 ) -> Result<Edge, Check> {

@@ -16,12 +16,12 @@ use super::{
     storage_nodes,
 };
 use crate::{
-    model::node::Registered,
+    model::node::NodeRegistration,
     nodes::tracker::{NodeStatus, State},
 };
 
-fn who(node: &str) -> Registered {
-    Registered::unnamed(node.parse().unwrap(), "eu".parse().unwrap(), false, Duration::ZERO)
+fn who(node: &str) -> NodeRegistration {
+    NodeRegistration::unnamed(node.parse().unwrap(), "eu".parse().unwrap(), false, Duration::ZERO)
 }
 
 fn edge(skew_ms: i64) -> Edge {
@@ -62,7 +62,7 @@ fn a_certificate_warns_two_weeks_before_it_expires() {
 #[test]
 fn an_edge_with_another_version_is_named() {
     let node = |name, version: &str| NodeStatus {
-        who: Registered { version: version.to_owned(), ..who(name) },
+        who: NodeRegistration { version: version.to_owned(), ..who(name) },
         applied: Position::ORIGIN,
         state: State::Live,
         confirmed_ago: Duration::ZERO,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, admin_service_server::AdminService};
 
-use super::response::{Answer, ResponseStream, answer};
+use super::response::{GrpcResult, ResponseStream, answer};
 use crate::{
     calls::{blocks, changes, events, health, nodes, origins, pins, preloads, receipts},
     services::Services,
@@ -23,166 +23,175 @@ impl AdminService for Admin {
     type WatchPinsStream = ResponseStream<admin::WatchPinsResponse>;
     type WatchPreloadStream = ResponseStream<admin::WatchPreloadResponse>;
 
-    async fn purge(&self, request: Request<admin::PurgeRequest>) -> Answer<admin::PurgeResponse> {
+    async fn purge(
+        &self,
+        request: Request<admin::PurgeRequest>,
+    ) -> GrpcResult<admin::PurgeResponse> {
         answer!(self, request, changes::purge, records, nodes)
     }
 
-    async fn block(&self, request: Request<admin::BlockRequest>) -> Answer<admin::BlockResponse> {
+    async fn block(
+        &self,
+        request: Request<admin::BlockRequest>,
+    ) -> GrpcResult<admin::BlockResponse> {
         answer!(self, request, changes::block, records, nodes)
     }
 
     async fn unblock(
         &self,
         request: Request<admin::UnblockRequest>,
-    ) -> Answer<admin::UnblockResponse> {
+    ) -> GrpcResult<admin::UnblockResponse> {
         answer!(self, request, changes::unblock, records, nodes)
     }
 
     async fn import_blocks(
         &self,
         request: Request<admin::ImportBlocksRequest>,
-    ) -> Answer<admin::ImportBlocksResponse> {
+    ) -> GrpcResult<admin::ImportBlocksResponse> {
         answer!(self, request, blocks::import, records, nodes)
     }
 
     async fn list_blocks(
         &self,
         request: Request<admin::ListBlocksRequest>,
-    ) -> Answer<admin::ListBlocksResponse> {
+    ) -> GrpcResult<admin::ListBlocksResponse> {
         answer!(self, request, blocks::list, records)
     }
 
-    async fn pin(&self, request: Request<admin::PinRequest>) -> Answer<admin::PinResponse> {
+    async fn pin(&self, request: Request<admin::PinRequest>) -> GrpcResult<admin::PinResponse> {
         answer!(self, request, changes::pin, records, nodes)
     }
 
-    async fn unpin(&self, request: Request<admin::UnpinRequest>) -> Answer<admin::UnpinResponse> {
+    async fn unpin(
+        &self,
+        request: Request<admin::UnpinRequest>,
+    ) -> GrpcResult<admin::UnpinResponse> {
         answer!(self, request, changes::unpin, records, nodes)
     }
 
     async fn list_pins(
         &self,
         request: Request<admin::ListPinsRequest>,
-    ) -> Answer<admin::ListPinsResponse> {
+    ) -> GrpcResult<admin::ListPinsResponse> {
         answer!(self, request, pins::list, records, nodes)
     }
 
     async fn watch_pins(
         &self,
         request: Request<admin::WatchPinsRequest>,
-    ) -> Answer<Self::WatchPinsStream> {
+    ) -> GrpcResult<Self::WatchPinsStream> {
         answer!(self, request, stream pins::watch, records, nodes, streams)
     }
 
     async fn preload(
         &self,
         request: Request<admin::PreloadRequest>,
-    ) -> Answer<admin::PreloadResponse> {
+    ) -> GrpcResult<admin::PreloadResponse> {
         answer!(self, request, preloads::begin, records, nodes)
     }
 
     async fn watch_preload(
         &self,
         request: Request<admin::WatchPreloadRequest>,
-    ) -> Answer<Self::WatchPreloadStream> {
+    ) -> GrpcResult<Self::WatchPreloadStream> {
         answer!(self, request, stream now preloads::watch, nodes, streams)
     }
 
     async fn barrier(
         &self,
         request: Request<admin::BarrierRequest>,
-    ) -> Answer<admin::BarrierResponse> {
+    ) -> GrpcResult<admin::BarrierResponse> {
         answer!(self, request, changes::barrier, records)
     }
 
     async fn get_receipt(
         &self,
         request: Request<admin::GetReceiptRequest>,
-    ) -> Answer<admin::GetReceiptResponse> {
+    ) -> GrpcResult<admin::GetReceiptResponse> {
         answer!(self, request, receipts::get, records, nodes)
     }
 
     async fn watch_receipt(
         &self,
         request: Request<admin::WatchReceiptRequest>,
-    ) -> Answer<Self::WatchReceiptStream> {
+    ) -> GrpcResult<Self::WatchReceiptStream> {
         answer!(self, request, stream receipts::watch, records, nodes, streams)
     }
 
     async fn list_nodes(
         &self,
         request: Request<admin::ListNodesRequest>,
-    ) -> Answer<admin::ListNodesResponse> {
+    ) -> GrpcResult<admin::ListNodesResponse> {
         answer!(self, request, now nodes::list, records, nodes, cordons, live)
     }
 
     async fn cordon_node(
         &self,
         request: Request<admin::CordonNodeRequest>,
-    ) -> Answer<admin::CordonNodeResponse> {
+    ) -> GrpcResult<admin::CordonNodeResponse> {
         answer!(self, request, nodes::cordon, records, nodes, cordons, live)
     }
 
     async fn forget_node(
         &self,
         request: Request<admin::ForgetNodeRequest>,
-    ) -> Answer<admin::ForgetNodeResponse> {
+    ) -> GrpcResult<admin::ForgetNodeResponse> {
         answer!(self, request, nodes::forget, records, nodes)
     }
 
     async fn get_origins(
         &self,
         request: Request<admin::GetOriginsRequest>,
-    ) -> Answer<admin::GetOriginsResponse> {
+    ) -> GrpcResult<admin::GetOriginsResponse> {
         answer!(self, request, now origins::get, health)
     }
 
     async fn set_origins(
         &self,
         request: Request<admin::SetOriginsRequest>,
-    ) -> Answer<admin::SetOriginsResponse> {
+    ) -> GrpcResult<admin::SetOriginsResponse> {
         answer!(self, request, origins::set, records, health)
     }
 
     async fn get_origin_health(
         &self,
         request: Request<admin::GetOriginHealthRequest>,
-    ) -> Answer<admin::GetOriginHealthResponse> {
+    ) -> GrpcResult<admin::GetOriginHealthResponse> {
         answer!(self, request, health::get, records, health)
     }
 
     async fn probe_origins(
         &self,
         request: Request<admin::ProbeOriginsRequest>,
-    ) -> Answer<Self::ProbeOriginsStream> {
+    ) -> GrpcResult<Self::ProbeOriginsStream> {
         answer!(self, request, stream now health::probe, records, health, streams)
     }
 
     async fn refresh_origins(
         &self,
         request: Request<admin::RefreshOriginsRequest>,
-    ) -> Answer<admin::RefreshOriginsResponse> {
+    ) -> GrpcResult<admin::RefreshOriginsResponse> {
         answer!(self, request, origins::refresh, health)
     }
 
     async fn tail_events(
         &self,
         request: Request<admin::TailEventsRequest>,
-    ) -> Answer<Self::TailEventsStream> {
+    ) -> GrpcResult<Self::TailEventsStream> {
         answer!(self, request, stream events::tail, records, streams)
     }
 
     async fn explain(
         &self,
         request: Request<admin::ExplainRequest>,
-    ) -> Answer<admin::ExplainResponse> {
+    ) -> GrpcResult<admin::ExplainResponse> {
         answer!(self, request, nodes::explain, records, nodes)
     }
 
     async fn get_status(
         &self,
         request: Request<admin::GetStatusRequest>,
-    ) -> Answer<admin::GetStatusResponse> {
+    ) -> GrpcResult<admin::GetStatusResponse> {
         answer!(self, request, nodes::status, records, nodes, committees)
     }
 }

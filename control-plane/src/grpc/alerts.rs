@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, alert_service_server::AlertService};
 
-use super::response::{Answer, answer};
+use super::response::{GrpcResult, answer};
 use crate::{calls::alerts, services::Services};
 
 /// Implementation of the alert service.
@@ -17,77 +17,77 @@ impl AlertService for Alerts {
     async fn list_alerts(
         &self,
         request: Request<admin::ListAlertsRequest>,
-    ) -> Answer<admin::ListAlertsResponse> {
+    ) -> GrpcResult<admin::ListAlertsResponse> {
         answer!(self, request, alerts::list, records)
     }
 
     async fn list_rules(
         &self,
         request: Request<admin::ListRulesRequest>,
-    ) -> Answer<admin::ListRulesResponse> {
+    ) -> GrpcResult<admin::ListRulesResponse> {
         answer!(self, request, alerts::list_rules, alerting)
     }
 
     async fn set_rule(
         &self,
         request: Request<admin::SetRuleRequest>,
-    ) -> Answer<admin::SetRuleResponse> {
+    ) -> GrpcResult<admin::SetRuleResponse> {
         answer!(self, request, alerts::set_rule, records)
     }
 
     async fn delete_rule(
         &self,
         request: Request<admin::DeleteRuleRequest>,
-    ) -> Answer<admin::DeleteRuleResponse> {
+    ) -> GrpcResult<admin::DeleteRuleResponse> {
         answer!(self, request, alerts::delete_rule, records)
     }
 
     async fn list_channels(
         &self,
         request: Request<admin::ListChannelsRequest>,
-    ) -> Answer<admin::ListChannelsResponse> {
+    ) -> GrpcResult<admin::ListChannelsResponse> {
         answer!(self, request, alerts::list_channels, records, alerting)
     }
 
     async fn set_channel(
         &self,
         request: Request<admin::SetChannelRequest>,
-    ) -> Answer<admin::SetChannelResponse> {
+    ) -> GrpcResult<admin::SetChannelResponse> {
         answer!(self, request, alerts::set_channel, records, alerting)
     }
 
     async fn delete_channel(
         &self,
         request: Request<admin::DeleteChannelRequest>,
-    ) -> Answer<admin::DeleteChannelResponse> {
+    ) -> GrpcResult<admin::DeleteChannelResponse> {
         answer!(self, request, alerts::delete_channel, records)
     }
 
     async fn test_channel(
         &self,
         request: Request<admin::TestChannelRequest>,
-    ) -> Answer<admin::TestChannelResponse> {
+    ) -> GrpcResult<admin::TestChannelResponse> {
         answer!(self, request, alerts::test_channel, records, alerting)
     }
 
     async fn create_silence(
         &self,
         request: Request<admin::CreateSilenceRequest>,
-    ) -> Answer<admin::CreateSilenceResponse> {
+    ) -> GrpcResult<admin::CreateSilenceResponse> {
         answer!(self, request, alerts::create_silence, records, alerting)
     }
 
     async fn list_silences(
         &self,
         request: Request<admin::ListSilencesRequest>,
-    ) -> Answer<admin::ListSilencesResponse> {
+    ) -> GrpcResult<admin::ListSilencesResponse> {
         answer!(self, request, alerts::list_silences, records)
     }
 
     async fn delete_silence(
         &self,
         request: Request<admin::DeleteSilenceRequest>,
-    ) -> Answer<admin::DeleteSilenceResponse> {
+    ) -> GrpcResult<admin::DeleteSilenceResponse> {
         answer!(self, request, alerts::delete_silence, records)
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, analytics_service_server::AnalyticsService};
 
-use super::response::{Answer, ResponseStream, answer};
+use super::response::{GrpcResult, ResponseStream, answer};
 use crate::{calls::analytics, services::Services};
 
 /// Implementation of the analytics service.
@@ -19,28 +19,28 @@ impl AnalyticsService for Analytics {
     async fn get_traffic(
         &self,
         request: Request<admin::GetTrafficRequest>,
-    ) -> Answer<admin::GetTrafficResponse> {
+    ) -> GrpcResult<admin::GetTrafficResponse> {
         answer!(self, request, analytics::traffic, records, nodes, keeps)
     }
 
     async fn list_top(
         &self,
         request: Request<admin::ListTopRequest>,
-    ) -> Answer<admin::ListTopResponse> {
+    ) -> GrpcResult<admin::ListTopResponse> {
         answer!(self, request, analytics::tops, records, nodes, keeps)
     }
 
     async fn get_usage(
         &self,
         request: Request<admin::GetUsageRequest>,
-    ) -> Answer<admin::GetUsageResponse> {
+    ) -> GrpcResult<admin::GetUsageResponse> {
         answer!(self, request, analytics::usage, records, nodes)
     }
 
     async fn watch_traffic(
         &self,
         request: Request<admin::WatchTrafficRequest>,
-    ) -> Answer<Self::WatchTrafficStream> {
+    ) -> GrpcResult<Self::WatchTrafficStream> {
         answer!(self, request, stream now analytics::watch, live, streams)
     }
 }

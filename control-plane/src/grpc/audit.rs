@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, audit_service_server::AuditService};
 
-use super::response::{Answer, ResponseStream, answer};
+use super::response::{GrpcResult, ResponseStream, answer};
 use crate::{calls::audit, services::Services};
 
 /// The service.
@@ -19,14 +19,14 @@ impl AuditService for Audit {
     async fn list_audit(
         &self,
         request: Request<admin::ListAuditRequest>,
-    ) -> Answer<admin::ListAuditResponse> {
+    ) -> GrpcResult<admin::ListAuditResponse> {
         answer!(self, request, audit::list, records)
     }
 
     async fn export_audit(
         &self,
         request: Request<admin::ExportAuditRequest>,
-    ) -> Answer<Self::ExportAuditStream> {
+    ) -> GrpcResult<Self::ExportAuditStream> {
         answer!(self, request, stream audit::export, records, streams)
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, doctor_service_server::DoctorService};
 
-use super::response::{Answer, answer};
+use super::response::{GrpcResult, answer};
 use crate::{calls::doctor, services::Services};
 
 #[derive(Debug)]
@@ -16,7 +16,7 @@ impl DoctorService for Doctor {
     async fn diagnose(
         &self,
         request: Request<admin::DiagnoseRequest>,
-    ) -> Answer<admin::DiagnoseResponse> {
+    ) -> GrpcResult<admin::DiagnoseResponse> {
         answer!(self, request, doctor::diagnose, doctor, records, nodes, health, committees)
     }
 }

@@ -10,7 +10,7 @@ use wcdn_proto::{
 
 use super::{
     admit,
-    response::{Answer, ResponseStream, respond, to_stream},
+    response::{GrpcResult, ResponseStream, respond, to_stream},
     session, snapshot,
 };
 use crate::{
@@ -39,25 +39,28 @@ impl EdgeService for Edge {
     async fn session(
         &self,
         request: Request<Streaming<edge::SessionRequest>>,
-    ) -> Answer<Self::SessionStream> {
+    ) -> GrpcResult<Self::SessionStream> {
         respond(&self.0.metrics, session::open(&self.0, request).await.map(to_stream))
     }
 
-    async fn replay(&self, request: Request<edge::ReplayRequest>) -> Answer<Self::ReplayStream> {
+    async fn replay(
+        &self,
+        request: Request<edge::ReplayRequest>,
+    ) -> GrpcResult<Self::ReplayStream> {
         respond(&self.0.metrics, replay(&self.0, request).await.map(to_stream))
     }
 
     async fn get_snapshot(
         &self,
         request: Request<edge::GetSnapshotRequest>,
-    ) -> Answer<Self::GetSnapshotStream> {
+    ) -> GrpcResult<Self::GetSnapshotStream> {
         respond(&self.0.metrics, snapshot::get(&self.0, request).map(to_stream))
     }
 
     async fn find_names(
         &self,
         request: Request<edge::FindNamesRequest>,
-    ) -> Answer<edge::FindNamesResponse> {
+    ) -> GrpcResult<edge::FindNamesResponse> {
         admit::edge(&request)?;
         let found = names::find(&self.0.records, request.into_inner()).await;
         respond(&self.0.metrics, found)
@@ -66,16 +69,16 @@ impl EdgeService for Edge {
     async fn report_traffic(
         &self,
         request: Request<edge::ReportTrafficRequest>,
-    ) -> Answer<edge::ReportTrafficResponse> {
+    ) -> GrpcResult<edge::ReportTrafficResponse> {
         admit::edge(&request)?;
-        let taken = analytics::take(&self.0.records, request.into_inner()).await;
+        let taken = analytics::ingest_report(&self.0.records, request.into_inner()).await;
         respond(&self.0.metrics, taken)
     }
 
     async fn find_copy(
         &self,
         request: Request<edge::FindCopyRequest>,
-    ) -> Answer<edge::FindCopyResponse> {
+    ) -> GrpcResult<edge::FindCopyResponse> {
         admit::edge(&request)?;
         let found = copies::find(&self.0.records, request.into_inner()).await;
         respond(&self.0.metrics, found)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::{Request, Streaming};
 use wcdn_proto::pb::admin::v1::{self as admin, file_service_server::FileService};
 
-use super::response::{Answer, ResponseStream, answer};
+use super::response::{GrpcResult, ResponseStream, answer};
 use crate::{
     calls::{files, uploads},
     services::Services,
@@ -22,84 +22,84 @@ impl FileService for Files {
     async fn upload_file(
         &self,
         request: Request<Streaming<admin::UploadFileRequest>>,
-    ) -> Answer<admin::UploadFileResponse> {
+    ) -> GrpcResult<admin::UploadFileResponse> {
         answer!(self, request, uploads::stream, records, intake, view)
     }
 
     async fn get_upload(
         &self,
         request: Request<admin::GetUploadRequest>,
-    ) -> Answer<admin::GetUploadResponse> {
+    ) -> GrpcResult<admin::GetUploadResponse> {
         answer!(self, request, uploads::get, records, intake, view)
     }
 
     async fn get_file(
         &self,
         request: Request<admin::GetFileRequest>,
-    ) -> Answer<admin::GetFileResponse> {
+    ) -> GrpcResult<admin::GetFileResponse> {
         answer!(self, request, files::get, records, view)
     }
 
     async fn list_files(
         &self,
         request: Request<admin::ListFilesRequest>,
-    ) -> Answer<admin::ListFilesResponse> {
+    ) -> GrpcResult<admin::ListFilesResponse> {
         answer!(self, request, files::list, records, view)
     }
 
     async fn update_file(
         &self,
         request: Request<admin::UpdateFileRequest>,
-    ) -> Answer<admin::UpdateFileResponse> {
+    ) -> GrpcResult<admin::UpdateFileResponse> {
         answer!(self, request, files::update, records, intake, view)
     }
 
     async fn list_versions(
         &self,
         request: Request<admin::ListVersionsRequest>,
-    ) -> Answer<admin::ListVersionsResponse> {
+    ) -> GrpcResult<admin::ListVersionsResponse> {
         answer!(self, request, files::versions, records, view)
     }
 
     async fn use_version(
         &self,
         request: Request<admin::UseVersionRequest>,
-    ) -> Answer<admin::UseVersionResponse> {
+    ) -> GrpcResult<admin::UseVersionResponse> {
         answer!(self, request, files::use_version, records, view)
     }
 
     async fn trash_files(
         &self,
         request: Request<admin::TrashFilesRequest>,
-    ) -> Answer<admin::TrashFilesResponse> {
+    ) -> GrpcResult<admin::TrashFilesResponse> {
         answer!(self, request, files::trash, records)
     }
 
     async fn restore_files(
         &self,
         request: Request<admin::RestoreFilesRequest>,
-    ) -> Answer<admin::RestoreFilesResponse> {
+    ) -> GrpcResult<admin::RestoreFilesResponse> {
         answer!(self, request, files::restore, records)
     }
 
     async fn retry_uploads(
         &self,
         request: Request<admin::RetryUploadsRequest>,
-    ) -> Answer<admin::RetryUploadsResponse> {
+    ) -> GrpcResult<admin::RetryUploadsResponse> {
         answer!(self, request, crate::calls::retry::uploads, records)
     }
 
     async fn delete_files(
         &self,
         request: Request<admin::DeleteFilesRequest>,
-    ) -> Answer<admin::DeleteFilesResponse> {
+    ) -> GrpcResult<admin::DeleteFilesResponse> {
         answer!(self, request, files::delete, records)
     }
 
     async fn watch_file(
         &self,
         request: Request<admin::WatchFileRequest>,
-    ) -> Answer<Self::WatchFileStream> {
+    ) -> GrpcResult<Self::WatchFileStream> {
         answer!(self, request, stream files::watch, records, view, streams)
     }
 }

@@ -119,7 +119,7 @@ async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
         let member = admit::recognise_edge(&services.access, head)?;
         head.extensions.insert(member);
     } else {
-        services.access.anonymous(admit::address(&services.access, head)).await?;
+        services.access.limit_anonymous(admit::address(&services.access, head)).await?;
     }
     Ok(())
 }

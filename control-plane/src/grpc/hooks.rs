@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, hook_service_server::HookService};
 
-use super::response::{Answer, answer};
+use super::response::{GrpcResult, answer};
 use crate::{calls::hooks, services::Services};
 
 /// The service.
@@ -17,21 +17,21 @@ impl HookService for Hooks {
     async fn create_hook(
         &self,
         request: Request<admin::CreateHookRequest>,
-    ) -> Answer<admin::CreateHookResponse> {
+    ) -> GrpcResult<admin::CreateHookResponse> {
         answer!(self, request, hooks::create, records, access)
     }
 
     async fn list_hooks(
         &self,
         request: Request<admin::ListHooksRequest>,
-    ) -> Answer<admin::ListHooksResponse> {
+    ) -> GrpcResult<admin::ListHooksResponse> {
         answer!(self, request, hooks::list, records)
     }
 
     async fn delete_hook(
         &self,
         request: Request<admin::DeleteHookRequest>,
-    ) -> Answer<admin::DeleteHookResponse> {
+    ) -> GrpcResult<admin::DeleteHookResponse> {
         answer!(self, request, hooks::delete, records)
     }
 }

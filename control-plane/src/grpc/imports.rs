@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, import_service_server::ImportService};
 
-use super::response::{Answer, answer};
+use super::response::{GrpcResult, answer};
 use crate::{calls::imports, services::Services};
 
 /// Implementation of the import service.
@@ -17,42 +17,42 @@ impl ImportService for Imports {
     async fn begin_import(
         &self,
         request: Request<admin::BeginImportRequest>,
-    ) -> Answer<admin::BeginImportResponse> {
+    ) -> GrpcResult<admin::BeginImportResponse> {
         answer!(self, request, imports::begin, records, importing)
     }
 
     async fn get_import(
         &self,
         request: Request<admin::GetImportRequest>,
-    ) -> Answer<admin::GetImportResponse> {
+    ) -> GrpcResult<admin::GetImportResponse> {
         answer!(self, request, imports::get, records)
     }
 
     async fn list_imports(
         &self,
         request: Request<admin::ListImportsRequest>,
-    ) -> Answer<admin::ListImportsResponse> {
+    ) -> GrpcResult<admin::ListImportsResponse> {
         answer!(self, request, imports::list, records)
     }
 
     async fn list_import_files(
         &self,
         request: Request<admin::ListImportFilesRequest>,
-    ) -> Answer<admin::ListImportFilesResponse> {
+    ) -> GrpcResult<admin::ListImportFilesResponse> {
         answer!(self, request, imports::files, records)
     }
 
     async fn stop_import(
         &self,
         request: Request<admin::StopImportRequest>,
-    ) -> Answer<admin::StopImportResponse> {
+    ) -> GrpcResult<admin::StopImportResponse> {
         answer!(self, request, imports::stop, records)
     }
 
     async fn import_files(
         &self,
         request: Request<admin::ImportFilesRequest>,
-    ) -> Answer<admin::ImportFilesResponse> {
+    ) -> GrpcResult<admin::ImportFilesResponse> {
         answer!(self, request, imports::add, records, importing)
     }
 }

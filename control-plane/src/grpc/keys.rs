@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, key_service_server::KeyService};
 
-use super::response::{Answer, answer};
+use super::response::{GrpcResult, answer};
 use crate::{calls::keys, services::Services};
 
 /// The service.
@@ -17,49 +17,49 @@ impl KeyService for Keys {
     async fn create_key(
         &self,
         request: Request<admin::CreateKeyRequest>,
-    ) -> Answer<admin::CreateKeyResponse> {
+    ) -> GrpcResult<admin::CreateKeyResponse> {
         answer!(self, request, keys::create, records, access)
     }
 
     async fn list_keys(
         &self,
         request: Request<admin::ListKeysRequest>,
-    ) -> Answer<admin::ListKeysResponse> {
+    ) -> GrpcResult<admin::ListKeysResponse> {
         answer!(self, request, keys::list, records, access)
     }
 
     async fn get_key(
         &self,
         request: Request<admin::GetKeyRequest>,
-    ) -> Answer<admin::GetKeyResponse> {
+    ) -> GrpcResult<admin::GetKeyResponse> {
         answer!(self, request, keys::get, records, access)
     }
 
     async fn update_key(
         &self,
         request: Request<admin::UpdateKeyRequest>,
-    ) -> Answer<admin::UpdateKeyResponse> {
+    ) -> GrpcResult<admin::UpdateKeyResponse> {
         answer!(self, request, keys::update, records, access)
     }
 
     async fn rotate_key(
         &self,
         request: Request<admin::RotateKeyRequest>,
-    ) -> Answer<admin::RotateKeyResponse> {
+    ) -> GrpcResult<admin::RotateKeyResponse> {
         answer!(self, request, keys::rotate, records, access)
     }
 
     async fn revoke_key(
         &self,
         request: Request<admin::RevokeKeyRequest>,
-    ) -> Answer<admin::RevokeKeyResponse> {
+    ) -> GrpcResult<admin::RevokeKeyResponse> {
         answer!(self, request, keys::revoke, records, access)
     }
 
     async fn get_caller(
         &self,
         request: Request<admin::GetCallerRequest>,
-    ) -> Answer<admin::GetCallerResponse> {
+    ) -> GrpcResult<admin::GetCallerResponse> {
         answer!(self, request, keys::caller, records, access)
     }
 }

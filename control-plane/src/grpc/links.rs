@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, link_service_server::LinkService};
 
-use super::response::{Answer, answer};
+use super::response::{GrpcResult, answer};
 use crate::{calls::links, services::Services};
 
 /// Implementation of the signed URL service.
@@ -17,21 +17,21 @@ impl LinkService for Links {
     async fn create_link(
         &self,
         request: Request<admin::CreateLinkRequest>,
-    ) -> Answer<admin::CreateLinkResponse> {
+    ) -> GrpcResult<admin::CreateLinkResponse> {
         answer!(self, request, links::create, records, access, view)
     }
 
     async fn get_link_secret(
         &self,
         request: Request<admin::GetLinkSecretRequest>,
-    ) -> Answer<admin::GetLinkSecretResponse> {
+    ) -> GrpcResult<admin::GetLinkSecretResponse> {
         answer!(self, request, links::secret, records, access)
     }
 
     async fn rotate_link_key(
         &self,
         request: Request<admin::RotateLinkKeyRequest>,
-    ) -> Answer<admin::RotateLinkKeyResponse> {
+    ) -> GrpcResult<admin::RotateLinkKeyResponse> {
         answer!(self, request, links::rotate, records)
     }
 }

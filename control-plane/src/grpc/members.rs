@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, member_service_server::MemberService};
 
-use super::response::{Answer, answer};
+use super::response::{GrpcResult, answer};
 use crate::{calls::members, services::Services};
 
 /// Implementation of the member service.
@@ -17,70 +17,70 @@ impl MemberService for Members {
     async fn list_members(
         &self,
         request: Request<admin::ListMembersRequest>,
-    ) -> Answer<admin::ListMembersResponse> {
+    ) -> GrpcResult<admin::ListMembersResponse> {
         answer!(self, request, members::list, records)
     }
 
     async fn set_member(
         &self,
         request: Request<admin::SetMemberRequest>,
-    ) -> Answer<admin::SetMemberResponse> {
+    ) -> GrpcResult<admin::SetMemberResponse> {
         answer!(self, request, members::set, records)
     }
 
     async fn remove_member(
         &self,
         request: Request<admin::RemoveMemberRequest>,
-    ) -> Answer<admin::RemoveMemberResponse> {
+    ) -> GrpcResult<admin::RemoveMemberResponse> {
         answer!(self, request, members::remove, records)
     }
 
     async fn create_invitation(
         &self,
         request: Request<admin::CreateInvitationRequest>,
-    ) -> Answer<admin::CreateInvitationResponse> {
+    ) -> GrpcResult<admin::CreateInvitationResponse> {
         answer!(self, request, members::invite, records)
     }
 
     async fn list_invitations(
         &self,
         request: Request<admin::ListInvitationsRequest>,
-    ) -> Answer<admin::ListInvitationsResponse> {
+    ) -> GrpcResult<admin::ListInvitationsResponse> {
         answer!(self, request, members::invitations, records)
     }
 
     async fn delete_invitation(
         &self,
         request: Request<admin::DeleteInvitationRequest>,
-    ) -> Answer<admin::DeleteInvitationResponse> {
+    ) -> GrpcResult<admin::DeleteInvitationResponse> {
         answer!(self, request, members::uninvite, records)
     }
 
     async fn accept_invitation(
         &self,
         request: Request<admin::AcceptInvitationRequest>,
-    ) -> Answer<admin::AcceptInvitationResponse> {
+    ) -> GrpcResult<admin::AcceptInvitationResponse> {
         answer!(self, request, members::accept, records)
     }
 
     async fn list_vault_secrets(
         &self,
         request: Request<admin::ListVaultSecretsRequest>,
-    ) -> Answer<admin::ListVaultSecretsResponse> {
+    ) -> GrpcResult<admin::ListVaultSecretsResponse> {
         answer!(self, request, members::secrets, records)
     }
 
     async fn add_vault_secret(
         &self,
         request: Request<admin::AddVaultSecretRequest>,
-    ) -> Answer<admin::AddVaultSecretResponse> {
+    ) -> GrpcResult<admin::AddVaultSecretResponse> {
         answer!(self, request, members::add_secret, records)
     }
 
     async fn seal_vault_secrets(
         &self,
         request: Request<admin::SealVaultSecretsRequest>,
-    ) -> Answer<admin::SealVaultSecretsResponse> {
+    ) -> GrpcResult<admin::SealVaultSecretsResponse> {
         answer!(self, request, members::seal_secrets, records)
     }
 }

@@ -8,18 +8,19 @@ use tonic::{Status, body::Body, metadata::MetadataMap, service::Routes};
 use tower::ServiceExt as _;
 
 use super::{
-    admit::deadline, connections::ConnectionInfo, gate::Gate, operator_routes, patience::Patience,
+    admit::deadline, call_timeout::CallTimeout, connections::ConnectionInfo, gate::Gate,
+    operator_routes,
 };
 use crate::services::Services;
 
 /// The `wcdn.admin.v1` services, with the same authentication, limits and call timeout as on the gRPC port.
 #[derive(Clone)]
-pub(crate) struct OperatorApi(Patience<Gate<Routes>>);
+pub(crate) struct OperatorApi(CallTimeout<Gate<Routes>>);
 
 impl OperatorApi {
     pub(crate) fn new(services: &Arc<Services>) -> Self {
         let gate = Gate::new(Arc::clone(services), operator_routes(services).prepare());
-        Self(Patience::new(services.limits.call_timeout.duration(), gate))
+        Self(CallTimeout::new(services.limits.call_timeout.duration(), gate))
     }
 
     /// Handles one call that arrived on a connection from `peer`.

@@ -6,13 +6,13 @@ use tonic::{Response, Status};
 use crate::{calls::streams::Responses, metrics::Metrics, refusal::Refusal};
 
 /// Result of a gRPC handler.
-pub(super) type Answer<T> = Result<Response<T>, Status>;
+pub(super) type GrpcResult<T> = Result<Response<T>, Status>;
 
 /// A response stream whose errors are converted to gRPC statuses.
 pub(super) type ResponseStream<T> = Map<Responses<T>, fn(Result<T, Refusal>) -> Result<T, Status>>;
 
 /// Converts an operation's result to a gRPC response, counting a refusal in the metrics.
-pub(super) fn respond<T>(metrics: &Metrics, outcome: Result<T, Refusal>) -> Answer<T> {
+pub(super) fn respond<T>(metrics: &Metrics, outcome: Result<T, Refusal>) -> GrpcResult<T> {
     outcome.map(Response::new).map_err(|refusal| refuse(metrics, refusal))
 }
 

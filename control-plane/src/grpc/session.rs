@@ -22,9 +22,9 @@ use crate::{
         parse,
         streams::{Responses, Sender},
     },
-    committee::Known,
-    healing::{self, Told},
-    model::{audit::Draft, node::Registered},
+    committee::CommitteeState,
+    healing::{self, CordonWatcher},
+    model::{audit::AuditDraft, node::NodeRegistration},
     nodes::sessions::{Question, SessionGuard},
     refusal::Refusal,
     services::Services,
@@ -59,21 +59,21 @@ const MAX_LIES: usize = 1_024;
 /// The task of a session.
 struct Session {
     services: Arc<Services>,
-    who: Registered,
+    who: NodeRegistration,
     entered: SessionGuard,
     /// The last outcome that was known when it registered.
     last_outcome: u64,
     up: Streaming<edge::SessionRequest>,
     down: Sender<edge::SessionResponse>,
     pools: watch::Receiver<OriginPool>,
-    committees: watch::Receiver<Known>,
+    committees: watch::Receiver<CommitteeState>,
     heads: watch::Receiver<Position>,
     preloads: watch::Receiver<()>,
     pending: HashMap<u64, oneshot::Sender<edge::Answer>>,
     asked: u64,
     tells_keys: bool,
     /// What it is told of viewers, if it does what it is told.
-    cordon: Option<Told>,
+    cordon: Option<CordonWatcher>,
 }
 
 pub(super) async fn open(
@@ -89,15 +89,16 @@ pub(super) async fn open(
     let (proof, preloads, tells_keys) = (register.proof.clone(), register.preloads, register.keys);
     let heeds = register.cordons;
     let (who, applied) = parse::register(register)?;
-    services.nodes.rollback.believe(&services.records, applied, proof).await?;
+    services.nodes.rollback.verify_position(&services.records, applied, proof).await?;
     let entered = services.nodes.sessions.enter(&who)?;
     tracing::info!(node = %who.node, region = %who.region, epoch = applied.epoch, seq = applied.seq, "edge registered");
     let detail = json!({"region": who.region.to_string(), "version": who.version});
-    let draft = Draft::system("node.registered", who.node.to_string(), detail);
+    let draft = AuditDraft::system("node.registered", who.node.to_string(), detail);
     services.records.audit.note_often(draft, Instant::now());
-    services.nodes.heard(&who, applied);
+    services.nodes.record_applied(&who, applied);
     services.nodes.pins.lock().registered(&who, entered.number);
-    let greeting = healing::greeting(&services.cordons, &services.nodes, &services.live, &who);
+    let greeting =
+        healing::startup_cordon(&services.cordons, &services.nodes, &services.live, &who);
     let last_outcome = services.nodes.tracker.lock().registered(
         who.clone(),
         applied,
@@ -106,7 +107,7 @@ pub(super) async fn open(
     );
     services.metrics.sessions.inc();
     let (down, sent) = services.streams.channel();
-    let cordon = heeds.then(|| services.cordons.tell(&who.node, greeting));
+    let cordon = heeds.then(|| services.cordons.subscribe_node(&who.node, greeting));
     let session = Session {
         services: Arc::clone(services),
         who,
@@ -138,7 +139,7 @@ impl Session {
         let node = who.node;
         services.nodes.tracker.lock().left(&node, entered.number, Instant::now());
         services.nodes.preloads.lock().left(&node, entered.number);
-        services.nodes.verification.left(&node, entered.number);
+        services.nodes.verification.remove_session(&node, entered.number);
         services.metrics.sessions.dec();
         drop(entered);
         match ended {
@@ -300,22 +301,27 @@ impl Session {
         bounded("report.origins", report.origins.len(), MAX_ORIGINS)?;
         bounded("report.lies", report.lies.len(), MAX_LIES)?;
         if let Some(live) = &report.live {
-            self.services.live.heard(&self.who.node, &self.who.region, live, Instant::now());
+            self.services.live.record_report(
+                &self.who.node,
+                &self.who.region,
+                live,
+                Instant::now(),
+            );
         }
         self.services.health.heard(&self.who, &report.origins, &report.lies);
         let places = report.outcomes.iter().map(|outcome| Position::from(outcome.position));
         self.catch_up(places.fold(applied, Position::max)).await;
         // Whoever is ahead shows its proof when it registers.
         let Services { nodes, records, .. } = &*self.services;
-        nodes.rollback.believe(records, applied, Bytes::new()).await?;
-        nodes.heard(&self.who, applied);
+        nodes.rollback.verify_position(records, applied, Bytes::new()).await?;
+        nodes.record_applied(&self.who, applied);
         let (node, session) = (&self.who.node, self.entered.number);
         if let Some(pins) = &report.pins {
             bounded("report.pins.states", pins.states.len(), MAX_PINS)?;
             self.services.nodes.pins.lock().reported(node, session, pins)?;
         }
         if let Some(checks) = report.checks {
-            self.services.nodes.verification.heard(node, session, checks);
+            self.services.nodes.verification.record(node, session, checks);
         }
         bounded("report.preloads", report.preloads.len(), MAX_PRELOADS)?;
         let settled = self.services.nodes.preloads.lock().reported(node, session, &report.preloads);
@@ -329,7 +335,7 @@ impl Session {
         let (node, now) = (&self.who.node, Instant::now());
         if self.services.nodes.tracker.lock().stopped(node, self.entered.number, now) {
             tracing::info!(%node, "edge stopped cleanly");
-            let draft = Draft::system("node.stopped", node.to_string(), json!({}));
+            let draft = AuditDraft::system("node.stopped", node.to_string(), json!({}));
             self.services.records.audit.note_often(draft, now);
         }
     }
@@ -346,7 +352,7 @@ impl Session {
 }
 
 /// What a node is to be told next of viewers; one that does not heed it is told nothing.
-async fn next_cordon(cordon: &mut Option<Told>) -> edge::Cordon {
+async fn next_cordon(cordon: &mut Option<CordonWatcher>) -> edge::Cordon {
     match cordon {
         Some(told) => told.next().await,
         None => pending().await,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tonic::Request;
 use wcdn_proto::pb::admin::v1::{self as admin, vault_service_server::VaultService};
 
-use super::response::{Answer, answer};
+use super::response::{GrpcResult, answer};
 use crate::{
     calls::{reserved_names, vaults},
     services::Services,
@@ -20,56 +20,56 @@ impl VaultService for Vaults {
     async fn create_vault(
         &self,
         request: Request<admin::CreateVaultRequest>,
-    ) -> Answer<admin::CreateVaultResponse> {
-        answer!(self, request, vaults::create_at, records, tusky)
+    ) -> GrpcResult<admin::CreateVaultResponse> {
+        answer!(self, request, vaults::create_with_backend, records, tusky)
     }
 
     async fn get_vault(
         &self,
         request: Request<admin::GetVaultRequest>,
-    ) -> Answer<admin::GetVaultResponse> {
+    ) -> GrpcResult<admin::GetVaultResponse> {
         answer!(self, request, vaults::get, records)
     }
 
     async fn list_vaults(
         &self,
         request: Request<admin::ListVaultsRequest>,
-    ) -> Answer<admin::ListVaultsResponse> {
+    ) -> GrpcResult<admin::ListVaultsResponse> {
         answer!(self, request, vaults::list, records)
     }
 
     async fn update_vault(
         &self,
         request: Request<admin::UpdateVaultRequest>,
-    ) -> Answer<admin::UpdateVaultResponse> {
-        answer!(self, request, vaults::update_at, records, tusky)
+    ) -> GrpcResult<admin::UpdateVaultResponse> {
+        answer!(self, request, vaults::update_with_backend, records, tusky)
     }
 
     async fn empty_vault(
         &self,
         request: Request<admin::EmptyVaultRequest>,
-    ) -> Answer<admin::EmptyVaultResponse> {
+    ) -> GrpcResult<admin::EmptyVaultResponse> {
         answer!(self, request, vaults::empty, records)
     }
 
     async fn delete_vault(
         &self,
         request: Request<admin::DeleteVaultRequest>,
-    ) -> Answer<admin::DeleteVaultResponse> {
+    ) -> GrpcResult<admin::DeleteVaultResponse> {
         answer!(self, request, vaults::delete, records)
     }
 
     async fn list_reserved_names(
         &self,
         request: Request<admin::ListReservedNamesRequest>,
-    ) -> Answer<admin::ListReservedNamesResponse> {
+    ) -> GrpcResult<admin::ListReservedNamesResponse> {
         answer!(self, request, reserved_names::list, records)
     }
 
     async fn release_reserved_name(
         &self,
         request: Request<admin::ReleaseReservedNameRequest>,
-    ) -> Answer<admin::ReleaseReservedNameResponse> {
+    ) -> GrpcResult<admin::ReleaseReservedNameResponse> {
         answer!(self, request, reserved_names::release, records)
     }
 }

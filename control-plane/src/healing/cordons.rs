@@ -17,13 +17,13 @@ use crate::{
     store::{Store, StoreError},
 };
 
-type Known = Arc<BTreeMap<NodeId, Cordon>>;
+type CordonMap = Arc<BTreeMap<NodeId, Cordon>>;
 
 /// Cached set of cordoned nodes. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct Cordons {
     store: Store,
-    known: Arc<watch::Sender<Known>>,
+    known: Arc<watch::Sender<CordonMap>>,
     /// Number of open sessions per node that supports cordons.
     heeding: Arc<Mutex<HashMap<NodeId, usize>>>,
     /// Whether new nodes are warmed.
@@ -32,17 +32,17 @@ pub(crate) struct Cordons {
 
 /// Subscription to the cordon state of one node.
 #[derive(Debug)]
-pub(crate) struct Told {
+pub(crate) struct CordonWatcher {
     node: NodeId,
     cordons: Cordons,
-    known: watch::Receiver<Known>,
+    known: watch::Receiver<CordonMap>,
     /// Startup cordon to send first, unless the node is already cordoned.
     greeting: Option<edge::Cordon>,
     last: Option<edge::Cordon>,
 }
 
 /// Polling interval for cordons set by other control planes.
-const OTHERS: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Cordons {
     /// Loads the cordons, and keeps polling them if the database is shared.
@@ -60,7 +60,7 @@ impl Cordons {
         cordons.refresh().await?;
         if cordons.store.is_shared() {
             let following = cordons.clone();
-            jobs.spawn(async move { following.follow().await });
+            jobs.spawn(async move { following.poll().await });
         }
         Ok(cordons)
     }
@@ -80,9 +80,9 @@ impl Cordons {
         Ok(())
     }
 
-    async fn follow(&self) {
+    async fn poll(&self) {
         loop {
-            sleep(OTHERS).await;
+            sleep(POLL_INTERVAL).await;
             // While the database is unavailable, nodes keep their current state.
             if let Err(error) = self.refresh().await {
                 tracing::debug!(
@@ -94,7 +94,7 @@ impl Cordons {
     }
 
     /// Returns whether `node` is cordoned.
-    pub(crate) fn has(&self, node: &NodeId) -> bool {
+    pub(crate) fn is_cordoned(&self, node: &NodeId) -> bool {
         self.known.borrow().contains_key(node)
     }
 
@@ -104,25 +104,29 @@ impl Cordons {
     }
 
     /// Returns the cordon of `node`, if any.
-    pub(crate) fn of(&self, node: &NodeId) -> Option<Cordon> {
+    pub(crate) fn get(&self, node: &NodeId) -> Option<Cordon> {
         self.known.borrow().get(node).cloned()
     }
 
     /// Returns whether `node` has declared to this control plane that it supports cordons.
-    pub(crate) fn are_heeded_by(&self, node: &NodeId) -> bool {
+    pub(crate) fn are_supported_by(&self, node: &NodeId) -> bool {
         self.heeding.lock().contains_key(node)
     }
 
     /// Subscribes the session of a node that supports cordons. `greeting` is sent first if warming is enabled.
-    pub(crate) fn tell(&self, node: &NodeId, greeting: Option<edge::Cordon>) -> Told {
+    pub(crate) fn subscribe_node(
+        &self,
+        node: &NodeId,
+        greeting: Option<edge::Cordon>,
+    ) -> CordonWatcher {
         *self.heeding.lock().entry(node.clone()).or_default() += 1;
         let (cordons, known) = (self.clone(), self.known.subscribe());
         let greeting = greeting.filter(|_| self.warms);
-        Told { node: node.clone(), cordons, known, greeting, last: None }
+        CordonWatcher { node: node.clone(), cordons, known, greeting, last: None }
     }
 }
 
-impl Told {
+impl CordonWatcher {
     /// Returns the node's current cordon state on the first call, then waits for each change.
     ///
     /// # Cancel safety
@@ -145,7 +149,7 @@ impl Told {
     }
 }
 
-impl Drop for Told {
+impl Drop for CordonWatcher {
     fn drop(&mut self) {
         let mut heeding = self.cordons.heeding.lock();
         if let Some(sessions) = heeding.get_mut(&self.node) {

@@ -14,7 +14,7 @@ use wcdn_proto::{NodeId, Region};
 
 /// The current observed state of a node.
 #[derive(Debug, Clone)]
-pub(crate) struct Seen {
+pub(crate) struct NodeObservation {
     pub(crate) node: NodeId,
     pub(crate) region: Region,
     /// Whether the node is connected and following the log.
@@ -51,48 +51,48 @@ pub(crate) struct Outliers {
 }
 
 /// Minimum number of requests for a meaningful error rate.
-const LEAST: u64 = 20;
+const MIN_REQUESTS: u64 = 20;
 
 /// Error rates at which a node counts as failing, and up to which its peers count as healthy.
-const ERRS: f64 = 0.2;
-const WELL: f64 = 0.05;
+const FAILING_ERROR_RATE: f64 = 0.2;
+const HEALTHY_ERROR_RATE: f64 = 0.05;
 
 /// How long a node must be an outlier before it is cordoned.
-const LASTS_MS: u64 = 30_000;
+const MIN_FAILING_MS: u64 = 30_000;
 
 /// Initial and maximum duration of a cordon.
-const REST: Duration = Duration::from_secs(300);
-const LONGEST: Duration = Duration::from_secs(3_600);
+const BASE_CORDON_TIME: Duration = Duration::from_secs(300);
+const MAX_CORDON_TIME: Duration = Duration::from_secs(3_600);
 
 const DAY_MS: u64 = 86_400_000;
 
 /// CPU limits for the other nodes: the projected load that prevents a cordon, and the load at which cordons are lifted.
-const WITH_MORE: f64 = 0.8;
-const TOO_BUSY: f64 = 0.85;
+const MAX_PROJECTED_CPU: f64 = 0.8;
+const OVERLOAD_CPU: f64 = 0.85;
 
 impl Outliers {
     /// Returns the actions for the observed state. Each call cordons at most one node per region.
-    pub(crate) fn look(&mut self, nodes: &[Seen], now_ms: u64) -> Vec<Action> {
-        let mut regions: BTreeMap<&Region, Vec<&Seen>> = BTreeMap::new();
+    pub(crate) fn evaluate(&mut self, nodes: &[NodeObservation], now_ms: u64) -> Vec<Action> {
+        let mut regions: BTreeMap<&Region, Vec<&NodeObservation>> = BTreeMap::new();
         nodes.iter().for_each(|node| regions.entry(&node.region).or_default().push(node));
         self.errs_since_ms.retain(|known, _| nodes.iter().any(|node| node.node == *known));
         self.out_at_ms
             .retain(|_, times| times.iter().any(|at| now_ms.saturating_sub(*at) < DAY_MS));
-        regions.into_values().flat_map(|region| self.look_at(&region, now_ms)).collect()
+        regions.into_values().flat_map(|region| self.evaluate_region(&region, now_ms)).collect()
     }
 
-    fn look_at(&mut self, region: &[&Seen], now_ms: u64) -> Vec<Action> {
-        let serving: Vec<&Seen> =
+    fn evaluate_region(&mut self, region: &[&NodeObservation], now_ms: u64) -> Vec<Action> {
+        let serving: Vec<&NodeObservation> =
             region.iter().copied().filter(|node| node.is_up && !node.is_out).collect();
         let busiest = serving.iter().map(|node| node.cpu).fold(0.0, f64::max);
-        let is_short = serving.is_empty() || busiest > TOO_BUSY;
+        let is_short = serving.is_empty() || busiest > OVERLOAD_CPU;
         let returning: Vec<Action> = region
             .iter()
             .filter_map(|node| {
                 let out_ms = now_ms.saturating_sub(node.erring_since_ms?);
                 let reason = match is_short {
                     true => "the other edges in the region are overloaded",
-                    false if Duration::from_millis(out_ms) >= self.rest(&node.node) => {
+                    false if Duration::from_millis(out_ms) >= self.cordon_duration(&node.node) => {
                         "the cordon period ended, so the edge receives traffic again on trial"
                     }
                     false => return None,
@@ -103,57 +103,64 @@ impl Outliers {
         if !returning.is_empty() {
             return returning;
         }
-        let worst = serving.iter().filter(|node| self.errs(node, &serving, now_ms));
-        let worst = worst.max_by(|a, b| a.share().total_cmp(&b.share()));
+        let worst = serving.iter().filter(|node| self.is_outlier(node, &serving, now_ms));
+        let worst = worst.max_by(|a, b| a.error_rate().total_cmp(&b.error_rate()));
         let out = region.len() - serving.len();
         let work: f64 = serving.iter().map(|node| node.cpu).sum();
         let others = serving.len().saturating_sub(1);
-        let have_room =
-            others > 0 && (out + 1) * 3 <= region.len() && work / (others as f64) < WITH_MORE;
+        let have_room = others > 0
+            && (out + 1) * 3 <= region.len()
+            && work / (others as f64) < MAX_PROJECTED_CPU;
         let Some(worst) = worst.filter(|node| have_room && node.heeds) else { return Vec::new() };
         self.errs_since_ms.remove(&worst.node);
         self.out_at_ms.entry(worst.node.clone()).or_default().push(now_ms);
         let reason = format!(
             "error rate of {:.0}%, far above the other edges in the region",
-            worst.share() * 100.0
+            worst.error_rate() * 100.0
         );
         vec![Action::Cordon { node: worst.node.clone(), reason }]
     }
 
     /// Returns whether the node has been failing long enough while its peers are healthy.
-    fn errs(&mut self, node: &Seen, serving: &[&Seen], now_ms: u64) -> bool {
-        let others = serving.iter().filter(|other| other.node != node.node && other.makes_sense());
+    fn is_outlier(
+        &mut self,
+        node: &NodeObservation,
+        serving: &[&NodeObservation],
+        now_ms: u64,
+    ) -> bool {
+        let others = serving.iter().filter(|other| other.node != node.node && other.is_plausible());
         let (requests, errors) = others.fold((0_u64, 0_u64), |(requests, errors), other| {
             (requests.saturating_add(other.requests), errors.saturating_add(other.errors))
         });
-        let others_are_well = requests >= LEAST && errors as f64 <= WELL * requests as f64;
+        let others_are_well =
+            requests >= MIN_REQUESTS && errors as f64 <= HEALTHY_ERROR_RATE * requests as f64;
         if !(others_are_well
-            && node.makes_sense()
-            && node.requests >= LEAST
-            && node.share() >= ERRS)
+            && node.is_plausible()
+            && node.requests >= MIN_REQUESTS
+            && node.error_rate() >= FAILING_ERROR_RATE)
         {
             self.errs_since_ms.remove(&node.node);
             return false;
         }
         let since = *self.errs_since_ms.entry(node.node.clone()).or_insert(now_ms);
-        now_ms.saturating_sub(since) >= LASTS_MS
+        now_ms.saturating_sub(since) >= MIN_FAILING_MS
     }
 
     /// Returns how long the node stays cordoned.
-    fn rest(&self, node: &NodeId) -> Duration {
+    fn cordon_duration(&self, node: &NodeId) -> Duration {
         let times = self.out_at_ms.get(node).map_or(1, Vec::len);
         let doublings = u32::try_from(times.saturating_sub(1)).unwrap_or(u32::MAX);
-        REST.saturating_mul(2_u32.saturating_pow(doublings)).min(LONGEST)
+        BASE_CORDON_TIME.saturating_mul(2_u32.saturating_pow(doublings)).min(MAX_CORDON_TIME)
     }
 }
 
-impl Seen {
+impl NodeObservation {
     /// Returns whether the reported counts are possible.
-    fn makes_sense(&self) -> bool {
+    fn is_plausible(&self) -> bool {
         self.errors <= self.requests
     }
 
-    fn share(&self) -> f64 {
+    fn error_rate(&self) -> f64 {
         self.errors as f64 / self.requests.max(1) as f64
     }
 }

@@ -6,17 +6,17 @@ use wcdn_proto::Region;
 
 /// The recommended node count of each region.
 #[derive(Debug, Default)]
-pub(crate) struct Scaling(BTreeMap<Region, Wanted>);
+pub(crate) struct Scaling(BTreeMap<Region, Recommendation>);
 
 #[derive(Debug)]
-struct Wanted {
+struct Recommendation {
     nodes: u32,
     /// A different count that is waiting out its stabilization window.
-    other: Option<Other>,
+    other: Option<PendingChange>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Other {
+struct PendingChange {
     order: Ordering,
     since_ms: u64,
     /// The count closest to the current recommendation seen during the window.
@@ -24,48 +24,52 @@ struct Other {
 }
 
 /// Stabilization windows for scaling up and down.
-const RISES: Duration = Duration::from_secs(120);
-const FALLS: Duration = Duration::from_secs(1_800);
+const SCALE_UP_WINDOW: Duration = Duration::from_secs(120);
+const SCALE_DOWN_WINDOW: Duration = Duration::from_secs(1_800);
 
-const MOST: u32 = 1_000;
+const MAX_NODES: u32 = 1_000;
 
 impl Scaling {
     /// Records a region's total CPU load, where 1 is one fully busy node and `target` is the desired load per node.
     /// Returns the new recommendation if it changed.
-    pub(crate) fn note(
+    pub(crate) fn record_load(
         &mut self,
         region: &Region,
         busy: f64,
         target: f64,
         now_ms: u64,
     ) -> Option<u32> {
-        let nodes = (1..MOST).find(|nodes| f64::from(*nodes) * target >= busy).unwrap_or(MOST);
+        let nodes =
+            (1..MAX_NODES).find(|nodes| f64::from(*nodes) * target >= busy).unwrap_or(MAX_NODES);
         let Some(wanted) = self.0.get_mut(region) else {
-            self.0.insert(region.clone(), Wanted { nodes, other: None });
+            self.0.insert(region.clone(), Recommendation { nodes, other: None });
             return None;
         };
-        wanted.note(nodes, now_ms).then_some(wanted.nodes)
+        wanted.update(nodes, now_ms).then_some(wanted.nodes)
     }
 
     /// Returns the recommendation for each region, and drops regions that no longer exist.
-    pub(crate) fn wanted(&mut self, is_there: impl Fn(&Region) -> bool) -> Vec<(Region, u32)> {
+    pub(crate) fn recommendations(
+        &mut self,
+        is_there: impl Fn(&Region) -> bool,
+    ) -> Vec<(Region, u32)> {
         self.0.retain(|region, _| is_there(region));
         self.0.iter().map(|(region, wanted)| (region.clone(), wanted.nodes)).collect()
     }
 }
 
-impl Wanted {
-    fn note(&mut self, nodes: u32, now_ms: u64) -> bool {
+impl Recommendation {
+    fn update(&mut self, nodes: u32, now_ms: u64) -> bool {
         let order = nodes.cmp(&self.nodes);
         if order == Ordering::Equal {
             self.other = None;
             return false;
         }
         let before = self.other.filter(|other| other.order == order);
-        let mut other = before.unwrap_or(Other { order, since_ms: now_ms, nodes });
+        let mut other = before.unwrap_or(PendingChange { order, since_ms: now_ms, nodes });
         let (nearest, hold) = match order {
-            Ordering::Greater => (other.nodes.min(nodes), RISES),
-            _ => (other.nodes.max(nodes), FALLS),
+            Ordering::Greater => (other.nodes.min(nodes), SCALE_UP_WINDOW),
+            _ => (other.nodes.max(nodes), SCALE_DOWN_WINDOW),
         };
         other.nodes = nearest;
         if Duration::from_millis(now_ms.saturating_sub(other.since_ms)) < hold {
@@ -87,7 +91,7 @@ mod tests {
     fn told(busy: impl IntoIterator<Item = f64>) -> Vec<(u64, u32)> {
         let (region, mut scaling) = ("eu".parse().unwrap(), Scaling::default());
         let noted = (0..).zip(busy).filter_map(|(minute, busy)| {
-            Some((minute, scaling.note(&region, busy, 0.6, minute * 60_000)?))
+            Some((minute, scaling.record_load(&region, busy, 0.6, minute * 60_000)?))
         });
         noted.collect()
     }
@@ -107,7 +111,7 @@ mod tests {
 
         #[test]
         fn any_number_has_nodes(busy: f64) {
-            prop_assert!(told([1.0, busy, busy, busy]).iter().all(|(_, nodes)| (1..=MOST).contains(nodes)));
+            prop_assert!(told([1.0, busy, busy, busy]).iter().all(|(_, nodes)| (1..=MAX_NODES).contains(nodes)));
         }
     }
 }

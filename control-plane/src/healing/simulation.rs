@@ -9,8 +9,8 @@ use std::{collections::BTreeMap, time::Duration};
 use wcdn_proto::{NodeId, Region};
 
 use super::{
-    outliers::{Action, Outliers, Seen},
-    warming::{self, Started, Warming},
+    outliers::{Action, NodeObservation, Outliers},
+    warming::{self, Warming, WarmupObservation},
 };
 
 /// Length of a simulation step and of a week, in seconds.
@@ -188,10 +188,10 @@ impl World {
             let homeless: f64 =
                 (0..3).filter(|region| !regions[*region]).map(|region| wanted[region]).sum();
             all += wanted.iter().sum::<f64>();
-            let seen: Vec<Seen> = (0..self.nodes.len())
+            let seen: Vec<NodeObservation> = (0..self.nodes.len())
                 .map(|n| {
                     let node = &self.nodes[n];
-                    let mut seen = Seen {
+                    let mut seen = NodeObservation {
                         node: node.id.clone(),
                         region: node.name.clone(),
                         is_up: is_up(n),
@@ -230,7 +230,7 @@ impl World {
                 .collect();
             let clock_ms = self.clock_ms(now);
             let place = |id: &NodeId| self.nodes.iter().position(|node| node.id == *id).unwrap();
-            let actions = if heals { outliers.look(&seen, clock_ms) } else { Vec::new() };
+            let actions = if heals { outliers.evaluate(&seen, clock_ms) } else { Vec::new() };
             for action in actions {
                 match action {
                     Action::Cordon { node, .. } => {
@@ -242,7 +242,7 @@ impl World {
                     }
                 }
             }
-            let started = (0..self.nodes.len()).map(|n| Started {
+            let started = (0..self.nodes.len()).map(|n| WarmupObservation {
                 node: self.nodes[n].id.clone(),
                 region: self.nodes[n].name.clone(),
                 incarnation: starts[n].incarnation,
@@ -257,8 +257,8 @@ impl World {
                 cold_since_ms: cold.get(&n).copied(),
                 is_warm: now >= starts[n].warm_from,
             });
-            let started: Vec<Started> = started.collect();
-            let actions = if heals { warming.look(&started, clock_ms) } else { Vec::new() };
+            let started: Vec<WarmupObservation> = started.collect();
+            let actions = if heals { warming.evaluate(&started, clock_ms) } else { Vec::new() };
             for action in actions {
                 match action {
                     warming::Action::Warm { node, cordon, .. } => {

@@ -6,7 +6,7 @@ use wcdn_proto::{NodeId, Region};
 
 /// The current observed state of a node.
 #[derive(Debug, Clone)]
-pub(crate) struct Started {
+pub(crate) struct WarmupObservation {
     pub(crate) node: NodeId,
     pub(crate) region: Region,
     /// Identifier of this run of the node's process.
@@ -38,30 +38,31 @@ pub(crate) enum Action {
 pub(crate) struct Warming(HashMap<NodeId, u64>);
 
 /// Uptime below which a node counts as newly started, in seconds.
-pub(super) const YOUNG_S: u64 = 90;
+pub(super) const STARTUP_PERIOD_S: u64 = 90;
 
 /// Maximum time for which a cold node stays cordoned.
-const PATIENCE_MS: u64 = 60_000;
+const WARMUP_TIMEOUT_MS: u64 = 60_000;
 
 impl Warming {
     /// Returns the actions for the observed state.
-    pub(crate) fn look(&mut self, nodes: &[Started], now_ms: u64) -> Vec<Action> {
+    pub(crate) fn evaluate(&mut self, nodes: &[WarmupObservation], now_ms: u64) -> Vec<Action> {
         let mut actions = Vec::new();
         let mut cordoned: HashMap<&Region, usize> = HashMap::new();
         for node in nodes {
             let of_region = || nodes.iter().filter(|other| other.region == node.region);
-            let others_serve = of_region().any(|other| other.node != node.node && other.is_old());
+            let others_serve =
+                of_region().any(|other| other.node != node.node && other.is_established());
             // Never cordon in a small region: a rolling update stops the next node as soon as this one is ready.
             let most = of_region().count() / 3;
             let out = of_region().filter(|other| !other.serves).count();
             if let Some(since) = node.cold_since_ms {
                 let waited = now_ms.saturating_sub(since);
-                if node.is_warm || waited >= PATIENCE_MS || !others_serve || out > most {
+                if node.is_warm || waited >= WARMUP_TIMEOUT_MS || !others_serve || out > most {
                     actions.push(Action::Return(node.node.clone()));
                 }
                 continue;
             }
-            let is_young = node.uptime_s.is_some_and(|uptime| uptime < YOUNG_S);
+            let is_young = node.uptime_s.is_some_and(|uptime| uptime < STARTUP_PERIOD_S);
             let is_known = self.0.get(&node.node) == Some(&node.incarnation);
             if !(node.serves && is_young) || is_known {
                 continue;
@@ -78,9 +79,9 @@ impl Warming {
     }
 }
 
-impl Started {
-    fn is_old(&self) -> bool {
-        self.serves && self.uptime_s.is_none_or(|uptime| uptime >= YOUNG_S)
+impl WarmupObservation {
+    fn is_established(&self) -> bool {
+        self.serves && self.uptime_s.is_none_or(|uptime| uptime >= STARTUP_PERIOD_S)
     }
 }
 
@@ -89,8 +90,8 @@ mod tests {
     use super::*;
 
     /// Nodes of one region, by how many seconds ago they started.
-    fn region(uptimes: &[u64]) -> Vec<Started> {
-        let node = |(n, uptime_s): (usize, &u64)| Started {
+    fn region(uptimes: &[u64]) -> Vec<WarmupObservation> {
+        let node = |(n, uptime_s): (usize, &u64)| WarmupObservation {
             node: format!("eu-{n}").parse().unwrap(),
             region: "eu".parse().unwrap(),
             incarnation: 7,
@@ -104,8 +105,8 @@ mod tests {
     }
 
     /// Who is warmed, and whether it takes no viewers meanwhile.
-    fn warmed(nodes: &[Started]) -> Vec<(String, bool)> {
-        let actions = Warming::default().look(nodes, 0).into_iter();
+    fn warmed(nodes: &[WarmupObservation]) -> Vec<(String, bool)> {
+        let actions = Warming::default().evaluate(nodes, 0).into_iter();
         let warmed = actions.filter_map(|action| match action {
             Action::Warm { node, cordon, .. } => Some((node.to_string(), cordon)),
             Action::Return(_) => None,
@@ -119,16 +120,16 @@ mod tests {
         assert!(warmed(&region(&[5_000, 4_000])).is_empty());
         let mut nodes = region(&[5_000, 4_000, 3]);
         let mut warming = Warming::default();
-        assert_eq!(warming.look(&nodes, 0).len(), 1);
-        assert!(warming.look(&nodes, 1_000).is_empty(), "once for each start");
+        assert_eq!(warming.evaluate(&nodes, 0).len(), 1);
+        assert!(warming.evaluate(&nodes, 1_000).is_empty(), "once for each start");
         (nodes[2].serves, nodes[2].cold_since_ms) = (false, Some(1_000));
-        assert!(warming.look(&nodes, 30_000).is_empty());
+        assert!(warming.evaluate(&nodes, 30_000).is_empty());
         let back = [Action::Return("eu-2".parse().unwrap())];
-        assert_eq!(warming.look(&nodes, 61_000), back, "it waited long enough");
+        assert_eq!(warming.evaluate(&nodes, 61_000), back, "it waited long enough");
         nodes[1].serves = false;
-        assert_eq!(warming.look(&nodes, 5_000), back, "another one is gone");
+        assert_eq!(warming.evaluate(&nodes, 5_000), back, "another one is gone");
         (nodes[1].serves, nodes[2].is_warm) = (true, true);
-        assert_eq!(warming.look(&nodes, 5_000), back);
+        assert_eq!(warming.evaluate(&nodes, 5_000), back);
     }
 
     #[test]
@@ -141,6 +142,6 @@ mod tests {
         assert_eq!(most.iter().filter(|(_, cordon)| *cordon).count(), 2, "a third of the region");
         let mut alone = region(&[5_000, 3]);
         (alone[1].serves, alone[1].cold_since_ms, alone[0].serves) = (false, Some(0), false);
-        assert_eq!(Warming::default().look(&alone, 1_000).len(), 1, "the other one is gone");
+        assert_eq!(Warming::default().evaluate(&alone, 1_000).len(), 1, "the other one is gone");
     }
 }

@@ -200,7 +200,7 @@ impl Recorder {
             ejections = Ejections::apply(pool, candidates);
             Ok(!ejections.is_empty() && self.is_ours(pool))
         };
-        match self.pools.edit(&Author::program(BY), edit).await {
+        match self.pools.edit(&Author::internal(BY), edit).await {
             Ok(Some(_)) => done.add(ejections),
             Ok(None) => done.spared = ejections.spared,
             Err(error) => {

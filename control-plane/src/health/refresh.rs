@@ -63,6 +63,6 @@ impl Monitor {
         let operators = self.lists.read(from).await?;
         let merge =
             |pool: &mut OriginPool| Ok(!self.lists.merge(pool, &operators, false)?.is_empty());
-        self.pools.edit(&Author::program(BY), merge).await
+        self.pools.edit(&Author::internal(BY), merge).await
     }
 }

@@ -3,12 +3,12 @@
 use wcdn_proto::ContentId;
 use wcdn_site::media_type::MediaType;
 
-use super::{Importing, Shared, presence::Presence};
+use super::{Importer, Shared, presence::Presence};
 use crate::{
-    intake::Head,
+    intake::UploadSpec,
     model::{
         file::{File, FileId, NewVersion, ReceivedBlob},
-        import::Link,
+        import::LinkedContent,
         media_type,
         vault::Vault,
     },
@@ -27,19 +27,19 @@ pub(crate) struct Linkable {
     pub(crate) renewal_cost_frost: u64,
 }
 
-impl Importing {
+impl Importer {
     /// Looks up content that a vault is to link to.
     ///
     /// # Errors
     /// [`Refusal::NotEncrypted`]; [`Refusal::NoContent`]; [`Refusal::NoSource`] if no edge or aggregator responds.
-    pub(crate) async fn look(
+    pub(crate) async fn look_up(
         &self,
         vault: &Vault,
         content: ContentId,
     ) -> Result<Linkable, Refusal> {
-        admits(vault)?;
+        check_not_encrypted(vault)?;
         let (presence, (end_epoch, quilt_bytes)) =
-            tokio::join!(self.0.sources.look(&content), self.0.renewal_facts(vault, content));
+            tokio::join!(self.0.sources.probe(&content), self.0.renewal_facts(vault, content));
         let bytes = match presence {
             Presence::There { bytes } => bytes,
             Presence::Absent => return Err(Refusal::NoContent { id: content }),
@@ -59,13 +59,13 @@ impl Importing {
     /// The same refusals as an upload.
     pub(crate) async fn link(
         &self,
-        head: &Head,
+        head: &UploadSpec,
         Linkable { content, bytes, end_epoch, .. }: Linkable,
     ) -> Result<FileId, Refusal> {
-        let known = self.0.store.file_that_was(&head.vault.id, &head.name, &content);
+        let known = self.0.store.file_with_version_of(&head.vault.id, &head.name, &content);
         match self.0.store.in_time(known).await? {
             Some(file) => Ok(file),
-            None => Ok(self.0.link(head, Link { content, end_epoch }, bytes).await?.id),
+            None => Ok(self.0.link(head, LinkedContent { content, end_epoch }, bytes).await?.id),
         }
     }
 }
@@ -86,7 +86,7 @@ impl Shared {
             if !is_quilt {
                 return None;
             }
-            match self.sources.look(&ContentId::Blob(blob)).await {
+            match self.sources.probe(&ContentId::Blob(blob)).await {
                 Presence::There { bytes } => Some(bytes),
                 Presence::Absent | Presence::Unknown => None,
             }
@@ -105,8 +105,13 @@ impl Shared {
     }
 
     /// Adds a linked version of `bytes` bytes.
-    pub(super) async fn link(&self, head: &Head, link: Link, bytes: u64) -> Result<File, Refusal> {
-        admits(&head.vault)?;
+    pub(super) async fn link(
+        &self,
+        head: &UploadSpec,
+        link: LinkedContent,
+        bytes: u64,
+    ) -> Result<File, Refusal> {
+        check_not_encrypted(&head.vault)?;
         let new = NewVersion {
             vault: head.vault.id.clone(),
             name: head.name.clone(),
@@ -129,7 +134,7 @@ impl Shared {
 }
 
 /// Rejects encrypted vaults, which must not link to publicly readable content.
-fn admits(vault: &Vault) -> Result<(), Refusal> {
+fn check_not_encrypted(vault: &Vault) -> Result<(), Refusal> {
     match vault.settings.is_encrypted {
         true => Err(Refusal::NotEncrypted { vault: vault.name.clone() }),
         false => Ok(()),
@@ -154,7 +159,7 @@ mod tests {
         for declared in ["text/plain", "text/plain; charset=iso-8859-1", "text/csv"] {
             for name in ["a.txt", "a.csv", "a"] {
                 assert_eq!(
-                    media_type::named(&stored_type(declared, name), name),
+                    media_type::for_name(&stored_type(declared, name), name),
                     declared,
                     "{name}"
                 );

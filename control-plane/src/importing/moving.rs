@@ -8,37 +8,38 @@ use tokio::time::sleep;
 use wcdn_proto::pb::admin::v1::ImportState;
 use wcdn_tusky::{Content, RemoteId, Tusky};
 
-use super::{Halt, Turn, presence::Presence, told};
+use super::{Halt, ImportWorker, error_chain, presence::Presence};
 use crate::{
-    intake::Head,
-    model::import::{Import, ImportFile, Link, Moved},
+    intake::UploadSpec,
+    model::import::{FileImportResult, Import, ImportFile, LinkedContent},
     refusal::Refusal,
 };
 
 /// Maximum concurrent file transfers from an account.
-const AT_ONCE: u32 = 8;
+const CONCURRENCY: u32 = 8;
 
 /// Attempts for a file whose transfer is interrupted.
-const TRIES: u32 = 5;
+const MAX_ATTEMPTS: u32 = 5;
 
 /// Delay before a file is retried.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Delay before a retry when the spool is full.
-const LONG_PAUSE: Duration = Duration::from_secs(15);
+const SPOOL_FULL_DELAY: Duration = Duration::from_secs(15);
 
 const MOVING: ImportState = ImportState::Moving;
 
-impl Turn {
+impl ImportWorker {
     /// Transfers all remaining files. Finished files are recorded even if others in the batch halt the import.
-    pub(super) async fn move_all(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
+    pub(super) async fn transfer_all(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
         loop {
-            let next = || self.store().next_import_files(self.fence, import, AT_ONCE);
-            let files = self.surely(next).await;
+            let next = || self.store().next_import_files(self.fence, import, CONCURRENCY);
+            let files = self.retry_forever(next).await;
             if files.is_empty() {
                 return Ok(());
             }
-            let moving = files.iter().map(|file| Box::pin(self.bring_one(account, import, file)));
+            let moving =
+                files.iter().map(|file| Box::pin(self.transfer_file(account, import, file)));
             let all = join_all(moving).await;
             let (mut moved, mut halted) = (Vec::new(), Ok(()));
             for (file, came) in files.iter().zip(all) {
@@ -47,25 +48,26 @@ impl Turn {
                     Err(halt) => halted = Err(halt),
                 }
             }
-            self.surely(|| self.store().note_import_files(self.fence, import, &moved)).await;
+            self.retry_forever(|| self.store().record_import_outcomes(self.fence, import, &moved))
+                .await;
             halted?;
             // Check for a stop request after each batch.
-            self.note(import, MOVING, "").await?;
+            self.record_state(import, MOVING, "").await?;
         }
     }
 
-    async fn bring_one(
+    async fn transfer_file(
         &self,
         account: &Tusky,
         import: &Import,
         file: &ImportFile,
-    ) -> Result<Moved, Halt> {
-        let Some(vault) = self.surely(|| self.store().vault(&file.vault)).await else {
+    ) -> Result<FileImportResult, Halt> {
+        let Some(vault) = self.retry_forever(|| self.store().vault(&file.vault)).await else {
             let problem =
                 format!("the vault {:?} was renamed or deleted during the import", file.vault);
-            return Ok(Moved::Failed(problem));
+            return Ok(FileImportResult::Failed(problem));
         };
-        let head = Head {
+        let head = UploadSpec {
             vault,
             name: file.name.clone(),
             tags: Vec::new(),
@@ -80,19 +82,19 @@ impl Turn {
         let Some(content) = file.content else {
             return self.copy(account, import, file, head).await;
         };
-        let bytes = match self.shared.sources.look(&content).await {
+        let bytes = match self.shared.sources.probe(&content).await {
             Presence::There { bytes } => bytes,
             // Trust the size that the account reported.
             Presence::Unknown => file.bytes,
             // Tusky may still have content that has expired on Walrus.
             Presence::Absent => return self.copy(account, import, file, head).await,
         };
-        let end_epoch = self.shared.ends.of(file.end_epoch, file.expires_at_ms).await;
+        let end_epoch = self.shared.ends.end_epoch(file.end_epoch, file.expires_at_ms).await;
         loop {
-            match self.shared.link(&head, Link { content, end_epoch }, bytes).await {
-                Ok(file) => return Ok(Moved::Linked(file.id)),
-                Err(Refusal::StoreFailed) => sleep(PAUSE).await,
-                Err(refusal) => return Ok(Moved::Failed(refusal.message())),
+            match self.shared.link(&head, LinkedContent { content, end_epoch }, bytes).await {
+                Ok(file) => return Ok(FileImportResult::Linked(file.id)),
+                Err(Refusal::StoreFailed) => sleep(RETRY_DELAY).await,
+                Err(refusal) => return Ok(FileImportResult::Failed(refusal.message())),
             }
         }
     }
@@ -103,43 +105,45 @@ impl Turn {
         account: &Tusky,
         import: &Import,
         file: &ImportFile,
-        mut head: Head,
-    ) -> Result<Moved, Halt> {
+        mut head: UploadSpec,
+    ) -> Result<FileImportResult, Halt> {
         let Ok(id) = file.remote.parse::<RemoteId>() else {
-            return Ok(Moved::Failed("the file's Tusky ID is not valid in a URL path".to_owned()));
+            return Ok(FileImportResult::Failed(
+                "the file's Tusky ID is not valid in a URL path".to_owned(),
+            ));
         };
-        let mut tries = TRIES;
+        let mut tries = MAX_ATTEMPTS;
         loop {
-            let content = match self.patiently(import, MOVING, || account.content(&id)).await? {
+            let content = match self.with_backoff(import, MOVING, || account.content(&id)).await? {
                 Ok(content) => content,
-                Err(error) => return Ok(Moved::Failed(told(&error))),
+                Err(error) => return Ok(FileImportResult::Failed(error_chain(&error))),
             };
             head.size = content.length;
-            let taken = self.shared.intake.take(&head, pin!(pieces(content))).await;
+            let taken = self.shared.intake.ingest(&head, pin!(chunk_stream(content))).await;
             match taken {
-                Ok(file) => return Ok(Moved::Copied(file.id)),
+                Ok(file) => return Ok(FileImportResult::Copied(file.id)),
                 // Space is freed as publishers store files.
                 Err(refusal @ Refusal::SpoolFull) => {
-                    self.note(import, MOVING, &refusal.message()).await?;
-                    sleep(LONG_PAUSE).await;
+                    self.record_state(import, MOVING, &refusal.message()).await?;
+                    sleep(SPOOL_FULL_DELAY).await;
                 }
-                Err(refusal) if tries > 1 && may_pass(&refusal) => {
+                Err(refusal) if tries > 1 && is_retryable(&refusal) => {
                     tries -= 1;
-                    sleep(PAUSE).await;
+                    sleep(RETRY_DELAY).await;
                 }
-                Err(refusal) => return Ok(Moved::Failed(refusal.message())),
+                Err(refusal) => return Ok(FileImportResult::Failed(refusal.message())),
             }
         }
     }
 }
 
 /// Returns whether a retry of the same file may succeed.
-fn may_pass(refusal: &Refusal) -> bool {
+fn is_retryable(refusal: &Refusal) -> bool {
     matches!(refusal, Refusal::UploadBroken) || refusal.retry_after().is_some()
 }
 
 /// Streams the bytes of a download.
-fn pieces(content: Content) -> impl Stream<Item = Result<Bytes, Refusal>> {
+fn chunk_stream(content: Content) -> impl Stream<Item = Result<Bytes, Refusal>> {
     stream::unfold(content, |mut content| async move {
         let piece = content.chunk().await.map_err(|_| Refusal::UploadBroken).transpose()?;
         Some((piece, content))

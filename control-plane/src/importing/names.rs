@@ -15,10 +15,10 @@ use crate::model::{file::FileName, key::is_legible, vault::VaultId};
 pub(super) struct Folders(HashMap<RemoteId, (Option<RemoteId>, String)>);
 
 /// Maximum folder depth. Anything deeper is treated as a cycle.
-const DEEPEST: usize = 64;
+const MAX_DEPTH: usize = 64;
 
 /// Number of ID characters appended to distinguish vaults with the same name.
-const SHORT: usize = 8;
+const ID_SUFFIX_LEN: usize = 8;
 
 impl Folders {
     pub(super) fn add(&mut self, folders: impl IntoIterator<Item = RemoteFolder>) {
@@ -30,10 +30,10 @@ impl Folders {
     }
 
     /// Returns the names of `folder` and its ancestors, outermost first.
-    fn around(&self, folder: Option<&RemoteId>) -> Vec<&str> {
+    fn ancestors(&self, folder: Option<&RemoteId>) -> Vec<&str> {
         let (mut names, mut at) = (Vec::new(), folder);
         while let Some((parent, name)) = at.and_then(|id| self.0.get(id))
-            && names.len() < DEEPEST
+            && names.len() < MAX_DEPTH
         {
             names.push(name.as_str());
             at = parent.as_ref();
@@ -47,24 +47,24 @@ impl Folders {
 pub(super) fn vaults(vaults: &[RemoteVault], prefix: &str) -> Vec<String> {
     let mut counts: HashMap<String, usize> = HashMap::new();
     for vault in vaults {
-        *counts.entry(plain(vault)).or_default() += 1;
+        *counts.entry(sanitized_name(vault)).or_default() += 1;
     }
     let named = |vault: &RemoteVault| {
-        let (name, id) = (plain(vault), vault.id.as_str());
-        let short: String = id.chars().take(SHORT).collect();
+        let (name, id) = (sanitized_name(vault), vault.id.as_str());
+        let short: String = id.chars().take(ID_SUFFIX_LEN).collect();
         let name = match counts[&name] {
             _ if name.is_empty() => id.to_owned(),
             1 => name,
             _ => format!("{name} {short}"),
         };
         let name = format!("{prefix}{name}");
-        if is_vault(&name) { name } else { format!("{prefix}{id}") }
+        if is_valid_vault_name(&name) { name } else { format!("{prefix}{id}") }
     };
     vaults.iter().map(named).collect()
 }
 
 /// Returns the vault's name with slashes and whitespace normalized, or its ID if it is encrypted.
-fn plain(vault: &RemoteVault) -> String {
+fn sanitized_name(vault: &RemoteVault) -> String {
     if vault.is_encrypted {
         return vault.id.to_string();
     }
@@ -72,18 +72,18 @@ fn plain(vault: &RemoteVault) -> String {
     words.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-fn is_vault(name: &str) -> bool {
+fn is_valid_vault_name(name: &str) -> bool {
     is_legible(name) && name.parse::<VaultId>().is_err()
 }
 
 /// Returns the names that occur more than once in `files`.
-pub(super) fn shared(files: &[RemoteFile]) -> HashSet<&str> {
+pub(super) fn duplicates(files: &[RemoteFile]) -> HashSet<&str> {
     let mut seen = HashSet::new();
     files.iter().map(|file| file.name.as_str()).filter(|name| !seen.insert(*name)).collect()
 }
 
 /// Returns the file's name with its ID inserted before the extension.
-pub(super) fn apart(file: &RemoteFile) -> String {
+pub(super) fn with_id(file: &RemoteFile) -> String {
     let RemoteFile { name, id, .. } = file;
     match name.rsplit_once('.') {
         Some((stem, kind)) if !stem.is_empty() => format!("{stem} {id}.{kind}"),
@@ -97,10 +97,10 @@ pub(super) fn file(
     name: &str,
     folders: &Folders,
 ) -> (FileName, BTreeMap<String, String>) {
-    let around = folders.around(file.folder.as_ref());
+    let around = folders.ancestors(file.folder.as_ref());
     let mut metadata = BTreeMap::from([("tusky-id".to_owned(), file.id.to_string())]);
     let path = around.iter().copied().chain([name]).collect::<Vec<_>>().join("/");
-    let is_plain = file.sealing.is_none() && around.len() < DEEPEST;
+    let is_plain = file.sealing.is_none() && around.len() < MAX_DEPTH;
     let name = FileName::parse(&path).ok().filter(|_| is_plain);
     if let Some(name) = name {
         return (name, metadata);
@@ -189,8 +189,8 @@ mod tests {
     #[test]
     fn files_of_one_name_are_told_apart_by_their_ids() {
         let files = ["a.txt", "b.txt", "a.txt", "a.txt"].map(|name| named(name, None, None));
-        assert_eq!(shared(&files), HashSet::from(["a.txt"]));
-        let names = ["a.tar.gz", "README", ".env"].map(|name| apart(&named(name, None, None)));
+        assert_eq!(duplicates(&files), HashSet::from(["a.txt"]));
+        let names = ["a.tar.gz", "README", ".env"].map(|name| with_id(&named(name, None, None)));
         assert_eq!(names, ["a.tar f-1.gz", "README f-1", ".env f-1"]);
     }
 

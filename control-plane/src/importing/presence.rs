@@ -32,11 +32,11 @@ pub(super) enum Presence {
 }
 
 /// Number of edges and of aggregators queried per check.
-const EDGES: usize = 1;
-const AGGREGATORS: usize = 2;
+const MAX_EDGES: usize = 1;
+const MAX_AGGREGATORS: usize = 2;
 
 /// Total timeout of one check. A client that sends a list waits for up to two checks.
-const PATIENCE: Duration = Duration::from_secs(4);
+const TIMEOUT: Duration = Duration::from_secs(4);
 
 impl Sources {
     pub(super) fn new(nodes: Arc<Nodes>, health: Monitor) -> Self {
@@ -44,11 +44,11 @@ impl Sources {
     }
 
     /// Checks whether the content is on Walrus. One positive response is enough.
-    pub(super) async fn look(&self, content: &ContentId) -> Presence {
-        look(&self.all(), content).await
+    pub(super) async fn probe(&self, content: &ContentId) -> Presence {
+        probe_in_order(&self.candidates(), content).await
     }
 
-    fn all(&self) -> Vec<Aggregator> {
+    fn candidates(&self) -> Vec<Aggregator> {
         let nodes = self.nodes.tracker.lock().nodes(Instant::now());
         let live = nodes.iter().filter(|node| matches!(node.state, State::Live));
         let urls = live.filter_map(|node| {
@@ -59,21 +59,21 @@ impl Sources {
         let mut aggregators = Target::all(&self.health.pools.now());
         aggregators.retain(|it| it.key.kind == Kind::Aggregator && !it.origin.ejected);
         aggregators.shuffle(&mut rand::rng());
-        let edges = edges.into_iter().take(EDGES);
+        let edges = edges.into_iter().take(MAX_EDGES);
         let edges = edges.map(|url| Aggregator::new(self.http.clone(), url));
-        let aggregators = aggregators.iter().take(AGGREGATORS);
+        let aggregators = aggregators.iter().take(MAX_AGGREGATORS);
         edges.chain(aggregators.map(|target| self.health.prober.aggregator(target))).collect()
     }
 }
 
 /// Queries the sources in turn. Each gets a share of the remaining time, so an unresponsive one does not starve the
 /// others.
-async fn look(sources: &[Aggregator], content: &ContentId) -> Presence {
-    let (mut said, end) = (Presence::Unknown, Instant::now() + PATIENCE);
+async fn probe_in_order(sources: &[Aggregator], content: &ContentId) -> Presence {
+    let (mut said, end) = (Presence::Unknown, Instant::now() + TIMEOUT);
     for (source, left) in sources.iter().zip((1..=sources.len()).rev()) {
         let time = end.saturating_duration_since(Instant::now());
         let share = time / u32::try_from(left).unwrap_or(u32::MAX);
-        match timeout(share, bytes(source, content)).await {
+        match timeout(share, content_length(source, content)).await {
             Ok(Ok(bytes)) => return Presence::There { bytes },
             Ok(Err(AggregatorError::BlobNotFound | AggregatorError::PatchNotFound)) => {
                 said = Presence::Absent;
@@ -85,7 +85,7 @@ async fn look(sources: &[Aggregator], content: &ContentId) -> Presence {
 }
 
 /// Returns the length of the content. The content is expected to exist, so a cached 404 is bypassed.
-async fn bytes(source: &Aggregator, content: &ContentId) -> Result<u64, AggregatorError> {
+async fn content_length(source: &Aggregator, content: &ContentId) -> Result<u64, AggregatorError> {
     let source = source.bypassing_cached_404();
     match content {
         ContentId::Patch(patch) => Ok(source.file(patch).await?.total()),
@@ -115,7 +115,7 @@ mod tests {
         let router = Router::new().route("/v1/blobs/{id}", get(|| async { "seven b" }));
         tokio::select! {
             _ = axum::serve(other, router).into_future() => unreachable!("it serves on"),
-            found = look(&sources, &content) => assert_eq!(found, Presence::There { bytes: 7 }),
+            found = probe_in_order(&sources, &content) => assert_eq!(found, Presence::There { bytes: 7 }),
         }
         drop(silent);
     }

@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{ImportOutcome, ImportState};
 use wcdn_tusky::{Dialect, RemoteFile, RemoteVault, Status, Tusky, TuskyError};
 
 use super::{
-    Halt, Turn,
+    Halt, ImportWorker,
     names::{self, Folders},
 };
 use crate::{
@@ -24,10 +24,10 @@ const MAX_VAULTS: usize = 10_000;
 const MAX_FOLDERS: usize = 200_000;
 
 /// Maximum number of files held in memory to detect duplicate names.
-const MAX_HELD: usize = 100_000;
+const MAX_BUFFERED_FILES: usize = 100_000;
 
 /// Number of files recorded per database write.
-const NOTED: usize = 1_000;
+const PLAN_BATCH: usize = 1_000;
 
 /// Header in which Tusky returns an encrypted vault's keys, each encrypted to its owner.
 const VAULT_KEYS: HeaderName = HeaderName::from_static("encrypted-vault-keys");
@@ -36,14 +36,14 @@ const VAULT_KEYS: HeaderName = HeaderName::from_static("encrypted-vault-keys");
 const KEY_TRIES: usize = 3;
 
 /// Media type of ciphertext.
-const UNKNOWN: &str = "application/octet-stream";
+const OCTET_STREAM: &str = "application/octet-stream";
 
 /// Error for files whose destination vault belongs to another tenant.
-const ANOTHERS: &str =
+const FOREIGN_VAULT_ERROR: &str =
     "a vault with this name belongs to another tenant; run the import again with --vault-prefix";
 
 /// The local destination of a remote vault.
-struct Shelf<'a> {
+struct TargetVault<'a> {
     name: &'a str,
     folders: Folders,
     /// Keys needed to decrypt the files, if the vault is encrypted.
@@ -53,14 +53,14 @@ struct Shelf<'a> {
     is_dry: bool,
 }
 
-impl Turn {
+impl ImportWorker {
     /// Lists the account and records every file. After a crash the listing restarts, and recorded files are kept.
-    pub(super) async fn read(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
+    pub(super) async fn list_account(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
         let (mut vaults, mut after) = (Vec::new(), None::<String>);
         loop {
-            let page = self.ask(import, || account.vaults(after.as_deref())).await?;
+            let page = self.fetch_page(import, || account.vaults(after.as_deref())).await?;
             vaults.extend(page.items);
-            after = further(after, page.next);
+            after = next_cursor(after, page.next);
             if after.is_none() {
                 break;
             }
@@ -73,10 +73,10 @@ impl Turn {
         let names = names::vaults(&vaults, &import.prefix);
         for (vault, name) in vaults.iter().zip(&names) {
             let here = new_vault(import, vault, name);
-            let opening = || self.store().open_import_vault(self.fence, import, &here);
-            let is_open = self.surely(opening).await;
+            let opening = || self.store().ensure_import_vault(self.fence, import, &here);
+            let is_open = self.retry_forever(opening).await;
             let (folders, keys) = (self.folders(account, import, vault).await?, BTreeMap::new());
-            let shelf = Shelf { name, folders, keys, is_open, is_dry: import.is_dry };
+            let shelf = TargetVault { name, folders, keys, is_open, is_dry: import.is_dry };
             self.read_files(account, import, vault, shelf).await?;
         }
         Ok(())
@@ -90,9 +90,10 @@ impl Turn {
     ) -> Result<Folders, Halt> {
         let (mut folders, mut after) = (Folders::default(), None::<String>);
         loop {
-            let page = self.ask(import, || account.folders(&vault.id, after.as_deref())).await?;
+            let page =
+                self.fetch_page(import, || account.folders(&vault.id, after.as_deref())).await?;
             folders.add(page.items);
-            after = further(after, page.next);
+            after = next_cursor(after, page.next);
             if after.is_none() {
                 return Ok(folders);
             }
@@ -109,19 +110,20 @@ impl Turn {
         account: &Tusky,
         import: &Import,
         vault: &RemoteVault,
-        mut shelf: Shelf<'_>,
+        mut shelf: TargetVault<'_>,
     ) -> Result<(), Halt> {
         // Version 2 of the API does not report a file's folder.
         let are_mixed = account.endpoint().dialect == Dialect::V2 && shelf.folders.count() > 0;
         let (mut files, mut are_many, mut after) = (Vec::new(), false, None::<String>);
         loop {
-            let page = self.ask(import, || account.files(&vault.id, after.as_deref())).await?;
+            let page =
+                self.fetch_page(import, || account.files(&vault.id, after.as_deref())).await?;
             if vault.is_encrypted && shelf.keys.is_empty() && !import.is_dry {
                 shelf.keys = self.keys(account, import, &page.items).await?;
             }
             files.extend(page.items);
-            after = further(after, page.next);
-            are_many |= files.len() > MAX_HELD;
+            after = next_cursor(after, page.next);
+            are_many |= files.len() > MAX_BUFFERED_FILES;
             if !are_mixed {
                 self.plan(import, &shelf, &files, |_| false).await;
                 files.clear();
@@ -130,7 +132,7 @@ impl Turn {
                 self.plan(import, &shelf, &files, |_| true).await;
                 files.clear();
             } else if after.is_none() {
-                let shared = names::shared(&files);
+                let shared = names::duplicates(&files);
                 self.plan(import, &shelf, &files, |file| shared.contains(&*file.name)).await;
             }
             if after.is_none() {
@@ -143,14 +145,14 @@ impl Turn {
     async fn plan(
         &self,
         import: &Import,
-        shelf: &Shelf<'_>,
+        shelf: &TargetVault<'_>,
         files: &[RemoteFile],
         is_apart: impl Fn(&RemoteFile) -> bool,
     ) {
-        for files in files.chunks(NOTED) {
-            let planned = files.iter().map(|file| planned(file, shelf, is_apart(file)));
+        for files in files.chunks(PLAN_BATCH) {
+            let planned = files.iter().map(|file| plan_file(file, shelf, is_apart(file)));
             let planned: Vec<ImportFile> = planned.collect();
-            self.surely(|| self.store().plan_import(self.fence, import, &planned)).await;
+            self.retry_forever(|| self.store().plan_import(self.fence, import, &planned)).await;
         }
     }
 
@@ -164,7 +166,7 @@ impl Turn {
     ) -> Result<BTreeMap<String, String>, Halt> {
         for file in files.iter().take(KEY_TRIES) {
             let asking = || account.content(&file.id);
-            let Ok(content) = self.patiently(import, ImportState::Reading, asking).await? else {
+            let Ok(content) = self.with_backoff(import, ImportState::Reading, asking).await? else {
                 continue;
             };
             let keys = content.sealing.get(VAULT_KEYS).and_then(|keys| keys.to_str().ok());
@@ -181,16 +183,16 @@ impl Turn {
     }
 
     /// Requests one page of a listing. A permanent error halts the import.
-    async fn ask<T, W>(&self, import: &Import, ask: impl Fn() -> W) -> Result<T, Halt>
+    async fn fetch_page<T, W>(&self, import: &Import, ask: impl Fn() -> W) -> Result<T, Halt>
     where
         W: Future<Output = Result<T, TuskyError>>,
     {
-        self.patiently(import, ImportState::Reading, ask).await?.map_err(Halt::Account)
+        self.with_backoff(import, ImportState::Reading, ask).await?.map_err(Halt::Account)
     }
 }
 
 /// Returns the next page cursor, or `None` if it repeats the previous one and would loop forever.
-fn further(before: Option<String>, next: Option<String>) -> Option<String> {
+fn next_cursor(before: Option<String>, next: Option<String>) -> Option<String> {
     next.filter(|next| before.as_ref() != Some(next))
 }
 
@@ -219,21 +221,21 @@ fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
 
 /// Builds the import record of a file. With `is_apart` the name includes the ID, so that it does not become a version
 /// of another file.
-fn planned(file: &RemoteFile, shelf: &Shelf<'_>, is_apart: bool) -> ImportFile {
-    let called = if is_apart { names::apart(file) } else { file.name.clone() };
+fn plan_file(file: &RemoteFile, shelf: &TargetVault<'_>, is_apart: bool) -> ImportFile {
+    let called = if is_apart { names::with_id(file) } else { file.name.clone() };
     let (name, mut metadata) = names::file(file, &called, &shelf.folders);
     let mut media_type = file.media_type.clone().unwrap_or_default();
     if file.sealing.is_some() {
         metadata.extend(shelf.keys.clone());
         metadata.insert("tusky-type".to_owned(), media_type);
-        media_type = UNKNOWN.to_owned();
+        media_type = OCTET_STREAM.to_owned();
     }
     let expires_at_ms = file.expires_ms.unwrap_or(0);
     let has_expired = expires_at_ms > 0 && expires_at_ms <= now_ms();
     let content = file.content_id().filter(|_| !has_expired);
     let (outcome, problem) = match (file.status, shelf.is_dry, content) {
         (Status::Trashed, ..) => (ImportOutcome::Failed, "the file is in the Tusky trash"),
-        _ if !shelf.is_open => (ImportOutcome::Failed, ANOTHERS),
+        _ if !shelf.is_open => (ImportOutcome::Failed, FOREIGN_VAULT_ERROR),
         (_, false, _) => (ImportOutcome::Left, ""),
         (_, true, Some(_)) => (ImportOutcome::Linked, ""),
         (_, true, None) => (ImportOutcome::Copied, ""),

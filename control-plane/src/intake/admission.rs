@@ -4,14 +4,14 @@ use bytes::BytesMut;
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
 
 use super::{
-    Head, Intake,
-    identity::{Following, Identity},
+    Intake, UploadSpec,
+    identity::{HashTask, Identity},
     media,
 };
 use crate::{
     model::file::{File, NewVersion, ReceivedBlob},
     refusal::Refusal,
-    store::{files::Added, uploads::Turn},
+    store::{files::AddedVersion, uploads::UploadLease},
 };
 
 /// Bytes read at once to check the encoding of a text file.
@@ -26,16 +26,17 @@ impl Intake {
     /// version may still have been added.
     pub(super) async fn admit(
         &self,
-        head: &Head,
+        head: &UploadSpec,
         name: &str,
         length: u64,
-        following: Option<Following>,
-        turn: Option<&Turn>,
+        following: Option<HashTask>,
+        turn: Option<&UploadLease>,
     ) -> Result<File, Refusal> {
-        self.fits(&head.vault, head.max_file, length)?;
+        self.check_size_limits(&head.vault, head.max_file, length)?;
         self.check_share(&head.vault, length).await?;
         let media_type = Box::pin(self.media_type(head, name, length)).await?;
-        let identifying = Box::pin(self.0.identifier.go_on(&self.0.spool, name, length, following));
+        let identifying =
+            Box::pin(self.0.identifier.resume_identify(&self.0.spool, name, length, following));
         let ((), Identity { id, digest, cid }) = tokio::try_join!(self.scan(name), identifying)?;
         let new = NewVersion {
             vault: head.vault.id.clone(),
@@ -55,11 +56,11 @@ impl Intake {
         };
         let store = &self.0.store;
         let added = match (turn, head.fence) {
-            (Some(turn), _) => store.in_time(store.add_version_of(&new, turn)).await?,
-            (None, Some(fence)) => store.in_time(store.add_version_in(&new, fence)).await?,
+            (Some(turn), _) => store.in_time(store.add_version_from_upload(&new, turn)).await?,
+            (None, Some(fence)) => store.in_time(store.add_version_fenced(&new, fence)).await?,
             (None, None) => store.in_time(store.add_version(&new)).await?,
         };
-        let Added { file, is_kept } = added?;
+        let AddedVersion { file, is_kept } = added?;
         if is_kept {
             (self.0.on_taken)();
         } else {
@@ -76,9 +77,14 @@ impl Intake {
     }
 
     /// Checks the type of the spooled file, and returns the value to store.
-    async fn media_type(&self, head: &Head, name: &str, length: u64) -> Result<String, Refusal> {
-        let beginning = self.beginning(name).await?;
-        let detected = self.kind(head, &beginning)?;
+    async fn media_type(
+        &self,
+        head: &UploadSpec,
+        name: &str,
+        length: u64,
+    ) -> Result<String, Refusal> {
+        let beginning = self.read_prefix(name).await?;
+        let detected = self.check_media_type(head, &beginning)?;
         let encoding = match detected.needs_encoding() {
             true => self.text_encoding(name, &beginning, length).await?,
             false => TextEncoding::Other,
@@ -109,10 +115,10 @@ impl Intake {
     }
 
     /// Reads enough of the spooled file to detect its media type.
-    async fn beginning(&self, name: &str) -> Result<BytesMut, Refusal> {
+    async fn read_prefix(&self, name: &str) -> Result<BytesMut, Refusal> {
         let mut beginning = BytesMut::new();
-        while beginning.len() < media::BEGINNING {
-            let most = media::BEGINNING - beginning.len();
+        while beginning.len() < media::SNIFF_LEN {
+            let most = media::SNIFF_LEN - beginning.len();
             let more = self.0.spool.read(name, beginning.len() as u64, most).await?;
             if more.is_empty() {
                 break;

@@ -6,10 +6,10 @@ use md5::{Digest as _, Md5};
 /// The expected checksum of a part, and the running hash of its bytes.
 pub(crate) struct Checksum {
     expected: Vec<u8>,
-    found: Found,
+    found: RunningHash,
 }
 
-enum Found {
+enum RunningHash {
     Sha(Context),
     Md5(Md5),
 }
@@ -21,9 +21,9 @@ impl Checksum {
     /// Starts a checksum. Returns `None` if the algorithm is not supported.
     pub(crate) fn new(algorithm: &str, expected: Vec<u8>) -> Option<Self> {
         let found = match algorithm {
-            "sha1" => Found::Sha(Context::new(&SHA1_FOR_LEGACY_USE_ONLY)),
-            "sha256" => Found::Sha(Context::new(&SHA256)),
-            "md5" => Found::Md5(Md5::new()),
+            "sha1" => RunningHash::Sha(Context::new(&SHA1_FOR_LEGACY_USE_ONLY)),
+            "sha256" => RunningHash::Sha(Context::new(&SHA256)),
+            "md5" => RunningHash::Md5(Md5::new()),
             _ => return None,
         };
         Some(Self { expected, found })
@@ -32,16 +32,16 @@ impl Checksum {
     /// Adds received bytes to the hash.
     pub(crate) fn update(&mut self, bytes: &[u8]) {
         match &mut self.found {
-            Found::Sha(context) => context.update(bytes),
-            Found::Md5(hasher) => hasher.update(bytes),
+            RunningHash::Sha(context) => context.update(bytes),
+            RunningHash::Md5(hasher) => hasher.update(bytes),
         }
     }
 
     /// Returns whether the received bytes match the expected checksum.
-    pub(crate) fn fits(self) -> bool {
+    pub(crate) fn matches(self) -> bool {
         match self.found {
-            Found::Sha(context) => context.finish().as_ref() == self.expected,
-            Found::Md5(hasher) => hasher.finalize()[..] == self.expected[..],
+            RunningHash::Sha(context) => context.finish().as_ref() == self.expected,
+            RunningHash::Md5(hasher) => hasher.finalize()[..] == self.expected[..],
         }
     }
 }
@@ -64,7 +64,7 @@ mod tests {
             let fits = |text: &str| {
                 let mut checksum = Checksum::new(algorithm, expected.clone()).unwrap();
                 text.split_inclusive(' ').for_each(|part| checksum.update(part.as_bytes()));
-                checksum.fits()
+                checksum.matches()
             };
             assert!(fits("hello world") && !fits("hello worlds"), "{algorithm}");
         }

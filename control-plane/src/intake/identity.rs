@@ -6,10 +6,10 @@
 //! the work on the blob ID is left for the end.
 
 mod disk;
-mod following;
-mod kept;
-mod pass;
+mod hash_task;
 mod progress;
+mod scratch;
+mod sequential;
 
 use std::{io, sync::Arc, thread::available_parallelism};
 
@@ -19,8 +19,8 @@ use wcdn_ipfs::Cid;
 use wcdn_proto::BlobId;
 use wcdn_walrus::{BlobTooLarge, Encoding, Hashing, SliverHashes, Turn};
 
-pub(super) use self::following::{Arrived, Following};
-use self::{disk::Disk, pass::Pass, progress::Progress};
+pub(super) use self::hash_task::{HashTask, UploadProgress};
+use self::{disk::DiskBudget, progress::HashProgress, sequential::SequentialHasher};
 use crate::{
     config::Uploads,
     refusal::Refusal,
@@ -29,13 +29,13 @@ use crate::{
 
 /// Computes content IDs on blocking threads, at most one per core. Clones share the limit.
 #[derive(Debug, Clone)]
-pub(crate) struct Identifier {
+pub(crate) struct ContentHasher {
     encoding: Encoding,
     cores: u32,
     threads: Arc<Semaphore>,
     /// Separate disk budgets for complete files and for files still arriving, whose duration the client controls.
-    disk: Disk,
-    disk_ahead: Disk,
+    disk: DiskBudget,
+    disk_ahead: DiskBudget,
 }
 
 /// The hashes that identify a file's content.
@@ -49,17 +49,17 @@ pub(crate) struct Identity {
 }
 
 /// Largest file that is hashed in memory.
-const HELD: u64 = 8 << 20;
+const MAX_IN_MEMORY: u64 = 8 << 20;
 
 /// Total memory budget of all threads. Each uses a fifteenth of its file's size.
-const MEMORY: u64 = 256 << 20;
+const MEMORY_BUDGET: u64 = 256 << 20;
 
-impl Identifier {
+impl ContentHasher {
     pub(crate) fn new(encoding: Encoding, config: &Uploads) -> Self {
         let cores = available_parallelism().map_or(1, |cores| cores.get());
         let cores = u32::try_from(cores).unwrap_or(u32::MAX);
         let threads = Arc::new(Semaphore::new(usize::try_from(cores).unwrap_or(1)));
-        let [disk, disk_ahead] = [(); 2].map(|()| Disk::new(config.max_file.bytes()));
+        let [disk, disk_ahead] = [(); 2].map(|()| DiskBudget::new(config.max_file.bytes()));
         Self { encoding, cores, threads, disk, disk_ahead }
     }
 
@@ -73,19 +73,19 @@ impl Identifier {
         name: &str,
         length: u64,
     ) -> Result<Identity, Refusal> {
-        self.go_on(spool, name, length, None).await
+        self.resume_identify(spool, name, length, None).await
     }
 
     /// Computes the identity of a spooled file, continuing from the progress of `following` if given.
-    pub(super) async fn go_on(
+    pub(super) async fn resume_identify(
         &self,
         spool: &Spool,
         name: &str,
         length: u64,
-        following: Option<Following>,
+        following: Option<HashTask>,
     ) -> Result<Identity, Refusal> {
-        if length <= HELD {
-            return self.identify_held(spool, name, length).await;
+        if length <= MAX_IN_MEMORY {
+            return self.identify_in_memory(spool, name, length).await;
         }
         let progress = match following {
             Some(following) => following.end().await,
@@ -94,24 +94,24 @@ impl Identifier {
         let progress = match progress {
             Some(progress) => progress,
             None => {
-                let disk = self.disk.take(length).await;
-                Progress::begin(spool, name, self.encoding, disk).await?
+                let disk = self.disk.reserve(length).await;
+                HashProgress::begin(spool, name, self.encoding, disk).await?
             }
         };
         progress.fill(length).await?;
-        let mut threads = vec![self.thread(length).await];
+        let mut threads = vec![self.acquire_thread(length).await];
         // Also use any idle cores.
-        threads.extend(std::iter::from_fn(|| self.another_thread(length)));
+        threads.extend(std::iter::from_fn(|| self.try_acquire_thread(length)));
         progress.finish(length, threads.len()).await
     }
 
-    async fn identify_held(
+    async fn identify_in_memory(
         &self,
         spool: &Spool,
         name: &str,
         length: u64,
     ) -> Result<Identity, Refusal> {
-        let _thread = self.thread(length).await;
+        let _thread = self.acquire_thread(length).await;
         let (mut pieces, mut at) = (Vec::new(), 0);
         while at < length {
             let left = usize::try_from(length - at).unwrap_or(usize::MAX);
@@ -124,7 +124,7 @@ impl Identifier {
         }
         let encoding = self.encoding;
         let identifying = blocking(move || {
-            let mut pass = Pass::default();
+            let mut pass = SequentialHasher::default();
             pieces.iter().for_each(|piece| pass.update(piece));
             Ok(wcdn_walrus::blob_id(encoding, &pieces).map(|id| pass.finish(id)))
         });
@@ -133,17 +133,17 @@ impl Identifier {
 
     /// Returns the number of permits per thread: more than one if it needs more than one core's share of memory.
     fn permits(&self, length: u64) -> u32 {
-        let share = (MEMORY / u64::from(self.cores)).max(1);
+        let share = (MEMORY_BUDGET / u64::from(self.cores)).max(1);
         let needed = u32::try_from((length / 15).div_ceil(share)).unwrap_or(u32::MAX);
         needed.clamp(1, self.cores)
     }
 
-    async fn thread(&self, length: u64) -> OwnedSemaphorePermit {
+    async fn acquire_thread(&self, length: u64) -> OwnedSemaphorePermit {
         let taking = Arc::clone(&self.threads).acquire_many_owned(self.permits(length));
         taking.await.expect("nobody closes it")
     }
 
-    fn another_thread(&self, length: u64) -> Option<OwnedSemaphorePermit> {
+    fn try_acquire_thread(&self, length: u64) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.threads).try_acquire_many_owned(self.permits(length)).ok()
     }
 }
@@ -157,7 +157,7 @@ async fn hashes(hashing: Arc<Hashing>, threads: usize) -> Result<SliverHashes, S
     loop {
         let turns = (0..threads).map(|_| {
             let hashing = Arc::clone(&hashing);
-            blocking(move || Ok(take_turns(&hashing)))
+            blocking(move || Ok(run_steps(&hashing)))
         });
         if let Some(hashes) = try_join_all(turns).await?.into_iter().flatten().next() {
             return Ok(hashes);
@@ -166,7 +166,7 @@ async fn hashes(hashing: Arc<Hashing>, threads: usize) -> Result<SliverHashes, S
 }
 
 /// Runs hashing steps until none is available. The thread that runs the last step gets the hashes.
-fn take_turns(hashing: &Hashing) -> Option<SliverHashes> {
+fn run_steps(hashing: &Hashing) -> Option<SliverHashes> {
     loop {
         match hashing.turn(&mut || {}) {
             Turn::Took => {}

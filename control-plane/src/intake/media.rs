@@ -18,7 +18,7 @@ pub(super) struct MediaRules {
 }
 
 /// Number of leading bytes used to detect the type. Many SVG images have licences and comments before their first tag.
-pub(super) const BEGINNING: usize = 4 << 10;
+pub(super) const SNIFF_LEN: usize = 4 << 10;
 
 /// The type of an accepted upload, before its charset is checked against all of its bytes.
 #[derive(Debug)]
@@ -28,12 +28,12 @@ pub(super) struct Detected {
     sniffed: Option<MediaType>,
 }
 
-const UNKNOWN: &str = "application/octet-stream";
+const BINARY: &str = "application/octet-stream";
 const TEXT: &str = "text/plain; charset=utf-8";
 const JSON: &str = "application/json";
 
 /// First elements that make browsers treat text as HTML (WHATWG MIME Sniffing §7.1).
-const PAGE: [&str; 15] = [
+const HTML_TAGS: [&str; 15] = [
     "html", "head", "script", "iframe", "h1", "div", "font", "table", "a", "style", "title", "b",
     "body", "br", "p",
 ];
@@ -56,7 +56,7 @@ impl MediaRules {
         declared: &str,
         name: &str,
     ) -> Result<Detected, Refusal> {
-        let beginning = &beginning[..beginning.len().min(BEGINNING)];
+        let beginning = &beginning[..beginning.len().min(SNIFF_LEN)];
         let (found, is_text) = (sniff(beginning), is_text(beginning));
         let declared = MediaType::declared(declared).filter(|media| {
             !(media.is_generic() || is_text && is_misdeclared_text(name, media.essence()))
@@ -80,7 +80,7 @@ impl MediaRules {
             MediaType::declared(text).unwrap_or(MediaType::OCTET_STREAM).without_charset()
         };
         let media = allowed_by_name.cloned();
-        let named = media_type::named(found, name);
+        let named = media_type::for_name(found, name);
         let media =
             media.unwrap_or_else(|| parse(if self.permits(&named) { &named } else { found }));
         // A rename must not turn a file into a kind of text that the rules exclude.
@@ -103,9 +103,9 @@ impl MediaRules {
     /// [`Refusal::MediaRefused`].
     pub(super) fn admit_rename(&self, media: &str, from: &str, to: &str) -> Result<(), Refusal> {
         self.admit_name(media, to)?;
-        let served = media_type::named(media, to);
+        let served = media_type::for_name(media, to);
         // An imported file may have no type.
-        let is_changed = !served.is_empty() && served != media_type::named(media, from);
+        let is_changed = !served.is_empty() && served != media_type::for_name(media, from);
         if is_changed && !self.permits(&served) {
             return Err(Refusal::MediaRefused { media: served });
         }
@@ -117,7 +117,7 @@ impl MediaRules {
     /// # Errors
     /// [`Refusal::MediaRefused`].
     fn admit_name(&self, media: &str, name: &str) -> Result<(), Refusal> {
-        let media = media_type::named(media, name);
+        let media = media_type::for_name(media, name);
         if self.denies(&media) { Err(Refusal::MediaRefused { media }) } else { Ok(()) }
     }
 }
@@ -129,7 +129,7 @@ impl Detected {
         self.media.takes_charset() || self.sniffed.as_ref().is_some_and(is_text)
     }
 
-    /// Returns the value to store for a version called `name`. See [`media_type::named`].
+    /// Returns the value to store for a version called `name`. See [`media_type::for_name`].
     pub(super) fn stored(&self, beginning: &[u8], encoding: TextEncoding, name: &str) -> String {
         let media = self.media.with_charset_for(beginning, encoding);
         // A type that comes from the extension is not stored if possible, so that it follows a rename.
@@ -138,7 +138,7 @@ impl Detected {
             let sniffed = sniffed.with_charset_for(beginning, encoding).as_str().to_owned();
             [sniffed].into_iter().chain(is_text(beginning).then_some(plain))
         });
-        let mut fitting = from_bytes.filter(|it| media_type::named(it, name) == media.as_str());
+        let mut fitting = from_bytes.filter(|it| media_type::for_name(it, name) == media.as_str());
         fitting.next().unwrap_or_else(|| media_type::exact(media.as_str(), name))
     }
 }
@@ -146,7 +146,9 @@ impl Detected {
 /// Whether one of the ranges matches a type. WOFF fonts also match by their name from before RFC 8081.
 fn covers(ranges: &[MediaRange], media: &str) -> bool {
     let is_woff = matches!(media.split(';').next(), Some("font/woff" | "font/woff2"));
-    ranges.iter().any(|range| range.has(media) || is_woff && range.has("application/font-woff"))
+    ranges
+        .iter()
+        .any(|range| range.matches(media) || is_woff && range.matches("application/font-woff"))
 }
 
 fn is_kind_of_text(essence: &str) -> bool {
@@ -157,7 +159,7 @@ fn is_kind_of_text(essence: &str) -> bool {
 
 /// Detects the media type from the first bytes. Markup is checked first, because it must not be missed.
 fn sniff(beginning: &[u8]) -> &'static str {
-    let beginning = &beginning[..beginning.len().min(BEGINNING)];
+    let beginning = &beginning[..beginning.len().min(SNIFF_LEN)];
     if let Some(found) = markup(beginning) {
         return found;
     }
@@ -170,11 +172,11 @@ fn sniff(beginning: &[u8]) -> &'static str {
         Err(error) if error.error_len().is_none() => {
             std::str::from_utf8(&beginning[..error.valid_up_to()]).unwrap_or_default()
         }
-        Err(_) => return UNKNOWN,
+        Err(_) => return BINARY,
     };
     let is_binary = |c: char| c.is_ascii_control() && !"\t\n\r\x0C\x1B".contains(c);
     if text.is_empty() || text.contains(is_binary) {
-        return UNKNOWN;
+        return BINARY;
     }
     if text.trim_start().starts_with(['{', '[']) { JSON } else { TEXT }
 }
@@ -193,7 +195,7 @@ fn markup(beginning: &[u8]) -> Option<&'static str> {
     match local {
         "svg" => Some("image/svg+xml"),
         _ if is_xml => Some("text/xml; charset=utf-8"),
-        _ if PAGE.contains(&name.as_str()) => Some("text/html; charset=utf-8"),
+        _ if HTML_TAGS.contains(&name.as_str()) => Some("text/html; charset=utf-8"),
         _ => None,
     }
 }
@@ -203,9 +205,9 @@ fn first_element(mut text: &[u8]) -> Option<&[u8]> {
     loop {
         text = text.trim_ascii_start().strip_prefix(b"<")?;
         if let Some(comment) = text.strip_prefix(b"!--") {
-            text = behind(comment, b"-->")?;
+            text = skip_past(comment, b"-->")?;
         } else if text.starts_with(b"?") {
-            text = behind(text, b"?>")?;
+            text = skip_past(text, b"?>")?;
         } else {
             let is_doctype = text.get(..8).is_some_and(|it| it.eq_ignore_ascii_case(b"!doctype"));
             let name = if is_doctype { text[8..].trim_ascii_start() } else { text };
@@ -215,7 +217,7 @@ fn first_element(mut text: &[u8]) -> Option<&[u8]> {
     }
 }
 
-fn behind<'a>(text: &'a [u8], end: &[u8]) -> Option<&'a [u8]> {
+fn skip_past<'a>(text: &'a [u8], end: &[u8]) -> Option<&'a [u8]> {
     let at = text.windows(end.len()).position(|part| part == end)?;
     Some(&text[at + end.len()..])
 }

@@ -29,7 +29,7 @@ pub(super) struct Scanner {
 
 /// A scanner's verdict on a file.
 #[derive(Debug, PartialEq, Eq)]
-enum Word {
+enum ScanVerdict {
     Harmless,
     /// Malware was found, with this signature name.
     Found(String),
@@ -42,10 +42,10 @@ enum Word {
 }
 
 /// Chunk size. It matches the spool's, so that no chunk is read twice.
-const PIECE: usize = 1 << 20;
+const CHUNK_SIZE: usize = 1 << 20;
 
 /// Maximum size of a reply, in bytes.
-const ANSWER: u64 = 4 << 10;
+const MAX_REPLY_BYTES: u64 = 4 << 10;
 
 /// Prefix of the reply for a file that is too large.
 const TOO_LARGE: &str = "INSTREAM size limit exceeded";
@@ -75,44 +75,52 @@ impl Scanner {
     /// # Errors
     /// [`Refusal::Infected`], [`Refusal::Unscannable`], [`Refusal::TooLargeToScan`], or a scanner failure.
     pub(super) async fn admit(&self, spool: &Spool, name: &str) -> Result<(), Refusal> {
-        let asked = timeout(self.patience, self.ask(spool, name)).await;
+        let asked = timeout(self.patience, self.connect_and_scan(spool, name)).await;
         let failed = |problem: &dyn std::fmt::Display| {
             tracing::error!(scanner = %self.place, %problem, "virus scan failed");
             Refusal::ScannerFailed
         };
         match asked.unwrap_or_else(|_| Err(io::Error::from(io::ErrorKind::TimedOut).into())) {
-            Ok((Word::Harmless, _)) => Ok(()),
-            Ok((Word::Found(found), _)) => Err(Refusal::Infected { found }),
+            Ok((ScanVerdict::Harmless, _)) => Ok(()),
+            Ok((ScanVerdict::Found(found), _)) => Err(Refusal::Infected { found }),
             // The scanner does not report its limit. The bytes sent before the last chunk approximate it.
-            Ok((Word::TooLarge, most)) => Err(Refusal::TooLargeToScan { most }),
-            Ok((Word::LimitExceeded(finding), _)) => Err(Refusal::Unscannable { finding }),
-            Ok((Word::None(said), _)) => Err(failed(&said)),
+            Ok((ScanVerdict::TooLarge, most)) => Err(Refusal::TooLargeToScan { most }),
+            Ok((ScanVerdict::LimitExceeded(finding), _)) => Err(Refusal::Unscannable { finding }),
+            Ok((ScanVerdict::None(said), _)) => Err(failed(&said)),
             Err(SpoolError::File(error)) => Err(failed(&error)),
             Err(other) => Err(other.into()),
         }
     }
 
-    async fn ask(&self, spool: &Spool, name: &str) -> Result<(Word, u64), SpoolError> {
+    async fn connect_and_scan(
+        &self,
+        spool: &Spool,
+        name: &str,
+    ) -> Result<(ScanVerdict, u64), SpoolError> {
         match &self.place {
             config::Scanner::Tcp(place) => {
-                show(TcpStream::connect(place.as_str()).await?, spool, name).await
+                scan_stream(TcpStream::connect(place.as_str()).await?, spool, name).await
             }
             config::Scanner::Unix(path) => {
-                show(UnixStream::connect(path).await?, spool, name).await
+                scan_stream(UnixStream::connect(path).await?, spool, name).await
             }
         }
     }
 }
 
 /// Streams the file to the scanner. Returns the verdict and the number of bytes sent before the last chunk.
-async fn show<S>(mut stream: S, spool: &Spool, name: &str) -> Result<(Word, u64), SpoolError>
+async fn scan_stream<S>(
+    mut stream: S,
+    spool: &Spool,
+    name: &str,
+) -> Result<(ScanVerdict, u64), SpoolError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
     stream.write_all(b"zINSTREAM\0").await?;
     let (mut at, mut before) = (0, 0);
     loop {
-        let piece = spool.read(name, at, PIECE).await?;
+        let piece = spool.read(name, at, CHUNK_SIZE).await?;
         if !piece.is_empty() {
             (before, at) = (at, at + piece.len() as u64);
         }
@@ -129,30 +137,30 @@ where
     // The zero length ends the stream; without it the scanner waits for more.
     drop(stream.write_all(&0_u32.to_be_bytes()).await);
     let mut answer = Vec::new();
-    let heard = stream.take(ANSWER).read_to_end(&mut answer).await;
+    let heard = stream.take(MAX_REPLY_BYTES).read_to_end(&mut answer).await;
     // A scanner that closes early resets the connection after its reply, so ignore that error.
     if answer.is_empty() {
         heard?;
     }
-    Ok((word(&String::from_utf8_lossy(&answer)), before))
+    Ok((parse_reply(&String::from_utf8_lossy(&answer)), before))
 }
 
 /// Parses a reply. Matches third-party error text: the clamd protocol has no error codes.
-fn word(answer: &str) -> Word {
+fn parse_reply(answer: &str) -> ScanVerdict {
     let said = answer.trim_end_matches(['\0', '\n']);
     let of_file = said.strip_prefix("stream: ");
     match (of_file, of_file.and_then(|said| said.strip_suffix(" FOUND"))) {
         (_, Some(found)) => {
             let found: String = found.chars().filter(|c| !c.is_control()).collect();
             if found.starts_with(LIMIT_EXCEEDED) {
-                Word::LimitExceeded(found)
+                ScanVerdict::LimitExceeded(found)
             } else {
-                Word::Found(found)
+                ScanVerdict::Found(found)
             }
         }
-        (Some("OK"), None) => Word::Harmless,
-        (None, _) if said.starts_with(TOO_LARGE) => Word::TooLarge,
-        (_, None) => Word::None(said.chars().take(200).collect()),
+        (Some("OK"), None) => ScanVerdict::Harmless,
+        (None, _) if said.starts_with(TOO_LARGE) => ScanVerdict::TooLarge,
+        (_, None) => ScanVerdict::None(said.chars().take(200).collect()),
     }
 }
 
@@ -162,12 +170,12 @@ mod tests {
 
     #[test]
     fn only_a_clear_word_is_one() {
-        assert_eq!(word("stream: OK\0"), Word::Harmless);
-        let found = Word::Found("Win.Test.EICAR_HDB-1".to_owned());
-        assert_eq!(word("stream: Win.Test.EICAR_HDB-1 FOUND\0"), found);
-        assert_eq!(word("INSTREAM size limit exceeded. ERROR\0"), Word::TooLarge);
+        assert_eq!(parse_reply("stream: OK\0"), ScanVerdict::Harmless);
+        let found = ScanVerdict::Found("Win.Test.EICAR_HDB-1".to_owned());
+        assert_eq!(parse_reply("stream: Win.Test.EICAR_HDB-1 FOUND\0"), found);
+        assert_eq!(parse_reply("INSTREAM size limit exceeded. ERROR\0"), ScanVerdict::TooLarge);
         for other in ["", "OK", "stream: ", "INSTREAM: timed out. ERROR\0", "stream: OK?"] {
-            assert!(matches!(word(other), Word::None(_)), "{other}");
+            assert!(matches!(parse_reply(other), ScanVerdict::None(_)), "{other}");
         }
     }
 }

@@ -10,7 +10,7 @@ impl Intake {
     /// [`Refusal::SpoolFull`] if it does not. An owner without stuck uploads always passes.
     pub(crate) async fn check_share(&self, vault: &Vault, length: u64) -> Result<(), Refusal> {
         let share = self.0.config.max_spool.bytes() / 2;
-        if self.0.spool.free().await? > share.saturating_add(length) {
+        if self.0.spool.free_bytes().await? > share.saturating_add(length) {
             return Ok(());
         }
         let store = &self.0.store;

@@ -8,16 +8,16 @@ use super::Intake;
 use crate::{spool::SpoolError, store::now_ms};
 
 /// Interval between sweeps.
-const ROUND: Duration = Duration::from_secs(60);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Grace period for unreferenced spool data. It may still be in use: content being renewed stays in the spool for as
 /// long as publishers reject it.
-const LEFT_MS: u64 = 24 * 3_600 * 1_000;
+const ORPHAN_GRACE_MS: u64 = 24 * 3_600 * 1_000;
 
 impl Intake {
     /// Sweeps periodically. Every control plane sweeps all uploads; no other depends on what one deletes.
     pub(super) async fn sweep(self) {
-        let mut round = interval(ROUND);
+        let mut round = interval(SWEEP_INTERVAL);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             round.tick().await;
@@ -44,7 +44,7 @@ impl Intake {
         for name in store.in_time(store.release_retained()).await? {
             spool.remove(&name).await?;
         }
-        for name in spool.left(now_ms.saturating_sub(LEFT_MS)).await? {
+        for name in spool.orphans(now_ms.saturating_sub(ORPHAN_GRACE_MS)).await? {
             spool.remove(&name).await?;
         }
         Ok(())

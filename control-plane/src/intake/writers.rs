@@ -21,24 +21,24 @@ struct Writer {
 
 /// Exclusive write access to an upload, released on drop.
 #[derive(Debug)]
-pub(super) struct Seat {
+pub(super) struct WriterGuard {
     writers: Arc<Writers>,
     upload: String,
     writer: Writer,
 }
 
 /// How long to wait for the previous writer to stop. It first finishes any write in progress.
-const LEAVING: Duration = Duration::from_secs(5);
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Writers {
     /// Stops the upload's current writer and takes over. Returns `None` if it does not stop in time.
-    pub(super) async fn follow(self: &Arc<Self>, upload: &str) -> Option<Seat> {
+    pub(super) async fn take_over(self: &Arc<Self>, upload: &str) -> Option<WriterGuard> {
         let writer = Writer::default();
         let former = self.0.lock().insert(upload.to_owned(), writer.clone());
-        let seat = Seat { writers: Arc::clone(self), upload: upload.to_owned(), writer };
+        let seat = WriterGuard { writers: Arc::clone(self), upload: upload.to_owned(), writer };
         if let Some(former) = former {
             former.stop.cancel();
-            if timeout(LEAVING, former.gone.cancelled()).await.is_err() {
+            if timeout(TAKEOVER_TIMEOUT, former.gone.cancelled()).await.is_err() {
                 self.0.lock().insert(upload.to_owned(), former);
                 return None;
             }
@@ -47,14 +47,14 @@ impl Writers {
     }
 }
 
-impl Seat {
+impl WriterGuard {
     /// Waits until another writer wants to take over.
-    pub(super) async fn is_wanted(&self) {
+    pub(super) async fn preempted(&self) {
         self.writer.stop.cancelled().await;
     }
 }
 
-impl Drop for Seat {
+impl Drop for WriterGuard {
     fn drop(&mut self) {
         self.writer.gone.cancel();
         let mut writers = self.writers.0.lock();
@@ -74,15 +74,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn whoever_comes_later_waits_until_the_one_before_has_left() {
         let writers = Arc::new(Writers::default());
-        let first = writers.follow("a").await.unwrap();
-        let _other = writers.follow("b").await.unwrap();
-        assert!(first.is_wanted().now_or_never().is_none());
-        let mut next = Box::pin(writers.follow("a"));
+        let first = writers.take_over("a").await.unwrap();
+        let _other = writers.take_over("b").await.unwrap();
+        assert!(first.preempted().now_or_never().is_none());
+        let mut next = Box::pin(writers.take_over("a"));
         assert!(poll!(next.as_mut()).is_pending());
-        first.is_wanted().await;
+        first.preempted().await;
         drop(first);
         let second = next.await.unwrap();
-        assert!(writers.follow("a").await.is_none(), "the second one does not leave");
+        assert!(writers.take_over("a").await.is_none(), "the second one does not leave");
         drop(second);
         assert_eq!(writers.0.lock().len(), 1);
     }

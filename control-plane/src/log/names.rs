@@ -13,23 +13,23 @@ use crate::{
         author::Author,
         change::{Action, Request},
     },
-    store::{Store, names::MOST_MOVED},
+    store::{Store, names::NAME_BATCH_SIZE},
 };
 
 /// Polling interval of each control plane. Changes within one interval are published together.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Maximum number of batches that one caller waits for, in case others move names faster than they are published.
 const MAX_DRAINED: usize = 40;
 
 impl Log {
     /// Polls for pending name changes and publishes them, forever.
-    pub(crate) async fn tell_of_names(self, store: Store) {
-        let (mut round, mut fails) = (interval(LOOK), false);
+    pub(crate) async fn run_name_publisher(self, store: Store) {
+        let (mut round, mut fails) = (interval(POLL_INTERVAL), false);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             round.tick().await;
-            let told = self.tell_of_waiting(&store).await;
+            let told = self.publish_pending_names(&store).await;
             // Log only the first of consecutive failures.
             if let Err(error) = &told
                 && !fails
@@ -53,19 +53,19 @@ impl Log {
     }
 
     async fn publish_name_batch(&self) -> Result<(), LogError> {
-        let by = Author::program("control-plane");
+        let by = Author::internal("control-plane");
         let request = Request { action: Action::MoveNames, by, token: None };
         self.paced(self.append(request)).await.map(drop)
     }
 
-    async fn tell_of_waiting(&self, store: &Store) -> Result<(), LogError> {
+    async fn publish_pending_names(&self, store: &Store) -> Result<(), LogError> {
         loop {
-            let waiting = store.in_time(store.count_moved(MOST_MOVED)).await?;
+            let waiting = store.in_time(store.count_pending_names(NAME_BATCH_SIZE)).await?;
             if waiting > 0 {
                 self.publish_name_batch().await?;
             }
             // After a full batch, continue without waiting for the next poll.
-            if waiting < u64::from(MOST_MOVED) {
+            if waiting < u64::from(NAME_BATCH_SIZE) {
                 return Ok(());
             }
         }
@@ -107,10 +107,10 @@ mod tests {
         store.run(MOVED).await;
         let mut heads = log.heads();
         tokio::select! {
-            () = log.clone().tell_of_names(store.clone()) => {}
+            () = log.clone().run_name_publisher(store.clone()) => {}
             told = heads.changed() => told.unwrap(),
         }
-        assert_eq!((log.head().seq, store.count_moved(9).await.unwrap()), (1, 0));
+        assert_eq!((log.head().seq, store.count_pending_names(9).await.unwrap()), (1, 0));
         assert!(store.unsettled(0, 9).await.unwrap().is_empty());
     }
 }

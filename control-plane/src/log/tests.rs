@@ -97,7 +97,7 @@ fn purge(n: u32) -> Request {
 }
 
 fn request(action: Action) -> Request {
-    Request { action, by: Author::program("test"), token: None }
+    Request { action, by: Author::internal("test"), token: None }
 }
 
 async fn events(store: &Store) -> Vec<(u64, Change)> {
@@ -203,7 +203,7 @@ async fn a_token_makes_two_requests_one_and_is_not_for_another(on: Backend) {
     let reused = Refused::TokenReused { change: first.id };
     assert!(matches!(other, Err(LogError::Refused(refused)) if refused == reused));
     assert_eq!(bench.log.head().seq, 1);
-    let of_another = Request { by: Author::program("other"), ..with_token(2) };
+    let of_another = Request { by: Author::internal("other"), ..with_token(2) };
     assert_eq!(bench.log.append(of_another).await.unwrap().first.seq, 2);
 }
 

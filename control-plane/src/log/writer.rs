@@ -326,7 +326,7 @@ mod tests {
             sqlx::query(statement).execute(&mut *other).await.unwrap();
         }
         let action = Action::Purge(Purge::Ids(vec![BlobId::from_bytes([1; 32])]));
-        let request = Request { action, by: Author::program("test"), token: None };
+        let request = Request { action, by: Author::internal("test"), token: None };
         let appending = tasks.spawn(async move { log.append(request).await });
         loop {
             let mut tx = watching.write().await.unwrap();

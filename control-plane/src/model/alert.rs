@@ -16,7 +16,7 @@ id! {
 
 /// A rule and the subject that it is evaluated for. The subject is empty for an aggregate rule.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(crate) struct Watched {
+pub(crate) struct RuleSubject {
     pub(crate) rule: String,
     pub(crate) subject: String,
 }
@@ -25,7 +25,7 @@ pub(crate) struct Watched {
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct AlertChanges {
     /// Evaluation state of each rule and subject as JSON; `None` if there is no state to keep.
-    pub(crate) standings: Vec<(Watched, Option<String>)>,
+    pub(crate) standings: Vec<(RuleSubject, Option<String>)>,
     pub(crate) begun: Vec<admin::Alert>,
     pub(crate) ended: Vec<EndedAlert>,
     /// Alert IDs, each with the channels to notify from now on.
@@ -36,7 +36,7 @@ pub(crate) struct AlertChanges {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EndedAlert {
     pub(crate) id: String,
-    pub(crate) watched: Watched,
+    pub(crate) watched: RuleSubject,
     /// Human-readable reason.
     pub(crate) why: &'static str,
 }
@@ -54,7 +54,7 @@ pub(crate) struct Notice {
 
 /// Timestamps for writing alert changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Moment {
+pub(crate) struct AlertTimes {
     /// Unix time in milliseconds.
     pub(crate) now_ms: u64,
     /// When notifications are due. Until then, further alerts can join the same message.
@@ -63,7 +63,7 @@ pub(crate) struct Moment {
 
 /// The next step for a notification after a delivery attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum NoticeDisposition {
     /// No recipient is left to retry.
     Done,
     /// Retry at this Unix time in milliseconds.

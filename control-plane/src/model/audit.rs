@@ -4,11 +4,11 @@ pub(crate) mod detail;
 
 use serde_json::{Value, json};
 
-use super::{author::Author, webhook::Involved};
+use super::{author::Author, webhook::AffectedFile};
 
 /// An audit entry that has not been written yet.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Draft {
+pub(crate) struct AuditDraft {
     pub(crate) class: Class,
     /// Such as "purge" or "key.rotate".
     pub(crate) action: String,
@@ -21,7 +21,7 @@ pub(crate) struct Draft {
     /// Further details as a JSON object.
     pub(crate) detail: Value,
     /// Affected files other than the target. They are not stored in the entry, but each produces a webhook event.
-    pub(crate) files: Vec<Involved>,
+    pub(crate) files: Vec<AffectedFile>,
 }
 
 /// The category of an audit entry.
@@ -153,7 +153,7 @@ impl Outcome {
     }
 }
 
-impl Draft {
+impl AuditDraft {
     /// Creates an entry for a successful action.
     pub(crate) fn done(class: Class, action: &str, author: Author) -> Self {
         Self {
@@ -170,7 +170,7 @@ impl Draft {
 
     /// Creates an entry for an action of the control plane itself.
     pub(crate) fn system(action: &str, target: impl Into<String>, detail: Value) -> Self {
-        let done = Self::done(Class::System, action, Author::program("control-plane"));
+        let done = Self::done(Class::System, action, Author::internal("control-plane"));
         Self { target: target.into(), detail, ..done }
     }
 }

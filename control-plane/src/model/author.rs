@@ -1,7 +1,7 @@
 //! The actor behind an operation.
 
 /// Names of internal components that act as authors. API keys cannot use these names.
-pub(crate) const PROGRAM: [&str; 7] = [
+pub(crate) const INTERNAL_AUTHORS: [&str; 7] = [
     "command line",
     "configuration",
     "control-plane",
@@ -25,8 +25,11 @@ pub(crate) struct Author {
 
 impl Author {
     /// Creates the author for an internal component.
-    pub(crate) fn program(name: &str) -> Self {
-        debug_assert!(cfg!(test) || PROGRAM.contains(&name), "a key could be called {name:?}");
+    pub(crate) fn internal(name: &str) -> Self {
+        debug_assert!(
+            cfg!(test) || INTERNAL_AUTHORS.contains(&name),
+            "a key could be called {name:?}"
+        );
         Self { name: name.to_owned(), ..Self::default() }
     }
 }

@@ -7,9 +7,9 @@ use wcdn_proto::{CertifiedBlob, ContentId};
 
 use super::{
     blob_key::BlobKey,
+    fence::Fence,
     file::FileId,
-    turn::Fence,
-    vault::{Reach, VaultId},
+    vault::{VaultId, VaultScope},
 };
 
 /// A set of files to delete permanently, with all their versions.
@@ -36,12 +36,12 @@ pub(crate) struct Selector {
     /// Glob for file names: `*` matches any characters, `?` matches one.
     pub(crate) pattern: Option<String>,
     /// Restricts the selection to vaults that the caller can access.
-    pub(crate) reach: Reach,
+    pub(crate) reach: VaultScope,
 }
 
 impl Selector {
     /// Selects every file within `reach`.
-    pub(crate) fn all(reach: Reach) -> Self {
+    pub(crate) fn all(reach: VaultScope) -> Self {
         Self { vault: None, owner: None, tag: None, prefix: None, pattern: None, reach }
     }
 

@@ -67,7 +67,7 @@ pub(crate) struct ImportFile {
 
 /// The result of importing one file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Moved {
+pub(crate) enum FileImportResult {
     /// The content is already on Walrus, so no bytes were copied.
     Linked(FileId),
     /// The bytes were copied.
@@ -78,7 +78,7 @@ pub(crate) enum Moved {
 
 /// A reference to content on Walrus whose bytes never passed through WCDN.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Link {
+pub(crate) struct LinkedContent {
     pub(crate) content: ContentId,
     /// The epoch at whose start the storage expires; 0 if unknown.
     pub(crate) end_epoch: u32,
@@ -137,7 +137,7 @@ impl ImportFile {
     }
 }
 
-impl Link {
+impl LinkedContent {
     /// Returns the local ID of the content. For a quilt patch it is derived from the patch ID: the blob ID that an
     /// account reports cannot be verified, and two files with the same ID would be treated as identical.
     pub(crate) fn id(&self) -> BlobId {
@@ -159,7 +159,7 @@ mod tests {
     #[test]
     fn files_of_one_quilt_are_not_one_file() {
         let quilt = BlobId::from_bytes([7; 32]);
-        let link = |content| Link { content, end_epoch: 0 }.id();
+        let link = |content| LinkedContent { content, end_epoch: 0 }.id();
         let patch = |start| ContentId::Patch(QuiltPatchId::new(quilt, start, 9).unwrap());
         assert_eq!(link(ContentId::Blob(quilt)), quilt);
         assert_eq!(link(patch(1)), link(patch(1)));

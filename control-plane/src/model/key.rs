@@ -155,7 +155,7 @@ pub(crate) fn is_legible(name: &str) -> bool {
 pub(crate) fn unfit_name(name: &str) -> Option<&'static str> {
     if name.parse::<KeyId>().is_ok() {
         Some("looks like an API key ID; choose another name")
-    } else if name.starts_with(HOOK) || author::PROGRAM.contains(&name) {
+    } else if name.starts_with(HOOK) || author::INTERNAL_AUTHORS.contains(&name) {
         Some("is reserved; choose another name")
     } else {
         None

@@ -9,7 +9,7 @@ const EXACT: &str = "; exact=1";
 ///
 /// A stored type is normally final. If it only tells text from binary, the extension decides, so that the type follows
 /// a rename.
-pub(crate) fn named(stored: &str, name: &str) -> String {
+pub(crate) fn for_name(stored: &str, name: &str) -> String {
     if let Some(exact) = stored.strip_suffix(EXACT) {
         return exact.to_owned();
     }
@@ -26,14 +26,14 @@ pub(crate) fn named(stored: &str, name: &str) -> String {
     }
 }
 
-/// Like [`named`], except that the name of an encrypted file reveals nothing about its bytes.
+/// Like [`for_name`], except that the name of an encrypted file reveals nothing about its bytes.
 pub(crate) fn served(stored: &str, name: &[u8], is_encrypted: bool) -> String {
-    named(stored, &if is_encrypted { "".into() } else { String::from_utf8_lossy(name) })
+    for_name(stored, &if is_encrypted { "".into() } else { String::from_utf8_lossy(name) })
 }
 
 /// Returns the value to store so that a version called `name` is served as exactly `media`.
 pub(crate) fn exact(media: &str, name: &str) -> String {
-    if named(media, name) == media { media.to_owned() } else { format!("{media}{EXACT}") }
+    if for_name(media, name) == media { media.to_owned() } else { format!("{media}{EXACT}") }
 }
 
 /// Whether the media type is never text.
@@ -73,7 +73,7 @@ mod tests {
             ("text/html; charset=utf-8", "page.txt", "text/html; charset=utf-8"),
             ("text/markdown; charset=utf-8", "a.css", "text/markdown; charset=utf-8"),
         ] {
-            assert_eq!(named(stored, name), expected, "{stored} {name}");
+            assert_eq!(for_name(stored, name), expected, "{stored} {name}");
         }
     }
 }

@@ -6,7 +6,7 @@ use wcdn_proto::{NodeId, Position, Region};
 
 /// The identity that a node reports when it registers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Registered {
+pub(crate) struct NodeRegistration {
     pub(crate) node: NodeId,
     pub(crate) region: Region,
     /// Identifies this start of the node; larger is newer.
@@ -23,8 +23,8 @@ pub(crate) struct Registered {
 
 /// A node's record, persisted by an earlier run of the control plane.
 #[derive(Debug)]
-pub(crate) struct Known {
-    pub(crate) who: Registered,
+pub(crate) struct PersistedNode {
+    pub(crate) who: NodeRegistration,
     pub(crate) applied: Position,
     /// Time since the node was lost, if it is lost.
     pub(crate) lost_ago: Option<Duration>,
@@ -41,7 +41,7 @@ pub(crate) enum Departure {
     Forgotten,
 }
 
-impl Registered {
+impl NodeRegistration {
     /// Creates a partial identity for a node that confirms the head before it has registered.
     pub(crate) fn unnamed(node: NodeId, region: Region, strict: bool, lease: Duration) -> Self {
         let (version, edge_url) = (String::new(), String::new());

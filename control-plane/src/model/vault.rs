@@ -109,11 +109,11 @@ pub(crate) enum Access {
 }
 
 /// Error text for storage settings on a vault that Tusky stores.
-pub(crate) const LEFT_TO_TUSKY: &str = "is a Tusky endpoint, which controls retention and batching itself; omit epochs, renew and batch";
+pub(crate) const TUSKY_SETTINGS_CONFLICT: &str = "is a Tusky endpoint, which controls retention and batching itself; omit epochs, renew and batch";
 
 impl VaultSettings {
     /// Whether the vault uses Tusky but sets options that Tusky controls.
-    pub(crate) fn ask_too_much(&self) -> bool {
+    pub(crate) fn conflicts_with_tusky(&self) -> bool {
         !self.backend.is_empty() && (self.epochs > 0 || self.renews || self.batches)
     }
 }
@@ -166,12 +166,12 @@ impl From<Access> for edge::Access {
 
 /// The vaults that a caller can access: all of them, or those selected by owner or ID.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub(crate) enum Reach {
+pub(crate) enum VaultScope {
     All,
     Only { owners: Vec<String>, vaults: Vec<VaultId> },
 }
 
-impl Reach {
+impl VaultScope {
     /// Returns the scope of an API key with these settings.
     pub(crate) fn of(settings: &Settings) -> Self {
         if !settings.is_bound() {
@@ -183,7 +183,7 @@ impl Reach {
     }
 
     /// Whether the scope includes `vault`.
-    pub(crate) fn has(&self, vault: &Vault) -> bool {
+    pub(crate) fn includes(&self, vault: &Vault) -> bool {
         match self {
             Self::All => true,
             Self::Only { owners, vaults } => {
@@ -231,7 +231,7 @@ impl Vault {
     }
 
     /// Whether a field that edges use differs from `before`: the name, owner, access policy or serving options.
-    pub(crate) fn is_news_to_edges(&self, before: &Self) -> bool {
+    pub(crate) fn needs_edge_update(&self, before: &Self) -> bool {
         let known = |vault: &Self| {
             let VaultSettings { access, max_age_s, is_site, .. } = vault.settings;
             (access, max_age_s, is_site)
@@ -250,12 +250,12 @@ mod tests {
     fn a_key_reaches_vaults_by_their_ids_and_none_by_a_name() {
         let id = VaultId::new(1);
         let bound = |text: &str| {
-            Reach::of(&Settings { vaults: vec![text.to_owned()], ..Settings::unrestricted() })
+            VaultScope::of(&Settings { vaults: vec![text.to_owned()], ..Settings::unrestricted() })
         };
-        let only = |vaults| Reach::Only { owners: Vec::new(), vaults };
+        let only = |vaults| VaultScope::Only { owners: Vec::new(), vaults };
         assert_eq!(bound(id.as_str()), only(vec![id]));
         assert_eq!(bound("photos"), only(Vec::new()));
-        assert_eq!(Reach::of(&Settings::unrestricted()), Reach::All);
+        assert_eq!(VaultScope::of(&Settings::unrestricted()), VaultScope::All);
     }
 
     #[test]

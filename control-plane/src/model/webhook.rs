@@ -81,7 +81,7 @@ pub(crate) struct Event {
 
 /// A file affected by an audit entry whose target is something else.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Involved {
+pub(crate) enum AffectedFile {
     /// A deleted file.
     Gone { id: String, vault: String, name: String },
     /// Any file whose content has this ID.
@@ -104,7 +104,7 @@ pub(crate) struct Delivery {
     /// Time of the next attempt; 0 while an earlier delivery with the same subject is pending.
     pub(crate) next_at_ms: u64,
     pub(crate) body: String,
-    pub(crate) last: Tried,
+    pub(crate) last: AttemptRecord,
 }
 
 /// The status of a delivery.
@@ -117,7 +117,7 @@ pub(crate) enum DeliveryState {
 
 /// The result of a delivery attempt.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Tried {
+pub(crate) struct AttemptRecord {
     pub(crate) at_ms: u64,
     pub(crate) took_ms: u32,
     /// HTTP status; 0 if there was no response.
@@ -151,7 +151,7 @@ pub(crate) struct Origin<'a> {
 }
 
 /// Maximum URL length in bytes.
-const MAX_URL: usize = 2_048;
+const MAX_URL_LEN: usize = 2_048;
 
 impl Url {
     /// Returns the URL as a request URI.
@@ -174,7 +174,7 @@ impl FromStr for Url {
     type Err = InvalidUrl;
 
     fn from_str(text: &str) -> Result<Self, InvalidUrl> {
-        if text.len() > MAX_URL {
+        if text.len() > MAX_URL_LEN {
             return Err(InvalidUrl("the URL is longer than 2,048 bytes"));
         }
         let uri: Uri = text
@@ -269,7 +269,7 @@ impl Webhook {
 
 impl Delivery {
     pub(crate) fn to_wire(&self) -> admin::Delivery {
-        let Tried { at_ms, took_ms, status, answer, problem } = self.last.clone();
+        let AttemptRecord { at_ms, took_ms, status, answer, problem } = self.last.clone();
         admin::Delivery {
             id: self.id.to_string(),
             webhook_id: self.webhook.to_string(),

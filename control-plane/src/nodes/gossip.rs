@@ -20,7 +20,7 @@ use wcdn_gossip::{
 };
 use wcdn_proto::Position;
 
-use crate::{config::Config, model::node::Registered, nodes::tracker::Tracker, store::Store};
+use crate::{config::Config, model::node::NodeRegistration, nodes::tracker::Tracker, store::Store};
 
 /// Between two looks at what nodes have confirmed. Receipts are late by so much at most, and many
 /// confirmations are one look.
@@ -76,7 +76,7 @@ impl Gossip {
     }
 
     /// Tells it what a node reports in its session.
-    pub(crate) fn heard(&self, who: &Registered, applied: Position) {
+    pub(crate) fn heard(&self, who: &NodeRegistration, applied: Position) {
         self.0.heard(Heard {
             node: who.node.clone(),
             incarnation: who.incarnation,
@@ -92,7 +92,7 @@ impl Gossip {
         let (mut tracker, now) = (tracker.lock(), Instant::now());
         for node in nodes {
             let Some(ago) = node.heard_ago else { continue };
-            let who = Registered::unnamed(node.node, node.region, node.is_strict, node.lease);
+            let who = NodeRegistration::unnamed(node.node, node.region, node.is_strict, node.lease);
             // What it claims beyond the log does not count; what it had before it forgot does not, either.
             let applied = node.applied.min(node.settled);
             tracker.confirmed(who, applied, now.checked_sub(ago).unwrap_or(now), now);

@@ -19,7 +19,7 @@ use wcdn_proto::{
     },
 };
 
-use crate::{model::node::Registered, refusal::Refusal};
+use crate::{model::node::NodeRegistration, refusal::Refusal};
 
 /// Nodes of a region that are expected to hold a pinned blob.
 const HOLDERS: u32 = 2;
@@ -118,7 +118,7 @@ impl Pins {
 
     /// A node opens a session of this number. A new start of it holds nothing; the same one goes on
     /// holding what it held, until it tells otherwise.
-    pub(crate) fn registered(&mut self, who: &Registered, session: u64) {
+    pub(crate) fn registered(&mut self, who: &NodeRegistration, session: u64) {
         let region = self.region(&who.region);
         let present = self.nodes.get_mut(&who.node);
         if present.as_ref().is_some_and(|holder| holder.session > session) {

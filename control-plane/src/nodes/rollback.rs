@@ -14,7 +14,7 @@ use wcdn_proto::Position;
 use crate::{records::Records, refusal::Refusal, store::Store};
 
 /// Minimum interval between new log epochs triggered by edge reports.
-const BETWEEN_EPOCHS: Duration = Duration::from_secs(10);
+const MIN_EPOCH_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How long a registration waits for the store to compare the edge's frame. Edges must be able to register while it is down.
 const COMPARE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -43,7 +43,7 @@ impl RollbackCheck {
     ///
     /// # Errors
     /// [`Refusal::Unproven`] if the edge claims a position beyond the log without proof.
-    pub(crate) async fn believe(
+    pub(crate) async fn verify_position(
         &self,
         records: &Records,
         applied: Position,
@@ -53,7 +53,7 @@ impl RollbackCheck {
         let proven = match self.conflict(store, &proof).await {
             // No position of this epoch can be trusted any more.
             Some(at) => Position { seq: u64::MAX, ..at },
-            None => self.proven(proof, log.head()),
+            None => self.proven_position(proof, log.head()),
         };
         if log.catch_up(applied.max(proven)).await {
             return Ok(());
@@ -76,7 +76,7 @@ impl RollbackCheck {
             );
             return Err(Refusal::Unproven { applied, head });
         }
-        if raised.is_some_and(|at| at.elapsed() < BETWEEN_EPOCHS) {
+        if raised.is_some_and(|at| at.elapsed() < MIN_EPOCH_INTERVAL) {
             return Err(Refusal::Full { what: "log epoch changes in a short time" });
         }
         tracing::error!(
@@ -117,7 +117,7 @@ impl RollbackCheck {
 
     /// Returns the position beyond `head` that a signed frame proves, or the origin if it proves none. Most frames are
     /// not ahead, and skip the signature check.
-    fn proven(&self, frame: Bytes, head: Position) -> Position {
+    fn proven_position(&self, frame: Bytes, head: Position) -> Position {
         match Frame::peek(&frame) {
             Ok((_, last)) if last > head => {
                 Frame::open(frame, &self.issuers).map_or(Position::ORIGIN, |frame| frame.last())

@@ -20,7 +20,7 @@ use wcdn_proto::{
     pb::edge::v1::{Answer, Ask, Holding},
 };
 
-use crate::{model::node::Registered, refusal::Refusal};
+use crate::{model::node::NodeRegistration, refusal::Refusal};
 
 /// Questions that wait to be sent to one node.
 const WAITING: usize = 64;
@@ -91,7 +91,7 @@ impl Sessions {
     ///
     /// # Errors
     /// If a later start of it has one, or there are too many.
-    pub(crate) fn enter(&self, who: &Registered) -> Result<SessionGuard, Refusal> {
+    pub(crate) fn enter(&self, who: &NodeRegistration) -> Result<SessionGuard, Refusal> {
         let place = Arc::clone(&self.room).try_acquire_owned();
         let place = place.map_err(|_| Refusal::Full { what: "sessions" })?;
         let mut open = self.open.lock();

@@ -26,7 +26,7 @@ use wcdn_proto::{
 
 pub(crate) use self::node::{NodeStatus, State, Windows};
 use self::{heads::Heads, node::Node, receipt::Open};
-use crate::model::node::{Departure, Known, Registered};
+use crate::model::node::{Departure, NodeRegistration, PersistedNode};
 
 /// Lines of receipts in memory, some 200 bytes each: the oldest receipts go when there are more.
 const MAX_LINES: usize = 400_000;
@@ -71,9 +71,9 @@ pub(crate) struct Unsaved {
     /// Nodes that are lost since.
     pub(crate) lost: Vec<NodeId>,
     /// Nodes that left on purpose since.
-    pub(crate) departed: Vec<(Registered, Departure)>,
+    pub(crate) departed: Vec<(NodeRegistration, Departure)>,
     /// Nodes that registered, and how far they have applied the log.
-    pub(crate) registered: Vec<(Registered, Position)>,
+    pub(crate) registered: Vec<(NodeRegistration, Position)>,
     /// Receipts that are done: once they are kept, [`Tracker::kept`].
     pub(crate) done: Vec<admin::Receipt>,
     /// Changes that the log may lack, since another one goes on: [`Tracker::found`].
@@ -82,7 +82,12 @@ pub(crate) struct Unsaved {
 
 impl Tracker {
     /// Knows these nodes from before, and has not heard of any yet.
-    pub(crate) fn new(windows: Windows, head: Position, known: Vec<Known>, now: Instant) -> Self {
+    pub(crate) fn new(
+        windows: Windows,
+        head: Position,
+        known: Vec<PersistedNode>,
+        now: Instant,
+    ) -> Self {
         let nodes = known.into_iter().map(|it| (it.who.node.clone(), Node::known(it, now)));
         Self {
             windows,
@@ -103,7 +108,7 @@ impl Tracker {
     /// Says which outcome was the last that this start of the node told.
     pub(crate) fn registered(
         &mut self,
-        who: Registered,
+        who: NodeRegistration,
         applied: Position,
         session: u64,
         now: Instant,
@@ -166,7 +171,7 @@ impl Tracker {
     /// Nodes that registered at other control planes, as the store has them: those that nobody here knows
     /// are waited for, as after a restart. Those that are here, and lost to others, are to be remembered
     /// again.
-    pub(crate) fn learn(&mut self, known: Vec<Known>, now: Instant) {
+    pub(crate) fn learn(&mut self, known: Vec<PersistedNode>, now: Instant) {
         for known in known {
             let name = known.who.node.clone();
             if self.learn_departure(&known, now) {
@@ -190,7 +195,7 @@ impl Tracker {
     /// has no session is as good as one that has, as long as it is heard.
     pub(crate) fn confirmed(
         &mut self,
-        who: Registered,
+        who: NodeRegistration,
         applied: Position,
         heard: Instant,
         now: Instant,
@@ -210,8 +215,12 @@ impl Tracker {
                 }
             }
             None => {
-                let known =
-                    Known { who, applied: Position::ORIGIN, lost_ago: None, departure: None };
+                let known = PersistedNode {
+                    who,
+                    applied: Position::ORIGIN,
+                    lost_ago: None,
+                    departure: None,
+                };
                 self.insert(Node::known(known, heard));
                 self.wait_for(&name, applied);
             }

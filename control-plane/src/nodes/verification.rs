@@ -14,7 +14,7 @@ pub(crate) struct Verification {
 
 impl Verification {
     /// Records an edge's counters.
-    pub(crate) fn heard(&self, node: &NodeId, session: u64, checks: Checks) {
+    pub(crate) fn record(&self, node: &NodeId, session: u64, checks: Checks) {
         let mut of = self.of.lock();
         // Ignore late reports from an older session.
         if of.get(node).is_none_or(|(by, _)| *by <= session) {
@@ -23,7 +23,7 @@ impl Verification {
     }
 
     /// Removes an edge's counters when the session that reported them ends.
-    pub(crate) fn left(&self, node: &NodeId, session: u64) {
+    pub(crate) fn remove_session(&self, node: &NodeId, session: u64) {
         let mut of = self.of.lock();
         if of.get(node).is_some_and(|(by, _)| *by == session) {
             of.remove(node);
@@ -47,14 +47,14 @@ mod tests {
     fn edges_are_added_up_while_they_are_here() {
         let (counts, [a, b]) = (Verification::default(), ["a", "b"].map(|id| id.parse().unwrap()));
         let checks = |by_proof, by_id| Checks { by_proof, by_id };
-        counts.heard(&a, 1, checks(5, 1));
-        counts.heard(&b, 2, checks(10, 2));
-        counts.heard(&a, 3, checks(7, 1));
-        counts.heard(&a, 1, checks(6, 1));
+        counts.record(&a, 1, checks(5, 1));
+        counts.record(&b, 2, checks(10, 2));
+        counts.record(&a, 3, checks(7, 1));
+        counts.record(&a, 1, checks(6, 1));
         assert_eq!(counts.sum(), checks(17, 3));
-        counts.left(&a, 1);
+        counts.remove_session(&a, 1);
         assert_eq!(counts.sum(), checks(17, 3), "it has another session");
-        counts.left(&a, 3);
+        counts.remove_session(&a, 3);
         assert_eq!(counts.sum(), checks(10, 2));
     }
 }

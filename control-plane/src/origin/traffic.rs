@@ -17,8 +17,8 @@ use wcdn_proto::{
     pb::edge::v1::{Lie, OriginTraffic},
 };
 
-use super::{counts::Counts, lost::Words};
-use crate::model::node::Registered;
+use super::{counts::Counts, reachability::RecentOutcomes};
+use crate::model::node::NodeRegistration;
 
 /// What all nodes report.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ pub(crate) struct Traffic {
     nodes: HashMap<NodeId, Node>,
     seen: BTreeMap<(OriginName, Region), Window>,
     /// What was said last of each origin, by any of them.
-    pub(crate) words: Words,
+    pub(crate) words: RecentOutcomes,
     slot: Duration,
     began: Instant,
 }
@@ -107,7 +107,7 @@ impl Traffic {
     /// Takes a report in; gives what it newly says of lies, and how much more it says than it may.
     pub(crate) fn heard(
         &mut self,
-        who: &Registered,
+        who: &NodeRegistration,
         origins: &[OriginTraffic],
         lies: &[Lie],
         now: Instant,
@@ -140,7 +140,7 @@ impl Traffic {
             .filter(|(_, new)| *new != Counts::default())
             .collect();
         for (origin, new) in new {
-            self.words.hear(&origin, &new, now);
+            self.words.record(&origin, &new, now);
             self.add(origin, who.region.clone(), &new, now);
         }
         claims
@@ -213,7 +213,7 @@ impl Node {
         if is_known { *now } else { Counts::default() }
     }
 
-    fn claims(&mut self, who: &Registered, lies: &[Lie], now: u64) -> (Vec<Claim>, u64) {
+    fn claims(&mut self, who: &NodeRegistration, lies: &[Lie], now: u64) -> (Vec<Claim>, u64) {
         let (mut claims, mut dropped) = (Vec::new(), 0);
         let rate = Rate::per_minute(CLAIMS_PER_MINUTE);
         for lie in lies.iter().filter(|lie| lie.seq > self.lies) {

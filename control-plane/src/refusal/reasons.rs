@@ -6,7 +6,7 @@ use super::Refusal;
 use crate::{
     audit::Rewritten,
     log::LogError,
-    model::vault::LEFT_TO_TUSKY,
+    model::vault::TUSKY_SETTINGS_CONFLICT,
     store::{
         StoreError, audit::Forgotten, files::FileRefused, keys::KeyRefused, log::Refused,
         vaults::VaultRefused,
@@ -59,7 +59,7 @@ impl From<VaultRefused> for Refusal {
             VaultRefused::Unknown => Self::NoVault { vault: String::new() },
             VaultRefused::Changed { revision } => Self::VaultChanged { revision },
             VaultRefused::NotEmpty { files } => Self::VaultNotEmpty { files },
-            VaultRefused::BeyondBackend => Self::invalid("backend", LEFT_TO_TUSKY),
+            VaultRefused::BeyondBackend => Self::invalid("backend", TUSKY_SETTINGS_CONFLICT),
         }
     }
 }

@@ -35,7 +35,7 @@ use crate::{
 const DAY_MS: u64 = 86_400_000;
 
 /// Number of top content items and vaults in a daily report.
-const REPORTED: u32 = 10;
+const REPORT_TOP_COUNT: u32 = 10;
 
 /// Query parameters for traffic: a time range, and at most one of region, node, vault, content or key.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -164,8 +164,8 @@ pub(super) async fn traffic(call: ApiCall) -> Result<Response, Problem> {
             key: query.key,
         }),
     };
-    let traffic = asked(&call.services, &caller, request).await?;
-    Ok(told(is_table, "traffic", traffic, Traffic::table))
+    let traffic = query_traffic(&call.services, &caller, request).await?;
+    Ok(json_or_csv(is_table, "traffic", traffic, Traffic::to_csv))
 }
 
 /// Parses the interval between data points into milliseconds. An empty value gives 0, which selects it automatically.
@@ -209,7 +209,7 @@ pub(super) async fn top(call: ApiCall) -> Result<Response, Problem> {
     let Services { records, nodes, keeps, .. } = &*call.services;
     let list = analytics::tops(records, nodes, keeps, &caller, request).await?;
     let page: Page<Top> = Page::new(list.top, String::new());
-    Ok(told(is_table, "top", page, |page| Top::table(&page.items)))
+    Ok(json_or_csv(is_table, "top", page, |page| Top::to_csv(&page.items)))
 }
 
 /// Get monthly usage per vault
@@ -226,7 +226,7 @@ pub(super) async fn usage(call: ApiCall) -> Result<Response, Problem> {
     let Services { records, nodes, .. } = &*call.services;
     let usage = MonthlyUsage::from(analytics::usage(records, nodes, &caller, request).await?);
     let name = format!("usage-{}", usage.month);
-    Ok(told(is_table, &name, usage, MonthlyUsage::table))
+    Ok(json_or_csv(is_table, &name, usage, MonthlyUsage::to_csv))
 }
 
 /// Get a daily traffic report
@@ -241,16 +241,16 @@ pub(super) async fn report(call: ApiCall) -> Result<Json<DailyReport>, Problem> 
     let from_ms = at_ms - at_ms % DAY_MS;
     let until_ms = from_ms.saturating_add(DAY_MS);
     let request = admin::GetTrafficRequest { from_ms, until_ms, step_ms: DAY_MS, filter: None };
-    let (total, before) = asked(&call.services, &caller, request).await?.into_totals();
-    let contents = first(&call.services, &caller, TopKind::Content, from_ms).await?;
-    let vaults = first(&call.services, &caller, TopKind::Vault, from_ms).await?;
+    let (total, before) = query_traffic(&call.services, &caller, request).await?.into_totals();
+    let contents = top_of_day(&call.services, &caller, TopKind::Content, from_ms).await?;
+    let vaults = top_of_day(&call.services, &caller, TopKind::Vault, from_ms).await?;
     let day = time(from_ms).unwrap_or_default();
     let day = day.split('T').next().unwrap_or_default().to_owned();
     Ok(Json(DailyReport { day, total, before, contents, vaults }))
 }
 
 /// Returns the most requested items of one day.
-async fn first(
+async fn top_of_day(
     services: &Services,
     caller: &Caller,
     kind: TopKind,
@@ -260,7 +260,7 @@ async fn first(
         kind: kind.into(),
         from_ms,
         until_ms: from_ms.saturating_add(DAY_MS),
-        limit: REPORTED,
+        limit: REPORT_TOP_COUNT,
         ..admin::ListTopRequest::default()
     };
     let Services { records, nodes, keeps, .. } = services;
@@ -293,7 +293,7 @@ fn events(
     })
 }
 
-async fn asked(
+async fn query_traffic(
     services: &Services,
     caller: &Caller,
     request: admin::GetTrafficRequest,
@@ -317,7 +317,7 @@ fn is_table(format: &str) -> Result<bool, Problem> {
 }
 
 /// Renders a response as JSON, or as a CSV attachment called `name`.
-fn told<T: Serialize>(
+fn json_or_csv<T: Serialize>(
     is_table: bool,
     name: &str,
     answer: T,

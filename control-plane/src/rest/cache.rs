@@ -98,7 +98,7 @@ pub(super) async fn invalidate(call: ApiCall, body: Body) -> Result<Response, Pr
     let asked: Invalidation = read::json(&call.head, body, LARGE_BODY).await?;
     let (ids, all) = (asked.ids.unwrap_or_default(), asked.all.unwrap_or(false));
     let of_files = [asked.vault, asked.owner, asked.tag, asked.prefix, asked.pattern];
-    let files = changes::named(&ids, all, of_files)?;
+    let files = changes::selector_from_fields(&ids, all, of_files)?;
     let request = admin::PurgeRequest {
         ids,
         all,

@@ -24,59 +24,59 @@ use tokio::time::timeout;
 use crate::lifecycle::Lifecycle;
 
 /// Time limits for draining: in total, in total for file uploads, and while the client is idle.
-const PATIENCE: Duration = Duration::from_secs(30);
-const PATIENCE_WITH_FILES: Duration = Duration::from_secs(10 * 60);
-const SILENCE: Duration = Duration::from_secs(30);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
+const UPLOAD_DRAIN_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Time limit for draining over HTTP/2, where dropping the body resets the stream. Some clients, such as curl 7.88,
 /// lose a response that arrives together with the reset, so the reset is delayed.
-const PATIENCE_WITH_STREAMS: Duration = Duration::from_secs(5);
+const HTTP2_DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The unread remainder of a request body, available once the handler drops the body.
 #[derive(Debug, Clone)]
-pub(super) struct Leftover {
+pub(super) struct UnreadBody {
     rest: Arc<Mutex<Option<Body>>>,
     patience: Duration,
 }
 
 /// A body wrapper that saves its unread remainder on drop.
-struct Left {
+struct TrackedBody {
     body: Body,
-    leftover: Leftover,
+    leftover: UnreadBody,
 }
 
-impl Leftover {
+impl UnreadBody {
     /// Creates an empty slot for a request whose body has not been read yet.
     pub(super) fn new(version: Version, brings_files: bool) -> Self {
         let patience = match brings_files {
-            _ if version > Version::HTTP_11 => PATIENCE_WITH_STREAMS,
-            true => PATIENCE_WITH_FILES,
-            false => PATIENCE,
+            _ if version > Version::HTTP_11 => HTTP2_DRAIN_TIMEOUT,
+            true => UPLOAD_DRAIN_TIMEOUT,
+            false => DRAIN_TIMEOUT,
         };
         Self { rest: Arc::default(), patience }
     }
 
     /// Wraps a request body so that its remainder is saved. Skips requests with `Expect`, whose clients wait before
     /// sending.
-    pub(super) fn of(&self, body: Body, headers: &HeaderMap) -> Body {
+    pub(super) fn track(&self, body: Body, headers: &HeaderMap) -> Body {
         if headers.contains_key(EXPECT) {
             return body;
         }
-        Body::new(Left { body, leftover: self.clone() })
+        Body::new(TrackedBody { body, leftover: self.clone() })
     }
 
     /// Drains the remainder in a background task while the response is sent.
     pub(super) fn discard(&self, lifecycle: &Lifecycle) {
         let Some(mut rest) = self.rest.lock().take() else { return };
         let reading =
-            async move { while let Ok(Some(Ok(_))) = timeout(SILENCE, rest.frame()).await {} };
+            async move { while let Ok(Some(Ok(_))) = timeout(IDLE_TIMEOUT, rest.frame()).await {} };
         let reading = timeout(self.patience, reading);
         let reading = lifecycle.cut.clone().run_until_cancelled_owned(reading);
         lifecycle.tasks.spawn(reading);
     }
 }
 
-impl Drop for Left {
+impl Drop for TrackedBody {
     fn drop(&mut self) {
         if !self.body.is_end_stream() {
             *self.leftover.rest.lock() = Some(std::mem::take(&mut self.body));
@@ -84,7 +84,7 @@ impl Drop for Left {
     }
 }
 
-impl HttpBody for Left {
+impl HttpBody for TrackedBody {
     type Data = Bytes;
     type Error = Error;
 

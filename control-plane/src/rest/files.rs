@@ -43,7 +43,7 @@ use crate::{
 };
 
 /// Maximum number of attempts to apply a patch when concurrent updates conflict.
-const TRIES: usize = 5;
+const MAX_PATCH_ATTEMPTS: usize = 5;
 
 /// Query parameters for listing files. All given filters must match.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -127,19 +127,19 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
     responses((status = 200, body = File, headers(("etag" = String)))))]
 pub(super) async fn get(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let (caller, Wait { wait }) = call.admit_asking(Operation::GetFile).await?;
-    let mut file = present(&call, &caller, file.read()?, &Replaces::Any).await?;
+    let mut file = load_if_match(&call, &caller, file.read()?, &Replaces::Any).await?;
     let wait = patience(wait, call.services.limits.call_timeout);
     if !wait.is_zero() {
-        file = settled(&call, &caller, file, wait).await?;
+        file = wait_until_served(&call, &caller, file, wait).await?;
     }
-    Ok(tagged(file))
+    Ok(file_response(file))
 }
 
 /// How long a request waits for edges to learn the name of a stored file. An edge that is down must not delay every request.
 const NAME_WAIT: Duration = Duration::from_secs(2);
 
 /// Waits until every region has the file, storing fails or `wait` elapses, and returns the file's latest state.
-async fn settled(
+async fn wait_until_served(
     call: &ApiCall,
     caller: &Caller,
     mut file: admin::File,
@@ -156,7 +156,7 @@ async fn settled(
     }
     // Edges learn the name a moment after the blob. The file's state is known by now, so an error only ends this wait.
     let named = async {
-        let mut one = uploads::Accepted::default();
+        let mut one = uploads::AcceptedFiles::default();
         one.push(&services.view, caller, &files::find(&services.records, caller, &file.id).await?);
         uploads::until_served(&services.records, &services.nodes, &services.view, caller, &one)
             .await
@@ -179,28 +179,28 @@ pub(super) async fn update(call: ApiCall, file: Id, body: Body) -> Result<Respon
     let file = file.read()?;
     let replaces = tags::if_match(&call.head.headers)?;
     let patch: FilePatch = read::json(&call.head, body, read::BODY).await?;
-    let mut tries = TRIES;
+    let mut tries = MAX_PATCH_ATTEMPTS;
     loop {
-        match patched(&call, &caller, &file, patch.clone(), &replaces).await {
+        match apply_patch(&call, &caller, &file, patch.clone(), &replaces).await {
             // A concurrent update won. Retry, because its revision may also satisfy `If-Match`.
             Err(Problem::Refused(Refusal::FileChanged { .. })) if tries > 1 => tries -= 1,
             done => {
                 let admin::UpdateFileResponse { file, change } = done?;
-                return Ok(changed(file.unwrap_or_default(), change));
+                return Ok(changed_file_response(file.unwrap_or_default(), change));
             }
         }
     }
 }
 
 /// Applies a patch to the file's current revision. Fails on an `If-Match` mismatch or a concurrent update.
-async fn patched(
+async fn apply_patch(
     call: &ApiCall,
     caller: &Caller,
     file: &str,
     patch: FilePatch,
     replaces: &Replaces,
 ) -> Result<admin::UpdateFileResponse, Problem> {
-    let request = patch.request(&present(call, caller, file.to_owned(), replaces).await?);
+    let request = patch.request(&load_if_match(call, caller, file.to_owned(), replaces).await?);
     let Services { records, intake, view, .. } = &*call.services;
     Ok(files::update(records, intake, view, caller, request).await?)
 }
@@ -217,7 +217,7 @@ pub(super) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem>
     let caller = call.admit(Operation::DeleteFiles).await?;
     let file = file.read()?;
     let replaces = tags::if_match_is_sent(&call.head.headers)?;
-    let file = present(&call, &caller, file, &replaces).await?.id;
+    let file = load_if_match(&call, &caller, file, &replaces).await?.id;
     let request = admin::DeleteFilesRequest { files: vec![file.clone()] };
     let done = files::delete(&call.services.records, &caller, request).await?;
     // A concurrent request may have deleted the file.
@@ -254,7 +254,7 @@ pub(super) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
     let request = admin::UseVersionRequest { file, number: version };
     let using = files::use_version(&call.services.records, &call.services.view, &caller, request);
     let admin::UseVersionResponse { file, change } = using.await?;
-    Ok(changed(file.unwrap_or_default(), change))
+    Ok(changed_file_response(file.unwrap_or_default(), change))
 }
 
 /// Move a file to the trash
@@ -265,10 +265,10 @@ pub(super) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(super) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::TrashFiles).await?;
-    let file = present(&call, &caller, file.read()?, &Replaces::Any).await?;
+    let file = load_if_match(&call, &caller, file.read()?, &Replaces::Any).await?;
     let request = admin::TrashFilesRequest { files: vec![file.id.clone()] };
     let done = files::trash(&call.services.records, &caller, request).await?;
-    moved(&call, &caller, file, done.results, done.change).await
+    trash_response(&call, &caller, file, done.results, done.change).await
 }
 
 /// Restore a file from the trash
@@ -277,10 +277,10 @@ pub(super) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> 
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(super) async fn restore(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::RestoreFiles).await?;
-    let file = present(&call, &caller, file.read()?, &Replaces::Any).await?;
+    let file = load_if_match(&call, &caller, file.read()?, &Replaces::Any).await?;
     let request = admin::RestoreFilesRequest { files: vec![file.id.clone()] };
     let done = files::restore(&call.services.records, &caller, request).await?;
-    moved(&call, &caller, file, done.results, done.change).await
+    trash_response(&call, &caller, file, done.results, done.change).await
 }
 
 /// Move multiple files to the trash
@@ -328,7 +328,7 @@ pub(super) async fn delete_many(call: ApiCall, body: Body) -> Result<Response, P
 }
 
 /// Loads a file and checks its revision against `replaces`.
-async fn present(
+async fn load_if_match(
     call: &ApiCall,
     caller: &Caller,
     file: String,
@@ -345,7 +345,7 @@ async fn present(
 }
 
 /// Builds the response to trashing or restoring one file, or returns that file's error.
-async fn moved(
+async fn trash_response(
     call: &ApiCall,
     caller: &Caller,
     before: admin::File,
@@ -353,7 +353,10 @@ async fn moved(
     change: Option<admin::Change>,
 ) -> Result<Response, Problem> {
     match results.first().map(|result| result.reason.as_str()) {
-        Some("") => Ok(changed(present(call, caller, before.id, &Replaces::Any).await?, change)),
+        Some("") => Ok(changed_file_response(
+            load_if_match(call, caller, before.id, &Replaces::Any).await?,
+            change,
+        )),
         Some("FILE_NAME_TAKEN") => Err(Refusal::FileNameTaken { name: before.name }.into()),
         // The file was deleted concurrently.
         _ => Err(Refusal::NoFile { file: before.id }.into()),
@@ -362,13 +365,13 @@ async fn moved(
 
 /// Builds a file response with its ETag. The storage status changes without changing the ETag, so this never returns
 /// 304.
-fn tagged(file: admin::File) -> Response {
+fn file_response(file: admin::File) -> Response {
     let file = File::from(file);
     ([(ETAG, tags::tag(file.revision))], Json(file)).into_response()
 }
 
 /// Builds the response for an updated file, with its ETag and the change sent to edges.
-fn changed(file: admin::File, change: Option<admin::Change>) -> Response {
+fn changed_file_response(file: admin::File, change: Option<admin::Change>) -> Response {
     let changed = ChangedFile::new(file, change);
     ([(ETAG, tags::tag(changed.file.revision))], Json(changed)).into_response()
 }

@@ -51,11 +51,11 @@ struct Parser {
     held: BytesMut,
     /// The boundary delimiter, including its leading line break.
     mark: Vec<u8>,
-    place: Place,
+    place: ParserState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum ParserState {
     /// Before the first part. This input is ignored.
     Preamble,
     /// Just after a boundary.
@@ -67,7 +67,7 @@ enum Place {
 
 /// One output of the parser.
 #[derive(Debug, PartialEq, Eq)]
-enum Next {
+enum ParseEvent {
     /// More input is needed.
     More,
     Part(FormPart),
@@ -82,11 +82,11 @@ enum Next {
 struct Malformed(&'static str);
 
 /// Maximum size in bytes of a part's headers, and of a text field.
-const MAX_HEAD: usize = 8 << 10;
-const MAX_TEXT: usize = 8 << 10;
+const MAX_HEADER_BYTES: usize = 8 << 10;
+const MAX_TEXT_BYTES: usize = 8 << 10;
 
 /// Maximum boundary length (RFC 2046 §5.1.1).
-const MAX_MARK: usize = 70;
+const MAX_BOUNDARY_LEN: usize = 70;
 
 const FORM: &str = "multipart/form-data";
 
@@ -104,23 +104,23 @@ impl Form {
             return Err(Problem::Packed);
         }
         let kind = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-        let mark = kind.and_then(mark).ok_or(Problem::MediaType { wanted: FORM })?;
+        let mark = kind.and_then(parse_boundary).ok_or(Problem::MediaType { wanted: FORM })?;
         Ok(Self { body: body.into_data_stream(), patience, parser: Parser::new(&mark), parts: 0 })
     }
 
     /// Returns the next part, or `None` after the last. Skips any unread bytes of the previous part.
-    pub(super) async fn part(&mut self) -> Result<Option<FormPart>, Refusal> {
+    pub(super) async fn next_part(&mut self) -> Result<Option<FormPart>, Refusal> {
         loop {
             match self.next().await? {
-                Next::Part(part) if self.parts == MAX_ENTRIES => {
+                ParseEvent::Part(part) if self.parts == MAX_ENTRIES => {
                     return Err(entries::too_many(&part.name));
                 }
-                Next::Part(part) => {
+                ParseEvent::Part(part) => {
                     self.parts += 1;
                     return Ok(Some(part));
                 }
-                Next::End => return Ok(None),
-                Next::More | Next::Bytes(_) | Next::PartEnds => {}
+                ParseEvent::End => return Ok(None),
+                ParseEvent::More | ParseEvent::Bytes(_) | ParseEvent::PartEnds => {}
             }
         }
     }
@@ -129,7 +129,7 @@ impl Form {
     pub(super) fn bytes(&mut self) -> impl Stream<Item = Result<Bytes, Refusal>> + Send + '_ {
         stream::unfold(self, |form| async move {
             match form.next().await {
-                Ok(Next::Bytes(bytes)) => Some((Ok(bytes), form)),
+                Ok(ParseEvent::Bytes(bytes)) => Some((Ok(bytes), form)),
                 Ok(_) => None,
                 Err(refusal) => Some((Err(refusal), form)),
             }
@@ -139,11 +139,11 @@ impl Form {
     /// Reads the current part as text.
     pub(super) async fn text(&mut self, name: &str) -> Result<String, Refusal> {
         let mut text = Vec::new();
-        while let Next::Bytes(bytes) = self.next().await? {
+        while let ParseEvent::Bytes(bytes) = self.next().await? {
             text.extend_from_slice(&bytes);
-            if text.len() > MAX_TEXT {
+            if text.len() > MAX_TEXT_BYTES {
                 let problem = format!(
-                    "is larger than {MAX_TEXT} bytes; to send it as a file, give the part a filename"
+                    "is larger than {MAX_TEXT_BYTES} bytes; to send it as a file, give the part a filename"
                 );
                 return Err(Refusal::invalid(name, problem));
             }
@@ -151,11 +151,11 @@ impl Form {
         String::from_utf8(text).map_err(|_| Refusal::invalid(name, "is not valid UTF-8"))
     }
 
-    /// Reads input until the parser yields something other than [`Next::More`].
-    async fn next(&mut self) -> Result<Next, Refusal> {
+    /// Reads input until the parser yields something other than [`ParseEvent::More`].
+    async fn next(&mut self) -> Result<ParseEvent, Refusal> {
         loop {
             match self.parser.next() {
-                Ok(Next::More) => {}
+                Ok(ParseEvent::More) => {}
                 Ok(next) => return Ok(next),
                 Err(Malformed(problem)) => return Err(Refusal::invalid("body", problem)),
             }
@@ -168,7 +168,7 @@ impl Form {
 }
 
 /// Extracts the boundary from a `Content-Type` value.
-fn mark(kind: &str) -> Option<String> {
+fn parse_boundary(kind: &str) -> Option<String> {
     let (essence, parameters) = kind.split_once(';')?;
     if !essence.trim().eq_ignore_ascii_case(FORM) {
         return None;
@@ -177,62 +177,64 @@ fn mark(kind: &str) -> Option<String> {
         let (name, value) = parameter.split_once('=')?;
         name.trim().eq_ignore_ascii_case("boundary").then(|| value.trim().trim_matches('"'))
     })?;
-    (1..=MAX_MARK).contains(&mark.len()).then(|| mark.to_owned())
+    (1..=MAX_BOUNDARY_LEN).contains(&mark.len()).then(|| mark.to_owned())
 }
 
 impl Parser {
     fn new(mark: &str) -> Self {
         // The first boundary may start the body without a preceding line break.
         let held = BytesMut::from(&b"\r\n"[..]);
-        Self { held, mark: format!("\r\n--{mark}").into_bytes(), place: Place::Preamble }
+        Self { held, mark: format!("\r\n--{mark}").into_bytes(), place: ParserState::Preamble }
     }
 
-    fn next(&mut self) -> Result<Next, Malformed> {
+    fn next(&mut self) -> Result<ParseEvent, Malformed> {
         loop {
             match self.place {
-                Place::Preamble if self.is_at_mark() => self.pass_mark(),
-                Place::Preamble => {
-                    if self.until_mark().is_none() {
-                        return Ok(Next::More);
+                ParserState::Preamble if self.is_at_boundary() => self.skip_boundary(),
+                ParserState::Preamble => {
+                    if self.take_until_boundary().is_none() {
+                        return Ok(ParseEvent::More);
                     }
                 }
-                Place::Marked => match self.behind_mark()? {
+                ParserState::Marked => match self.state_after_boundary()? {
                     Some(place) => self.place = place,
-                    None => return Ok(Next::More),
+                    None => return Ok(ParseEvent::More),
                 },
-                Place::Head => {
+                ParserState::Head => {
                     let Some(end) = memmem::find(&self.held, b"\r\n\r\n") else {
-                        let is_long = self.held.len() > MAX_HEAD;
-                        return if is_long { Err(LONG_HEAD) } else { Ok(Next::More) };
+                        let is_long = self.held.len() > MAX_HEADER_BYTES;
+                        return if is_long { Err(HEADERS_TOO_LONG) } else { Ok(ParseEvent::More) };
                     };
                     let head = self.held.split_to(end);
                     self.held.advance(4);
-                    self.place = Place::Bytes;
-                    return part(&head).map(Next::Part);
+                    self.place = ParserState::Bytes;
+                    return parse_part_headers(&head).map(ParseEvent::Part);
                 }
-                Place::Bytes => {
-                    if self.is_at_mark() {
-                        self.pass_mark();
-                        return Ok(Next::PartEnds);
+                ParserState::Bytes => {
+                    if self.is_at_boundary() {
+                        self.skip_boundary();
+                        return Ok(ParseEvent::PartEnds);
                     }
-                    return Ok(self.until_mark().map_or(Next::More, Next::Bytes));
+                    return Ok(self
+                        .take_until_boundary()
+                        .map_or(ParseEvent::More, ParseEvent::Bytes));
                 }
-                Place::End => return Ok(Next::End),
+                ParserState::End => return Ok(ParseEvent::End),
             }
         }
     }
 
-    fn is_at_mark(&self) -> bool {
+    fn is_at_boundary(&self) -> bool {
         self.held.starts_with(&self.mark)
     }
 
-    fn pass_mark(&mut self) {
+    fn skip_boundary(&mut self) {
         self.held.advance(self.mark.len());
-        self.place = Place::Marked;
+        self.place = ParserState::Marked;
     }
 
     /// Takes the buffered bytes that are certain to precede the next boundary, if there are any.
-    fn until_mark(&mut self) -> Option<Bytes> {
+    fn take_until_boundary(&mut self) -> Option<Bytes> {
         let known = match memmem::find(&self.held, &self.mark) {
             Some(at) => at,
             // The end of the buffer may be the start of a boundary.
@@ -242,18 +244,18 @@ impl Parser {
     }
 
     /// Determines whether a boundary starts a part or ends the form.
-    fn behind_mark(&mut self) -> Result<Option<Place>, Malformed> {
+    fn state_after_boundary(&mut self) -> Result<Option<ParserState>, Malformed> {
         if self.held.starts_with(b"--") {
-            return Ok(Some(Place::End));
+            return Ok(Some(ParserState::End));
         }
         let padding = self.held.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count();
         match self.held.get(padding..padding + 2) {
             Some(b"\r\n") => {
                 // Keep the line break, so that an empty header block ends like any other.
                 self.held.advance(padding);
-                Ok(Some(Place::Head))
+                Ok(Some(ParserState::Head))
             }
-            None if self.held.len() <= MAX_HEAD => Ok(None),
+            None if self.held.len() <= MAX_HEADER_BYTES => Ok(None),
             _ => Err(Malformed(
                 "is not a valid multipart form: a line break is missing after a boundary",
             )),
@@ -261,10 +263,10 @@ impl Parser {
     }
 }
 
-const LONG_HEAD: Malformed = Malformed("has a part whose headers are too long");
+const HEADERS_TOO_LONG: Malformed = Malformed("has a part whose headers are too long");
 
 /// Parses the headers of a part.
-fn part(head: &[u8]) -> Result<FormPart, Malformed> {
+fn parse_part_headers(head: &[u8]) -> Result<FormPart, Malformed> {
     let head = std::str::from_utf8(head).map_err(|_| {
         Malformed("has a part whose headers are not valid UTF-8; file names must be UTF-8")
     })?;

@@ -16,7 +16,7 @@ use serde::{Deserialize, de::DeserializeOwned};
 use utoipa::IntoParams;
 use wcdn_proto::written;
 
-use self::serde_text::{in_words, names_field, of_query, wrong};
+use self::serde_text::{names_field, of_query, simplify_type_names, to_problem};
 use super::{bodies::BudgetSpent, error::Problem};
 use crate::{calls::parse::entries, refusal::Refusal};
 
@@ -158,16 +158,17 @@ fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     entries::check_json(text.as_bytes())?;
     let mut parser = serde_json::Deserializer::from_str(&text);
     let read = serde_path_to_error::deserialize(&mut parser).map_err(|error| {
-        let (path, cause) = (error.path().to_string(), in_words(&error.inner().to_string()));
+        let (path, cause) =
+            (error.path().to_string(), simplify_type_names(&error.inner().to_string()));
         // Of what no field is known, the text tells which.
         let is_named = path != "." && !path.ends_with('?') && !names_field(&cause);
         if is_named {
             Problem::from(Refusal::invalid(path, format!("is invalid: {cause}")))
         } else {
-            wrong(&cause, "body")
+            to_problem(&cause, "body")
         }
     })?;
-    parser.end().map(|()| read).map_err(|error| wrong(&error.to_string(), "body"))
+    parser.end().map(|()| read).map_err(|error| to_problem(&error.to_string(), "body"))
 }
 
 /// Reads the query of a request.

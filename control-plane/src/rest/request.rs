@@ -29,7 +29,7 @@ use wcdn_daemon::line_ends::leads_beyond;
 use super::{
     bodies::{BodyBudget, BodyShare},
     cors::{Cors, is_preflight},
-    discard::Leftover,
+    discard::UnreadBody,
     error::Problem,
     read::{self, Nothing},
     serve::Peer,
@@ -123,7 +123,7 @@ impl ApiCall {
     /// # Errors
     /// [`Refusal::RateLimited`].
     pub(super) async fn anybody(&self) -> Result<(), Problem> {
-        if let Some(budget) = self.services.access.anonymous(self.context.address).await? {
+        if let Some(budget) = self.services.access.limit_anonymous(self.context.address).await? {
             drop(self.context.budget.set(budget));
         }
         Ok(())
@@ -180,10 +180,10 @@ pub(super) async fn handle(
     let _under_way = request.extensions().get::<UnderWay>().map(UnderWay::begin);
     let taken = BodyShare::default();
     let (head, body) = request.into_parts();
-    let brings_files = uploads::are_brought_by(&head);
-    let leftover = Leftover::new(head.version, brings_files);
-    let body = leftover.of(body, &head.headers);
-    let is_held = !brings_files || tusky::is_held(&head, &body);
+    let brings_files = uploads::is_upload_request(&head);
+    let leftover = UnreadBody::new(head.version, brings_files);
+    let body = leftover.track(body, &head.headers);
+    let is_held = !brings_files || tusky::needs_buffering(&head, &body);
     let body = if is_held { body_budget.admit(body, &taken) } else { body };
     let request = Request::from_parts(head, body);
     let is_last = leads_beyond(request.version(), request.headers());

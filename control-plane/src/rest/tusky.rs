@@ -23,28 +23,28 @@ use wcdn_walrus::{HttpClient, Payload, Pieces};
 use super::{error::Problem, read, request::ApiCall};
 use crate::{
     auth::{Caller, Operation},
-    model::audit::{Class, Draft, Outcome},
+    model::audit::{AuditDraft, Class, Outcome},
     refusal::Refusal,
     tusky_proxy,
 };
 
 /// Path prefix of the proxy. The endpoint's name follows it.
-pub(super) const HOME: &str = "/tusky/";
+pub(super) const PATH_PREFIX: &str = "/tusky/";
 
 /// The header in which Tusky clients send their API key.
 const API_KEY: &str = "api-key";
 
 /// Timeout for the response, counted from the end of the request body.
-const ANSWER: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Whether the body must be buffered before forwarding, because Tusky requires a length and the client sent none.
-pub(super) fn is_held(head: &Parts, body: &Body) -> bool {
-    head.uri.path().starts_with(HOME) && body.size_hint().exact().is_none()
+pub(super) fn needs_buffering(head: &Parts, body: &Body) -> bool {
+    head.uri.path().starts_with(PATH_PREFIX) && body.size_hint().exact().is_none()
 }
 
 /// Proxies a request to a Tusky endpoint.
-pub(super) async fn pass(mut call: ApiCall, body: Body) -> Result<Response, Problem> {
-    take_key(&mut call.head.headers);
+pub(super) async fn proxy(mut call: ApiCall, body: Body) -> Result<Response, Problem> {
+    move_api_key_header(&mut call.head.headers);
     // The override can name any method, so treat the request as a write.
     let is_another = call.head.headers.contains_key("x-http-method-override");
     let only_reads =
@@ -58,16 +58,16 @@ pub(super) async fn pass(mut call: ApiCall, body: Body) -> Result<Response, Prob
     let uri = &call.head.uri;
     let (name, path) = uri
         .path()
-        .strip_prefix(HOME)
+        .strip_prefix(PATH_PREFIX)
         .and_then(|path| path.split_once('/'))
         .ok_or(Problem::NoPath)?;
     let tusky = &call.services.tusky;
     let endpoint = tusky.get(name).ok_or(Problem::NoPath)?.tusky.endpoint();
-    let target = tusky_proxy::target(endpoint, path, uri.query()).ok_or(Problem::NoPath)?;
+    let target = tusky_proxy::upstream_uri(endpoint, path, uri.query()).ok_or(Problem::NoPath)?;
     let mut request = Request::new(());
     *request.method_mut() = call.head.method.clone();
     *request.uri_mut() = target;
-    *request.headers_mut() = tusky_proxy::to_endpoint(endpoint, &call.head.headers);
+    *request.headers_mut() = tusky_proxy::upstream_request_headers(endpoint, &call.head.headers);
     let body = match body.size_hint().exact() {
         // Some clients send an empty JSON object with every read request.
         _ if only_reads => Body::empty(),
@@ -79,13 +79,14 @@ pub(super) async fn pass(mut call: ApiCall, body: Body) -> Result<Response, Prob
             Body::from(held.map_err(|_| Problem::Overdue)??)
         }
     };
-    let answer = send(tusky.http(), request, body, call.services.intake.patience()).await?;
+    let answer = send(tusky.http(), request, body, call.services.intake.stall_timeout()).await?;
     let (head, body) = answer.into_parts();
     if !only_reads {
-        note(&call, &caller, name, head.status);
+        audit_write(&call, &caller, name, head.status);
     }
-    let home = format!("{HOME}{name}");
-    let mut headers = tusky_proxy::to_program(endpoint, &home, head.status, &head.headers);
+    let home = format!("{PATH_PREFIX}{name}");
+    let mut headers =
+        tusky_proxy::client_response_headers(endpoint, &home, head.status, &head.headers);
     if call.head.method == Method::HEAD {
         // For other methods the length comes from the body.
         let length = head.headers.get(CONTENT_LENGTH).cloned();
@@ -95,17 +96,17 @@ pub(super) async fn pass(mut call: ApiCall, body: Body) -> Result<Response, Prob
 }
 
 /// Moves the API key from Tusky's header to WCDN's.
-fn take_key(headers: &mut HeaderMap) {
+fn move_api_key_header(headers: &mut HeaderMap) {
     if let Some(key) = headers.remove(API_KEY) {
         headers.entry(HeaderName::from_static(api_key::HEADER)).or_insert(key);
     }
 }
 
 /// Records a write in the audit log, because Tusky sees only the operator's account.
-fn note(call: &ApiCall, caller: &Caller, endpoint: &str, status: StatusCode) {
-    let draft = Draft::done(Class::Operation, "tusky.write", caller.author());
+fn audit_write(call: &ApiCall, caller: &Caller, endpoint: &str, status: StatusCode) {
+    let draft = AuditDraft::done(Class::Operation, "tusky.write", caller.author());
     let outcome = if status.is_success() { Outcome::Done } else { Outcome::Failed };
-    let draft = Draft { outcome, target: endpoint.to_owned(), ..draft };
+    let draft = AuditDraft { outcome, target: endpoint.to_owned(), ..draft };
     call.services.records.audit.note_often(draft, Instant::now());
 }
 
@@ -124,8 +125,8 @@ async fn send(
     };
     let sending = http.send(request.map(|()| payload));
     let waiting = async {
-        feed(body, into, patience).await;
-        sleep(ANSWER).await;
+        forward_body(body, into, patience).await;
+        sleep(RESPONSE_TIMEOUT).await;
     };
     tokio::select! {
         biased;
@@ -138,7 +139,7 @@ async fn send(
 }
 
 /// Forwards body chunks until the body ends or the receiver closes. A timeout aborts the body.
-async fn feed(mut body: Body, into: mpsc::Sender<io::Result<Bytes>>, patience: Duration) {
+async fn forward_body(mut body: Body, into: mpsc::Sender<io::Result<Bytes>>, patience: Duration) {
     while let Ok(Some(Ok(frame))) = timeout(patience, body.frame()).await {
         let Ok(piece) = frame.into_data() else { continue };
         if !matches!(timeout(patience, into.send(Ok(piece))).await, Ok(Ok(()))) {

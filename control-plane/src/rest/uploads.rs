@@ -28,7 +28,7 @@ use crate::{
     auth::{Caller, Operation},
     calls::{
         files, parse,
-        uploads::{self, Accepted},
+        uploads::{self, AcceptedFiles},
     },
     refusal::Refusal,
     services::Services,
@@ -83,12 +83,12 @@ pub(super) struct Upload {
 }
 
 /// Whether a request uploads files. Such requests are streamed and have no overall timeout.
-pub(super) fn are_brought_by(head: &Parts) -> bool {
+pub(super) fn is_upload_request(head: &Parts) -> bool {
     let path = head.uri.path();
     let under = path.strip_prefix(HOME).unwrap_or_default();
     let is_of_tus = under == "/uploads" || under.starts_with("/uploads/");
     is_of_tus
-        || path.starts_with(tusky::HOME)
+        || path.starts_with(tusky::PATH_PREFIX)
         || head.method == Method::POST && (under == "/files" || path == "/upload/file")
 }
 
@@ -102,10 +102,10 @@ pub(super) fn are_brought_by(head: &Parts) -> bool {
     responses((status = 201, body = UploadedFiles)))]
 pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let (caller, UploadWait { wait }) = call.admit_asking(Operation::UploadFile).await?;
-    let form = Form::new(&call.head.headers, body, call.services.intake.patience())?;
+    let form = Form::new(&call.head.headers, body, call.services.intake.stall_timeout())?;
     let (services, by) = (Arc::clone(&call.services), caller.clone());
-    let work = async move { received(&services, &by, form).await };
-    let files = call.services.intake.to_its_end(work).await?;
+    let work = async move { receive_form(&services, &by, form).await };
+    let files = call.services.intake.run_detached(work).await?;
     let Services { records, nodes, view, limits, lifecycle, .. } = &*call.services;
     let wait = patience(wait, limits.call_timeout);
     if !wait.is_zero() {
@@ -117,14 +117,14 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     response::created(files).await
 }
 
-async fn received(
+async fn receive_form(
     services: &Services,
     caller: &Caller,
     mut form: Form,
-) -> Result<Accepted, Refusal> {
+) -> Result<AcceptedFiles, Refusal> {
     let Services { records, intake, view, .. } = services;
-    let (mut said, mut files) = (admin::UploadHead::default(), Accepted::default());
-    while let Some(FormPart { name, file_name, media_type }) = form.part().await? {
+    let (mut said, mut files) = (admin::UploadHead::default(), AcceptedFiles::default());
+    while let Some(FormPart { name, file_name, media_type }) = form.next_part().await? {
         if name == "file" {
             if said.vault.is_empty() {
                 return Err(Refusal::invalid("vault", "is missing; send it before the first file"));
@@ -133,7 +133,7 @@ async fn received(
             let said = admin::UploadHead { name, media_type, ..said.clone() };
             let head = uploads::read_head(records, caller, said).await?;
             let bytes = pin!(form.bytes());
-            let file = uploads::take(records, intake, &head, bytes).await?;
+            let file = uploads::ingest(records, intake, &head, bytes).await?;
             files.push(view, caller, &file);
             continue;
         }
@@ -190,7 +190,7 @@ pub(super) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Probl
             {
                 None
             }
-            Ok(file) => Some(File::from(uploads::shown(view, &caller, &file))),
+            Ok(file) => Some(File::from(uploads::uploader_view(view, &caller, &file))),
             // The file has been deleted since the upload.
             Err(Refusal::NoFile { .. }) => None,
             Err(refusal) => return Err(refusal.into()),

@@ -34,7 +34,7 @@ use crate::{
 };
 
 /// Maximum number of attempts to apply a patch when concurrent updates conflict.
-const TRIES: usize = 5;
+const MAX_PATCH_ATTEMPTS: usize = 5;
 
 /// Query parameters for listing vaults. All given filters must match.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -87,10 +87,10 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     let caller = call.admit(Operation::CreateVault).await?;
     let asked: NewVault = read::json(&call.head, body, read::BODY).await?;
     let Services { records, tusky, .. } = &*call.services;
-    let made = vaults::create_at(records, tusky, &caller, asked.into()).await?;
+    let made = vaults::create_with_backend(records, tusky, &caller, asked.into()).await?;
     let vault = made.vault.unwrap_or_default();
     let location = [(LOCATION, format!("{HOME}/vaults/{}", vault.id))];
-    Ok((StatusCode::CREATED, location, tagged(vault)).into_response())
+    Ok((StatusCode::CREATED, location, vault_response(vault)).into_response())
 }
 
 /// Get a vault
@@ -99,7 +99,7 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     responses((status = 200, body = Vault, headers(("etag" = String)))))]
 pub(super) async fn get(call: ApiCall, vault: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetVault).await?;
-    Ok(tagged(present(&call, &caller, vault.read()?, &Replaces::Any).await?))
+    Ok(vault_response(load_if_match(&call, &caller, vault.read()?, &Replaces::Any).await?))
 }
 
 /// Update a vault
@@ -116,9 +116,9 @@ pub(super) async fn update(call: ApiCall, vault: Id, body: Body) -> Result<Respo
     let vault = vault.read()?;
     let replaces = tags::if_match(&call.head.headers)?;
     let patch: VaultPatch = read::json(&call.head, body, read::BODY).await?;
-    let mut tries = TRIES;
+    let mut tries = MAX_PATCH_ATTEMPTS;
     loop {
-        match patched(&call, &caller, &vault, patch.clone(), &replaces).await {
+        match apply_patch(&call, &caller, &vault, patch.clone(), &replaces).await {
             // A concurrent update won. Retry, because its revision may also satisfy `If-Match`.
             Err(Problem::Refused(Refusal::VaultChanged { .. })) if tries > 1 => tries -= 1,
             done => {
@@ -131,17 +131,17 @@ pub(super) async fn update(call: ApiCall, vault: Id, body: Body) -> Result<Respo
 }
 
 /// Applies a patch to the vault's current revision. Fails on an `If-Match` mismatch or a concurrent update.
-async fn patched(
+async fn apply_patch(
     call: &ApiCall,
     caller: &Caller,
     vault: &str,
     patch: VaultPatch,
     replaces: &Replaces,
 ) -> Result<admin::UpdateVaultResponse, Problem> {
-    let before = present(call, caller, vault.to_owned(), replaces).await?;
+    let before = load_if_match(call, caller, vault.to_owned(), replaces).await?;
     let request = patch.request(before.id, before.revision);
     let Services { records, tusky, .. } = &*call.services;
-    Ok(vaults::update_at(records, tusky, caller, request).await?)
+    Ok(vaults::update_with_backend(records, tusky, caller, request).await?)
 }
 
 /// Query parameters for deleting a vault.
@@ -167,10 +167,10 @@ pub(super) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem
     let (caller, WithFiles { files }) = call.admit_asking(Operation::DeleteVault).await?;
     let vault = vault.read()?;
     let replaces = tags::if_match_is_sent(&call.head.headers)?;
-    let vault = present(&call, &caller, vault, &replaces).await?.id;
+    let vault = load_if_match(&call, &caller, vault, &replaces).await?.id;
     let request = admin::DeleteVaultRequest { vault, files };
     let done = vaults::delete(&call.services.records, &caller, request).await?;
-    Ok(emptied(done.files, done.changes))
+    Ok(deletion_response(done.files, done.changes))
 }
 
 /// Delete all files in a vault
@@ -184,11 +184,11 @@ pub(super) async fn empty(call: ApiCall, vault: Id) -> Result<Response, Problem>
     let caller = call.admit(Operation::EmptyVault).await?;
     let request = admin::EmptyVaultRequest { vault: vault.read()? };
     let done = vaults::empty(&call.services.records, &caller, request).await?;
-    Ok(emptied(done.files, done.changes))
+    Ok(deletion_response(done.files, done.changes))
 }
 
 /// Loads a vault and checks its revision against `replaces`.
-async fn present(
+async fn load_if_match(
     call: &ApiCall,
     caller: &Caller,
     vault: String,
@@ -205,13 +205,13 @@ async fn present(
 }
 
 /// Builds a vault response with its ETag. The contents change without changing the ETag, so this never returns 304.
-fn tagged(vault: admin::Vault) -> Response {
+fn vault_response(vault: admin::Vault) -> Response {
     let vault = Vault::from(vault);
     ([(ETAG, tags::tag(vault.revision))], Json(vault)).into_response()
 }
 
 /// Builds the response to a deletion, with the receipt's location if any file was deleted.
-fn emptied(files: u64, changes: Vec<admin::Change>) -> Response {
+fn deletion_response(files: u64, changes: Vec<admin::Change>) -> Response {
     let location = changes.last().map(|last| format!("{HOME}/changes/{}", last.id));
     let response = Json(Emptied::new(files, changes));
     match location {

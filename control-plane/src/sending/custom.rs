@@ -9,24 +9,24 @@ use crate::{
 
 /// A queue of custom events. Clones share one writer task.
 #[derive(Debug, Clone)]
-pub(super) struct Custom(mpsc::Sender<Waiting>);
+pub(super) struct CustomEventQueue(mpsc::Sender<PendingEvent>);
 
 /// An event that is not written yet.
 #[derive(Debug)]
-struct Waiting {
+struct PendingEvent {
     event: Event,
     /// Receives the number of subscribed webhooks. Dropped if the write fails.
     written: oneshot::Sender<u32>,
 }
 
 /// Queue capacity before senders wait, and the maximum number of events per transaction.
-const WAITING: usize = 4_096;
-const TOGETHER: usize = 1_000;
+const QUEUE_CAPACITY: usize = 4_096;
+const MAX_BATCH_EVENTS: usize = 1_000;
 
-impl Custom {
+impl CustomEventQueue {
     /// Returns the queue and its writer task, which the caller must spawn.
     pub(super) fn new(store: Store) -> (Self, impl Future<Output = ()> + Send + 'static) {
-        let (sender, waiting) = mpsc::channel(WAITING);
+        let (sender, waiting) = mpsc::channel(QUEUE_CAPACITY);
         (Self(sender), write(store, waiting))
     }
 
@@ -34,17 +34,17 @@ impl Custom {
     ///
     /// # Errors
     /// [`StoreError::Overdue`] if the write was not confirmed.
-    pub(super) async fn take(&self, event: Event) -> Result<u32, StoreError> {
+    pub(super) async fn enqueue(&self, event: Event) -> Result<u32, StoreError> {
         let (written, told) = oneshot::channel();
-        let is_taken = self.0.send(Waiting { event, written }).await;
+        let is_taken = self.0.send(PendingEvent { event, written }).await;
         is_taken.map_err(|_| StoreError::Overdue)?;
         told.await.map_err(|_| StoreError::Overdue)
     }
 }
 
-async fn write(store: Store, mut waiting: mpsc::Receiver<Waiting>) {
+async fn write(store: Store, mut waiting: mpsc::Receiver<PendingEvent>) {
     let mut some = Vec::new();
-    while waiting.recv_many(&mut some, TOGETHER).await > 0 {
+    while waiting.recv_many(&mut some, MAX_BATCH_EVENTS).await > 0 {
         // A caller that stopped waiting has already been given an error.
         let wanted = some.drain(..).filter(|it| !it.written.is_closed());
         let (events, callers): (Vec<Event>, Vec<_>) =

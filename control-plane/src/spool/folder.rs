@@ -24,8 +24,8 @@ pub(super) struct Folder {
 }
 
 /// Creates an unlinked file in `folder`. It is freed on close, however the process exits.
-pub(super) fn unnamed(folder: &Path) -> io::Result<File> {
-    let path = folder.join(Spool::name());
+pub(super) fn temp_file(folder: &Path) -> io::Result<File> {
+    let path = folder.join(Spool::new_entry_name());
     let file =
         OpenOptions::new().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
     fs::remove_file(&path)?;
@@ -61,11 +61,11 @@ impl Folder {
             return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
         }
         let after = before.max(at.saturating_add(bytes.len() as u64));
-        self.take(after - before)?;
+        self.reserve(after - before)?;
         file.write_all_at(bytes, at).map_err(|error| {
             // A partial write counts towards the limit until the file is removed.
             let there = file.metadata().map_or(before, |about| about.len());
-            self.give_back(after.saturating_sub(there));
+            self.release(after.saturating_sub(there));
             error.into()
         })
     }
@@ -82,12 +82,12 @@ impl Folder {
         Ok(bytes.into())
     }
 
-    pub(super) fn cut(&self, name: &str, at: u64) -> Result<u64, SpoolError> {
+    pub(super) fn truncate(&self, name: &str, at: u64) -> Result<u64, SpoolError> {
         let file = self.writable(name)?;
         let before = file.metadata()?.len();
         if before > at {
             file.set_len(at)?;
-            self.give_back(before - at);
+            self.release(before - at);
         }
         Ok(before.min(at))
     }
@@ -101,7 +101,7 @@ impl Folder {
             Err(error) => return Err(error.into()),
         };
         fs::remove_file(&path)?;
-        self.give_back(length);
+        self.release(length);
         Ok(())
     }
 
@@ -114,7 +114,7 @@ impl Folder {
         Ok(names.filter(|name| name.as_str() < before).collect())
     }
 
-    pub(super) fn free(&self) -> u64 {
+    pub(super) fn free_bytes(&self) -> u64 {
         self.most.saturating_sub(self.used.load(Acquire))
     }
 
@@ -146,14 +146,14 @@ impl Folder {
         Ok(file)
     }
 
-    fn take(&self, bytes: u64) -> Result<(), SpoolError> {
+    fn reserve(&self, bytes: u64) -> Result<(), SpoolError> {
         let taken = self.used.try_update(AcqRel, Acquire, |used| {
             used.checked_add(bytes).filter(|used| bytes == 0 || *used <= self.most)
         });
         taken.map(drop).map_err(|_| SpoolError::Full)
     }
 
-    fn give_back(&self, bytes: u64) {
+    fn release(&self, bytes: u64) {
         let _used = self.used.try_update(AcqRel, Acquire, |used| Some(used.saturating_sub(bytes)));
     }
 }

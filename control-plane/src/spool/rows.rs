@@ -7,31 +7,31 @@ use parking_lot::Mutex;
 use tokio::{sync::Semaphore, time::Instant};
 
 use super::{SpoolError, blocking};
-use crate::store::{Store, uploads::Turn};
+use crate::store::{Store, uploads::UploadLease};
 
 /// Interval between refreshes of the total usage of all control planes.
-const LOOK: Duration = Duration::from_secs(5);
+const USAGE_REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
-pub(super) struct Rows {
+pub(super) struct TableSpool {
     store: Store,
     most: u64,
-    used: Mutex<Used>,
+    used: Mutex<CachedUsage>,
     /// Limits concurrent chunk writes to half of the connections, leaving the rest for purges and other writes.
     writing: Semaphore,
 }
 
 /// A cached estimate of the spool usage of all control planes.
 #[derive(Debug, Default)]
-struct Used {
+struct CachedUsage {
     bytes: u64,
     /// Time of the last refresh.
     at: Option<Instant>,
 }
 
-impl Rows {
+impl TableSpool {
     pub(super) fn new(store: Store, most: u64) -> Self {
-        let half = usize::try_from(store.writers() / 2).unwrap_or(1).max(1);
+        let half = usize::try_from(store.writer_pool_size() / 2).unwrap_or(1).max(1);
         Self { store, most, used: Mutex::default(), writing: Semaphore::new(half) }
     }
 
@@ -40,13 +40,13 @@ impl Rows {
         name: &str,
         at: u64,
         bytes: &[u8],
-        turn: Option<&Turn>,
+        turn: Option<&UploadLease>,
     ) -> Result<(), SpoolError> {
         let count = bytes.len() as u64;
         if count == 0 {
             return Ok(());
         }
-        if self.free().await? < count {
+        if self.free_bytes().await? < count {
             return Err(SpoolError::Full);
         }
         let _one = self.writing.acquire().await.expect("nobody closes it");
@@ -64,13 +64,13 @@ impl Rows {
         Ok(bytes)
     }
 
-    pub(super) async fn cut(
+    pub(super) async fn truncate(
         &self,
         name: &str,
         at: u64,
-        turn: Option<&Turn>,
+        turn: Option<&UploadLease>,
     ) -> Result<u64, SpoolError> {
-        let there = self.store.in_time(self.store.cut_spooled(name, at, turn)).await?;
+        let there = self.store.in_time(self.store.truncate_spooled(name, at, turn)).await?;
         there.ok_or(SpoolError::Superseded)
     }
 
@@ -99,11 +99,11 @@ impl Rows {
         Ok(())
     }
 
-    pub(super) async fn free(&self) -> Result<u64, SpoolError> {
-        let is_known = self.used.lock().at.is_some_and(|at| at.elapsed() < LOOK);
+    pub(super) async fn free_bytes(&self) -> Result<u64, SpoolError> {
+        let is_known = self.used.lock().at.is_some_and(|at| at.elapsed() < USAGE_REFRESH_INTERVAL);
         if !is_known {
-            let bytes = self.store.in_time(self.store.spooled()).await?;
-            *self.used.lock() = Used { bytes, at: Some(Instant::now()) };
+            let bytes = self.store.in_time(self.store.spool_size_bytes()).await?;
+            *self.used.lock() = CachedUsage { bytes, at: Some(Instant::now()) };
         }
         Ok(self.most.saturating_sub(self.used.lock().bytes))
     }

@@ -3,7 +3,7 @@
 mod channels;
 mod cordons;
 mod deliveries;
-pub(crate) mod figures;
+pub(crate) mod metrics;
 mod notices;
 
 use prost::Message as _;
@@ -13,7 +13,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 pub(crate) use self::channels::Channel;
 use super::{Store, StoreError, Tx, audit, now_ms, number, row::from_row, sql};
 use crate::model::{
-    audit::{Class, Draft},
+    audit::{AuditDraft, Class},
     author::Author,
 };
 
@@ -23,7 +23,7 @@ const MAX_SILENCES: i64 = 1_000;
 
 /// The error for exceeding a row limit. It contains the limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Full(pub(crate) i64);
+pub(crate) struct RowLimitReached(pub(crate) i64);
 
 from_row! {
     struct AlertRow {
@@ -78,7 +78,7 @@ impl Store {
         &self,
         rule: &admin::AlertRule,
         by: &Author,
-    ) -> Result<Result<(), Full>, StoreError> {
+    ) -> Result<Result<(), RowLimitReached>, StoreError> {
         let mut tx = self.write().await?;
         sqlx::query(
             "INSERT INTO alert_rules (name, rule) VALUES ($1, $2) \
@@ -91,13 +91,13 @@ impl Store {
         let count: i64 =
             sqlx::query_scalar("SELECT COUNT(*) FROM alert_rules").fetch_one(&mut *tx).await?;
         if count > MAX_RULES {
-            return Ok(Err(Full(MAX_RULES)));
+            return Ok(Err(RowLimitReached(MAX_RULES)));
         }
         let detail = json!({
             "kind": rule.kind().as_str_name(), "figure": rule.figure, "by": rule.by, "below": rule.below,
             "bound": rule.bound, "forMs": rule.for_ms, "enabled": rule.enabled,
         });
-        note(&mut tx, "alert_rule.set", &rule.name, detail, by).await?;
+        append_audit(&mut tx, "alert_rule.set", &rule.name, detail, by).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -147,7 +147,7 @@ impl Store {
         &self,
         silence: &admin::Silence,
         by: &Author,
-    ) -> Result<Result<(), Full>, StoreError> {
+    ) -> Result<Result<(), RowLimitReached>, StoreError> {
         let mut tx = self.write().await?;
         sqlx::query("DELETE FROM alert_silences WHERE until_ms <= $1")
             .bind(sql(now_ms()))
@@ -156,7 +156,7 @@ impl Store {
         let count: i64 =
             sqlx::query_scalar("SELECT COUNT(*) FROM alert_silences").fetch_one(&mut *tx).await?;
         if count >= MAX_SILENCES {
-            return Ok(Err(Full(MAX_SILENCES)));
+            return Ok(Err(RowLimitReached(MAX_SILENCES)));
         }
         sqlx::query(
             "INSERT INTO alert_silences (id, rule, subject, until_ms, reason, created_by) \
@@ -174,7 +174,7 @@ impl Store {
             "rule": silence.rule, "subject": silence.subject, "untilMs": silence.until_ms,
             "reason": silence.reason,
         });
-        note(&mut tx, "silence.create", &silence.id, detail, by).await?;
+        append_audit(&mut tx, "silence.create", &silence.id, detail, by).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -196,21 +196,21 @@ impl Store {
         if removed.rows_affected() == 0 {
             return Ok(false);
         }
-        note(&mut tx, action, name, json!({}), by).await?;
+        append_audit(&mut tx, action, name, json!({}), by).await?;
         tx.commit().await?;
         Ok(true)
     }
 }
 
-async fn note(
+async fn append_audit(
     tx: &mut Tx,
     action: &str,
     target: &str,
     detail: serde_json::Value,
     by: &Author,
 ) -> Result<(), StoreError> {
-    let done = Draft::done(Class::Operation, action, by.clone());
-    audit::append(tx, &[Draft { target: target.to_owned(), detail, ..done }]).await
+    let done = AuditDraft::done(Class::Operation, action, by.clone());
+    audit::append(tx, &[AuditDraft { target: target.to_owned(), detail, ..done }]).await
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ pub(crate) use self::list::{Filter, Forgotten, Order};
 use super::{
     ROWS, Store, StoreError, Tx, jobs::Fence, number, sql, statement::Statement, webhooks::outbox,
 };
-use crate::model::audit::Draft;
+use crate::model::audit::AuditDraft;
 
 /// Entries that are forgotten in one transaction.
 const FORGOTTEN: i64 = 1_000;
@@ -41,7 +41,7 @@ pub(super) async fn begin(tx: &mut Tx) -> Result<(), StoreError> {
 }
 
 /// Writes entries at the end, and what they are for webhooks. Whoever writes the log holds its lock already.
-pub(super) async fn append(tx: &mut Tx, drafts: &[Draft]) -> Result<(), StoreError> {
+pub(super) async fn append(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), StoreError> {
     if drafts.is_empty() {
         return Ok(());
     }
@@ -79,11 +79,11 @@ pub(super) async fn append(tx: &mut Tx, drafts: &[Draft]) -> Result<(), StoreErr
         return Ok(());
     }
     // Apart, or whoever writes anything would have room for it.
-    Box::pin(outbox::note(tx, drafts, &wanted, now)).await
+    Box::pin(outbox::enqueue_for_audit(tx, drafts, &wanted, now)).await
 }
 
-fn entry(draft: &Draft, after: AuditLink, at_ms: u64) -> Result<AuditEntry, StoreError> {
-    let Draft { class, action, outcome, author, target, count, detail, files: _ } = draft;
+fn entry(draft: &AuditDraft, after: AuditLink, at_ms: u64) -> Result<AuditEntry, StoreError> {
+    let AuditDraft { class, action, outcome, author, target, count, detail, files: _ } = draft;
     let detail = serde_json::value::to_raw_value(detail);
     let mut entry = AuditEntry {
         seq: after.seq + 1,
@@ -147,7 +147,7 @@ impl Store {
         &self,
         writer: &str,
         number: u64,
-        drafts: &[Draft],
+        drafts: &[AuditDraft],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         // One that is still under way, though whoever began it gave up, is waited for here.
@@ -223,8 +223,8 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         let detail = json!({"first": floor + 1, "last": upto, "beforeMs": before_ms});
-        let pruned = Draft::system("audit.pruned", "", detail);
-        append(&mut tx, &[Draft { count: number(upto - floor), ..pruned }]).await?;
+        let pruned = AuditDraft::system("audit.pruned", "", detail);
+        append(&mut tx, &[AuditDraft { count: number(upto - floor), ..pruned }]).await?;
         tx.commit().await?;
         Ok(upto == floor + FORGOTTEN)
     }

@@ -6,12 +6,12 @@ use serde_json::json;
 
 use crate::model::{
     audit::{
-        Class, Draft,
+        AuditDraft, Class,
         detail::{self, Before},
     },
     author::Author,
     change::{Action, CommittedChange, Request},
-    webhook::Involved,
+    webhook::AffectedFile,
 };
 
 /// Changes of one caller and kind in one transaction that are told one by one; of more, there is one entry.
@@ -22,7 +22,7 @@ const ONE_BY_ONE: usize = 8;
 #[derive(Debug, Default)]
 pub(super) struct ChangeEntries {
     /// In order, with what kind of many it is of.
-    drafts: Vec<(Draft, Option<Many>)>,
+    drafts: Vec<(AuditDraft, Option<Many>)>,
     counts: HashMap<Many, usize>,
 }
 
@@ -42,13 +42,13 @@ impl ChangeEntries {
         request: &Request,
         change: &CommittedChange,
         before: &Before,
-        files: Vec<Involved>,
+        files: Vec<AffectedFile>,
     ) {
         if matches!(request.action, Action::MoveNames) || !request.is_noted() {
             return;
         }
         let kind = request.action.kind();
-        let done = Draft::done(Class::Operation, kind, request.by.clone());
+        let done = AuditDraft::done(Class::Operation, kind, request.by.clone());
         let detail = detail::of(&request.action, change, before);
         let target = match &request.action {
             Action::Key(key) => key.id().to_string(),
@@ -62,11 +62,11 @@ impl ChangeEntries {
         if let Some(many) = &many {
             *self.counts.entry(many.clone()).or_default() += 1;
         }
-        self.drafts.push((Draft { target, detail, files, ..done }, many));
+        self.drafts.push((AuditDraft { target, detail, files, ..done }, many));
     }
 
     /// What is written down.
-    pub(super) fn drafts(&mut self) -> Vec<Draft> {
+    pub(super) fn drafts(&mut self) -> Vec<AuditDraft> {
         let mut told = Vec::new();
         let mut together: HashMap<Many, usize> = HashMap::new();
         for (draft, many) in std::mem::take(&mut self.drafts) {
@@ -86,15 +86,15 @@ impl ChangeEntries {
 }
 
 /// The first of many: what is told of each is in the log.
-fn first(draft: Draft) -> Draft {
+fn first(draft: AuditDraft) -> AuditDraft {
     let ids = draft.detail["ids"].as_u64().unwrap_or(0);
     let detail = json!({"ids": ids, "first": draft.target, "last": draft.target});
-    Draft { detail, author: Author { request_id: String::new(), ..draft.author }, ..draft }
+    AuditDraft { detail, author: Author { request_id: String::new(), ..draft.author }, ..draft }
 }
 
-fn join(all: &mut Draft, next: Draft) {
+fn join(all: &mut AuditDraft, next: AuditDraft) {
     all.count += next.count;
-    let ids = |draft: &Draft| draft.detail["ids"].as_u64().unwrap_or(0);
+    let ids = |draft: &AuditDraft| draft.detail["ids"].as_u64().unwrap_or(0);
     all.detail["ids"] = json!(ids(all) + ids(&next));
     all.detail["last"] = json!(next.target);
     all.files.extend(next.files);
@@ -106,12 +106,12 @@ mod tests {
 
     use super::*;
 
-    fn told(names: &[(&str, usize)]) -> Vec<Draft> {
+    fn told(names: &[(&str, usize)]) -> Vec<AuditDraft> {
         let mut told = ChangeEntries::default();
         for (name, count) in names {
             for n in 0..*count {
                 let action = Action::Purge(Purge::Ids(vec![BlobId::from_bytes([1; 32]); 2]));
-                let request = Request { action, by: Author::program(name), token: None };
+                let request = Request { action, by: Author::internal(name), token: None };
                 let at = Position { epoch: 1, seq: 1 };
                 let change = CommittedChange {
                     id: format!("{name}-{n}"),
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn that_names_were_told_of_is_no_news() {
-        let by = Author { key_id: "abcdefghjk".to_owned(), ..Author::program("ann") };
+        let by = Author { key_id: "abcdefghjk".to_owned(), ..Author::internal("ann") };
         let request = Request { action: Action::MoveNames, by, token: None };
         let at = Position { epoch: 1, seq: 1 };
         let (id, kind, by) = ("chg_1".to_owned(), "names".to_owned(), "ann".to_owned());

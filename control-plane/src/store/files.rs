@@ -19,9 +19,9 @@ use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
 pub(crate) use self::{
-    add::Added,
+    add::AddedVersion,
     change::FileChange,
-    list::{Entry, FileQuery, Last},
+    list::{Entry, FileQuery, ListPosition},
 };
 use super::{Store, StoreError, Tx, number, row::from_row, sql, tagged};
 use crate::model::{
@@ -158,7 +158,7 @@ impl Row {
             vault: self.vault.parse().map_err(|()| DAMAGED)?,
             vault_name: self.vault_name,
             name: name.ok_or(DAMAGED)?,
-            tags: tagged::parted(&self.tags),
+            tags: tagged::decode(&self.tags),
             metadata,
             current,
             versions: u32::try_from(self.latest).map_err(|_| DAMAGED)?,
@@ -191,7 +191,7 @@ async fn by_id(on: &mut AnyConnection, id: &str) -> Result<Option<File>, StoreEr
 }
 
 /// Loads a file that must exist, within a transaction.
-async fn present(tx: &mut Tx, id: &FileId) -> Result<File, StoreError> {
+async fn load_existing(tx: &mut Tx, id: &FileId) -> Result<File, StoreError> {
     by_id(&mut *tx, id.as_str()).await?.ok_or(DAMAGED)
 }
 

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{Store, StoreError, Tx, audit, keys::networks, now_ms, number, row::from_row, sql};
 use crate::model::{
     api_key::ApiKeyHash,
-    audit::{Class, Draft},
+    audit::{AuditDraft, Class},
     author::Author,
     hook::{Bounds, Hook, Root},
 };
@@ -190,7 +190,7 @@ impl Store {
     }
 }
 
-fn draft(action: &str, id: &str, detail: serde_json::Value, by: &Author) -> Draft {
-    let done = Draft::done(Class::Operation, action, by.clone());
-    Draft { target: id.to_owned(), detail, ..done }
+fn draft(action: &str, id: &str, detail: serde_json::Value, by: &Author) -> AuditDraft {
+    let done = AuditDraft::done(Class::Operation, action, by.clone());
+    AuditDraft { target: id.to_owned(), detail, ..done }
 }

@@ -12,10 +12,10 @@ use serde_json::json;
 use sqlx::AnyConnection;
 use wcdn_proto::pb::admin::v1::{ImportOutcome, ImportState};
 
-pub(super) use self::{link::link, plan::came};
+pub(super) use self::{link::link, plan::record_imported};
 use super::{Store, StoreError, Tx, audit, jobs::Fence, now_ms, number, row::from_row, sql};
 use crate::model::{
-    audit::{Class, Draft},
+    audit::{AuditDraft, Class},
     author::Author,
     import::{Counts, Import, ImportId},
 };
@@ -23,10 +23,10 @@ use crate::model::{
 const DAMAGED: StoreError = StoreError::Damaged { what: "import" };
 
 /// Maximum number of imports in a list. Each account has one, apart from old ones that are being pruned.
-const MOST: i64 = 1_000;
+const MAX_LISTED: i64 = 1_000;
 
 /// Number of file rows deleted per transaction. Other writers wait during it.
-const AT_ONCE: i64 = 1_000;
+const PRUNE_BATCH_SIZE: i64 = 1_000;
 
 from_row! {
     struct Row {
@@ -65,7 +65,7 @@ impl Row {
         .await?;
         let mut counts = Counts::default();
         for (outcome, files, bytes) in counted {
-            counts.add(plan::outcome(outcome)?, number(files), number(bytes));
+            counts.add(plan::decode_outcome(outcome)?, number(files), number(bytes));
         }
         let state = i32::try_from(self.state).ok().and_then(|it| ImportState::try_from(it).ok());
         Ok(Import {
@@ -83,7 +83,7 @@ impl Row {
     }
 }
 
-fn draft(action: &str, import: &Import, by: Author) -> Draft {
+fn audit_entry(action: &str, import: &Import, by: Author) -> AuditDraft {
     let files = |outcome| import.counts.of(outcome).files;
     let detail = json!({
         "publisher": import.publisher,
@@ -93,8 +93,8 @@ fn draft(action: &str, import: &Import, by: Author) -> Draft {
         "known": files(ImportOutcome::Known),
         "failed": files(ImportOutcome::Failed),
     });
-    let done = Draft::done(Class::Operation, action, by);
-    Draft { target: import.id.to_string(), detail, ..done }
+    let done = AuditDraft::done(Class::Operation, action, by);
+    AuditDraft { target: import.id.to_string(), detail, ..done }
 }
 
 async fn by_id(on: &mut AnyConnection, id: &ImportId) -> Result<Option<Import>, StoreError> {
@@ -128,7 +128,7 @@ async fn end(
     }
     let import = by_id(&mut *tx, id).await?.ok_or(DAMAGED)?;
     let by = by.unwrap_or(&import.by).clone();
-    audit::append(tx, &[draft("import.end", &import, by)]).await?;
+    audit::append(tx, &[audit_entry("import.end", &import, by)]).await?;
     Ok(true)
 }
 
@@ -170,7 +170,7 @@ impl Store {
         .bind(&new.by.name)
         .execute(&mut *tx)
         .await?;
-        audit::append(&mut tx, &[draft("import.begin", new, new.by.clone())]).await?;
+        audit::append(&mut tx, &[audit_entry("import.begin", new, new.by.clone())]).await?;
         tx.commit().await?;
         Ok(new.clone())
     }
@@ -184,7 +184,7 @@ impl Store {
     pub(crate) async fn imports(&self) -> Result<Vec<Import>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let rows: Vec<Row> = sqlx::query_as(select!("ORDER BY begun_at_ms DESC, id LIMIT $1"))
-            .bind(MOST)
+            .bind(MAX_LISTED)
             .fetch_all(&mut *readers)
             .await?;
         let mut imports = Vec::with_capacity(rows.len());
@@ -195,7 +195,7 @@ impl Store {
     }
 
     /// Returns the oldest unfinished import, which is the next to run.
-    pub(crate) async fn open_import(&self) -> Result<Option<Import>, StoreError> {
+    pub(crate) async fn next_unfinished_import(&self) -> Result<Option<Import>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let row: Option<Row> =
             sqlx::query_as(select!("WHERE state < 3 ORDER BY begun_at_ms, id LIMIT 1"))
@@ -221,7 +221,7 @@ impl Store {
     }
 
     /// Updates the state of an import. Returns false if it has been stopped.
-    pub(crate) async fn note_import(
+    pub(crate) async fn set_import_state(
         &self,
         fence: Fence,
         id: &ImportId,
@@ -245,7 +245,7 @@ impl Store {
     }
 
     /// Deletes one batch of rows from earlier imports of the same account. Returns false if none were left.
-    pub(crate) async fn forget_imports(
+    pub(crate) async fn prune_old_imports(
         &self,
         fence: Fence,
         present: &Import,
@@ -265,7 +265,7 @@ impl Store {
              (SELECT remote FROM import_files WHERE import = $1 LIMIT $2)",
         )
         .bind(&former)
-        .bind(AT_ONCE)
+        .bind(PRUNE_BATCH_SIZE)
         .execute(&mut *tx)
         .await?;
         if forgotten.rows_affected() == 0 {

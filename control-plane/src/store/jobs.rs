@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{Store, StoreError, Tx, sql};
-pub(crate) use crate::model::turn::Fence;
+pub(crate) use crate::model::fence::Fence;
 
 impl Fence {
     /// Of which job.

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::model::{
     api_key::{ApiKey, ApiKeyHash, Pepper},
-    audit::{Class, Draft},
+    audit::{AuditDraft, Class},
     author::Author,
     key::{Key, KeyHashes, NewKey, Presented, Rotation, Settings, Use},
 };
@@ -266,9 +266,9 @@ impl Store {
         let mut tx = self.write().await?;
         let is_new = change::insert(&mut tx, &new, by, sql(now_ms())).await?;
         if is_new {
-            let draft = Draft::done(Class::Operation, "key.create", by.clone());
+            let draft = AuditDraft::done(Class::Operation, "key.create", by.clone());
             let detail = json!({"name": name, "after": {"scopes": scopes.names()}});
-            let draft = Draft { target: new.id.to_string(), detail, ..draft };
+            let draft = AuditDraft { target: new.id.to_string(), detail, ..draft };
             audit::append(&mut tx, &[draft]).await?;
         }
         tx.commit().await?;
@@ -294,7 +294,7 @@ impl Store {
             );
             upsert.build().execute(&mut *tx).await?;
         }
-        super::traffic::called(&mut tx, &uses).await?;
+        super::traffic::record_api_calls(&mut tx, &uses).await?;
         Ok(tx.commit().await?)
     }
 }

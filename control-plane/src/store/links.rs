@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::{Store, StoreError, audit, names, now_ms, vaults::locked};
 use crate::model::{
-    audit::{Class, Draft},
+    audit::{AuditDraft, Class},
     author::Author,
     link::{LinkKey, LinkKeys},
     vault::VaultId,
@@ -60,11 +60,11 @@ impl Store {
             .bind(id)
             .execute(&mut *tx)
             .await?;
-        names::moved_vault(&mut tx, &[id, &vault.name]).await?;
+        names::enqueue_vault(&mut tx, &[id, &vault.name]).await?;
         let number = keys.into_vec().last().map_or(0, |latest| latest.number);
         let detail = json!({"name": vault.name, "key": number, "graceMs": grace_ms});
-        let done = Draft::done(Class::Operation, "link.rotate", by.clone());
-        audit::append(&mut tx, &[Draft { target: id.to_owned(), detail, ..done }]).await?;
+        let done = AuditDraft::done(Class::Operation, "link.rotate", by.clone());
+        audit::append(&mut tx, &[AuditDraft { target: id.to_owned(), detail, ..done }]).await?;
         tx.commit().await?;
         Ok(Ok(number))
     }
@@ -83,7 +83,7 @@ mod tests {
     async fn a_vault_has_a_key_from_its_beginning_and_each_rotation_adds_one(on: Backend) {
         let (_fresh, store) = on.store().await;
         let vault = whole(&store, &upload("one")).await.vault;
-        let by = Author::program("test");
+        let by = Author::internal("test");
         let first = LinkKey { number: 1, until_ms: 0 };
         assert_eq!(store.link_keys(&vault).await.unwrap(), [first]);
         let rotate = async |grace_ms| store.rotate_link_key(&vault, grace_ms, &by).await.unwrap();

@@ -194,12 +194,12 @@ impl Batch {
         }
         // Of what was asked for, whatever that comes to now.
         let digest = request.action.digest();
-        let request = self.resolved(request).await?;
-        if let Some(refused) = self.refused(&request.action).await? {
+        let request = self.resolve_request(request).await?;
+        if let Some(refused) = self.check_admission(&request.action).await? {
             return Ok(Err(refused));
         }
-        let before = self.before(&request.action).await?;
-        let mut effect = match self.effect(&request).await? {
+        let before = self.state_before(&request.action).await?;
+        let mut effect = match self.apply_effect(&request).await? {
             Ok(effect) => effect,
             Err(refused) => return Ok(Err(refused)),
         };

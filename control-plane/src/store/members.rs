@@ -13,7 +13,7 @@ use std::fmt::Display;
 use serde_json::{Value, json};
 use wcdn_proto::KeyId;
 
-pub(super) use self::invitations::withdraw;
+pub(super) use self::invitations::revoke_invitations;
 use super::{
     Store, StoreError, Tx, audit, now_ms, number,
     row::from_row,
@@ -21,7 +21,7 @@ use super::{
     vaults::{self, locked},
 };
 use crate::model::{
-    audit::{Class, Draft},
+    audit::{AuditDraft, Class},
     author::Author,
     member::{Member, Membership, Role},
     vault::VaultId,
@@ -83,7 +83,11 @@ macro_rules! select {
 }
 
 /// Reads a member within a transaction, even if its membership has expired.
-async fn present(tx: &mut Tx, vault: &VaultId, key: &KeyId) -> Result<Option<Member>, StoreError> {
+async fn find_member(
+    tx: &mut Tx,
+    vault: &VaultId,
+    key: &KeyId,
+) -> Result<Option<Member>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!("WHERE m.vault = $1 AND m.member = $2"))
         .bind(vault.as_str())
         .bind(key.as_str())
@@ -94,7 +98,7 @@ async fn present(tx: &mut Tx, vault: &VaultId, key: &KeyId) -> Result<Option<Mem
 
 /// Adds or updates a member of a locked vault. Returns false if the vault has too many members. Earlier consent is
 /// kept, and so is the stored public key if none is given.
-async fn put(
+async fn upsert_member(
     tx: &mut Tx,
     vault: &VaultId,
     member: &Member,
@@ -133,12 +137,12 @@ async fn put(
     .bind(i64::from(consents))
     .execute(&mut **tx)
     .await?;
-    vaults::shared(tx, vault).await?;
+    vaults::invalidate_access(tx, vault).await?;
     Ok(true)
 }
 
 /// Deletes the members, invitations and secrets of a deleted vault.
-pub(super) async fn forget(tx: &mut Tx, vault: &VaultId) -> Result<(), StoreError> {
+pub(super) async fn delete_for_vault(tx: &mut Tx, vault: &VaultId) -> Result<(), StoreError> {
     for statement in [
         "DELETE FROM members WHERE vault = $1",
         "DELETE FROM invitations WHERE vault = $1",
@@ -196,11 +200,11 @@ impl Store {
             return Ok(Err(MemberRefused::NoVault));
         }
         let consents = consent::is_implied(&mut tx, &by.key_id, member.key.as_str()).await?;
-        if !put(&mut tx, vault, member, consents).await? {
+        if !upsert_member(&mut tx, vault, member, consents).await? {
             return Ok(Err(MemberRefused::Full { what: "members", most: MAX_MEMBERS }));
         }
-        let set = present(&mut tx, vault, &member.key).await?.ok_or(DAMAGED)?;
-        audit::append(&mut tx, &[draft("member.set", vault, told(&set), by)]).await?;
+        let set = find_member(&mut tx, vault, &member.key).await?.ok_or(DAMAGED)?;
+        audit::append(&mut tx, &[audit_entry("member.set", vault, audit_detail(&set), by)]).await?;
         tx.commit().await?;
         Ok(Ok(set))
     }
@@ -226,17 +230,17 @@ impl Store {
         .fetch_optional(&mut *tx)
         .await?;
         let Some(recipient) = removed else { return Ok(false) };
-        vaults::shared(&mut tx, vault).await?;
-        withdraw(&mut tx, Some(vault), key, by).await?;
-        secrets::unseal(&mut tx, vault.as_str(), &recipient).await?;
+        vaults::invalidate_access(&mut tx, vault).await?;
+        revoke_invitations(&mut tx, Some(vault), key, by).await?;
+        secrets::delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
         let detail = json!({"key": key.as_str()});
-        audit::append(&mut tx, &[draft("member.remove", vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("member.remove", vault, detail, by)]).await?;
         tx.commit().await?;
         Ok(true)
     }
 }
 
-fn told(member: &Member) -> Value {
+fn audit_detail(member: &Member) -> Value {
     json!({
         "key": member.key.as_str(),
         "name": member.name,
@@ -245,9 +249,9 @@ fn told(member: &Member) -> Value {
     })
 }
 
-fn draft(action: &str, vault: impl Display, detail: Value, by: &Author) -> Draft {
-    let done = Draft::done(Class::Operation, action, by.clone());
-    Draft { target: vault.to_string(), detail, ..done }
+fn audit_entry(action: &str, vault: impl Display, detail: Value, by: &Author) -> AuditDraft {
+    let done = AuditDraft::done(Class::Operation, action, by.clone());
+    AuditDraft { target: vault.to_string(), detail, ..done }
 }
 
 #[cfg(test)]

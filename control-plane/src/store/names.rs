@@ -24,7 +24,7 @@ use crate::{
 
 /// The cause of a name change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::store) enum Moved {
+pub(in crate::store) enum NameChangeCause {
     /// A caller changed the name in its own transaction, and may want a receipt.
     ByCallers,
     /// The state of the blob that the name points to changed.
@@ -32,14 +32,14 @@ pub(in crate::store) enum Moved {
 }
 
 /// Maximum number of names of each kind in one background batch.
-pub(crate) const MOST_MOVED: u32 = 50;
+pub(crate) const NAME_BATCH_SIZE: u32 = 50;
 
 /// Maximum number of names in a change that a caller requested. All pending names must be published together, or the
 /// receipt would not cover the request. The queue is drained every second, and callers change fewer names in that time.
-const MOST_BY_CALLERS: u32 = 20_000;
+const MAX_CALLER_NAMES: u32 = 20_000;
 
 /// A file's vault ID and name, as stored.
-type Place = (String, Vec<u8>);
+type VaultAndName = (String, Vec<u8>);
 
 from_row! {
     struct Row {
@@ -67,7 +67,7 @@ macro_rules! select {
 impl Row {
     fn file(self) -> Option<NamedFile> {
         let media_type = match self.encrypted {
-            0 => media_type::named(&self.media_type, &String::from_utf8_lossy(&self.name)),
+            0 => media_type::for_name(&self.media_type, &String::from_utf8_lossy(&self.name)),
             // The control plane cannot know what an encrypted file contains.
             _ => self.media_type,
         };
@@ -80,7 +80,7 @@ impl Row {
     }
 
     /// Returns the name's target. A corrupt row has none, because an error would block log writes forever.
-    fn leads_to(self) -> Option<LeadsTo> {
+    fn into_target(self) -> Option<LeadsTo> {
         let file = self.file.clone();
         let leads_to = self.file().map(LeadsTo::File);
         if leads_to.is_none() {
@@ -114,12 +114,12 @@ macro_rules! take {
 }
 
 /// Returns a random suffix that makes a row ID unique.
-fn unique() -> String {
+fn random_suffix() -> String {
     base32::encode(&rand::random::<[u8; 15]>())
 }
 
 /// Queues a file name, so that the log publishes its target after this transaction commits.
-pub(in crate::store) async fn moved(
+pub(in crate::store) async fn enqueue_file(
     tx: &mut Tx,
     vault: &str,
     name: &[u8],
@@ -129,7 +129,7 @@ pub(in crate::store) async fn moved(
         now!("1"),
         "$1, $2, $3)"
     ))
-    .bind(unique())
+    .bind(random_suffix())
     .bind(vault)
     .bind(name)
     .execute(&mut **tx)
@@ -138,30 +138,33 @@ pub(in crate::store) async fn moved(
 }
 
 /// Queues a change to a vault under each of its current and former identifiers.
-pub(in crate::store) async fn moved_vault(tx: &mut Tx, called: &[&str]) -> Result<(), StoreError> {
+pub(in crate::store) async fn enqueue_vault(
+    tx: &mut Tx,
+    called: &[&str],
+) -> Result<(), StoreError> {
     for text in called {
-        moved(tx, text, b"").await?;
+        enqueue_file(tx, text, b"").await?;
     }
     Ok(())
 }
 
 /// Queues the names of all files that have a version with one of these blobs. Returns their number.
-pub(in crate::store) async fn moved_with(
+pub(in crate::store) async fn enqueue_for_blobs(
     tx: &mut Tx,
     blobs: &[Vec<u8>],
 ) -> Result<u64, StoreError> {
     let mut count = 0;
     for blobs in blobs.chunks(ROWS) {
-        let insert = with(tx, blobs).build();
+        let insert = enqueue_for_blobs_statement(tx, blobs).build();
         count += insert.execute(&mut **tx).await?.rows_affected();
     }
     Ok(count)
 }
 
-fn with(on: &AnyConnection, blobs: &[Vec<u8>]) -> Statement {
+fn enqueue_for_blobs_statement(on: &AnyConnection, blobs: &[Vec<u8>]) -> Statement {
     let text = concat!("INSERT INTO moved_names (id, vault, name) SELECT ", now!("0"));
     let mut insert = Statement::new(on, text);
-    insert.bind(unique()).push(
+    insert.bind(random_suffix()).push(
         " || f.id, f.vault, f.name FROM files f WHERE f.trashed_at_ms = 0 \
          AND f.id IN (SELECT r.file FROM versions r WHERE r.blob IN ",
     );
@@ -170,28 +173,32 @@ fn with(on: &AnyConnection, blobs: &[Vec<u8>]) -> Statement {
 }
 
 /// Returns the event for a file name without a target, for example because the file was deleted.
-pub(in crate::store) fn nowhere(vault: &str, name: &[u8]) -> Name {
+pub(in crate::store) fn without_target(vault: &str, name: &[u8]) -> Name {
     Name { key: NameKey::of_file(vault, &String::from_utf8_lossy(name)), leads_to: None }
 }
 
 /// Dequeues pending names, newest first, and returns their current targets.
-pub(in crate::store) async fn take(tx: &mut Tx, moved: Moved) -> Result<Vec<Name>, StoreError> {
-    take_at_most(tx, moved, MOST_BY_CALLERS).await
+pub(in crate::store) async fn take(
+    tx: &mut Tx,
+    moved: NameChangeCause,
+) -> Result<Vec<Name>, StoreError> {
+    take_at_most(tx, moved, MAX_CALLER_NAMES).await
 }
 
 /// Like [`take`], with a limit.
 pub(in crate::store) async fn take_at_most(
     tx: &mut Tx,
-    moved: Moved,
+    moved: NameChangeCause,
     most: u32,
 ) -> Result<Vec<Name>, StoreError> {
     let take = match moved {
-        Moved::ByCallers => take!(">="),
-        Moved::WithBlobs => take!("<"),
+        NameChangeCause::ByCallers => take!(">="),
+        NameChangeCause::WithBlobs => take!("<"),
     };
-    let taken: Vec<Place> = sqlx::query_as(take).bind(i64::from(most)).fetch_all(&mut **tx).await?;
-    let taken: BTreeSet<Place> = taken.into_iter().collect();
-    let (vaults, files): (Vec<Place>, Vec<Place>) =
+    let taken: Vec<VaultAndName> =
+        sqlx::query_as(take).bind(i64::from(most)).fetch_all(&mut **tx).await?;
+    let taken: BTreeSet<VaultAndName> = taken.into_iter().collect();
+    let (vaults, files): (Vec<VaultAndName>, Vec<VaultAndName>) =
         taken.into_iter().partition(|(_, name)| name.is_empty());
     // Edges may have looked the name up in either Unicode form.
     let called = vaults.iter().flat_map(|(text, _)| [composed(text), text.into()]);
@@ -206,35 +213,35 @@ pub(in crate::store) async fn take_at_most(
 /// Returns the current target of each file name.
 pub(in crate::store) async fn resolve(
     tx: &mut Tx,
-    files: Vec<Place>,
+    files: Vec<VaultAndName>,
 ) -> Result<Vec<Name>, StoreError> {
     let files = Vec::from_iter(BTreeSet::from_iter(files));
-    let (mut found, mut names) = (found(tx, &files).await?, Vec::new());
+    let (mut found, mut names) = (find_targets(tx, &files).await?, Vec::new());
     for place in files {
         let leads_to = found.remove(&place);
-        names.push(Name { leads_to, ..nowhere(&place.0, &place.1) });
+        names.push(Name { leads_to, ..without_target(&place.0, &place.1) });
     }
     Ok(names)
 }
 
 /// Looks up the targets of file names. Names without a target are omitted.
-async fn found(
+async fn find_targets(
     on: &mut AnyConnection,
-    places: &[Place],
-) -> Result<BTreeMap<Place, LeadsTo>, StoreError> {
+    places: &[VaultAndName],
+) -> Result<BTreeMap<VaultAndName, LeadsTo>, StoreError> {
     let mut found = BTreeMap::new();
     for places in places.chunks(ROWS) {
-        let rows: Vec<Row> = leading(on, places).build_as().fetch_all(&mut *on).await?;
+        let rows: Vec<Row> = select_targets(on, places).build_as().fetch_all(&mut *on).await?;
         for row in rows {
             let place = (row.vault.clone(), row.name.clone());
-            found.extend(row.leads_to().map(|leads_to| (place, leads_to)));
+            found.extend(row.into_target().map(|leads_to| (place, leads_to)));
         }
     }
     Ok(found)
 }
 
 /// Selects each file's latest certified version, up to and including its current one.
-fn leading(on: &AnyConnection, places: &[Place]) -> Statement {
+fn select_targets(on: &AnyConnection, places: &[VaultAndName]) -> Statement {
     let mut select = Statement::new(on, "WITH moved (vault, name) AS (VALUES ");
     select.rows(places, |row, (vault, name)| {
         row.bind(vault.clone()).bind(name.clone());
@@ -252,7 +259,7 @@ fn leading(on: &AnyConnection, places: &[Place]) -> Statement {
 
 impl Store {
     /// Counts the names that are waiting to be published, up to `most`.
-    pub(crate) async fn count_moved(&self, most: u32) -> Result<u64, StoreError> {
+    pub(crate) async fn count_pending_names(&self, most: u32) -> Result<u64, StoreError> {
         let count: i64 = sqlx::query_scalar(
             "SELECT COUNT(*) FROM (SELECT id FROM moved_names LIMIT $1) waiting",
         )
@@ -283,7 +290,7 @@ impl Store {
         let beyond: Option<String> = sqlx::query_scalar(
             "SELECT id FROM moved_names WHERE id >= '1' ORDER BY id DESC LIMIT 1 OFFSET $1",
         )
-        .bind(i64::from(MOST_MOVED))
+        .bind(i64::from(NAME_BATCH_SIZE))
         .fetch_optional(&self.readers)
         .await?;
         Ok(beyond.is_some())
@@ -302,11 +309,11 @@ impl Store {
             let name = FileName::parse(path).ok()?;
             Some((vault.to_string(), name.as_str().as_bytes().to_vec()))
         };
-        let places: Vec<Option<Place>> = paths.iter().map(place).collect();
-        let asked: BTreeSet<Place> = places.iter().flatten().cloned().collect();
-        let asked: Vec<Place> = asked.into_iter().collect();
-        let found = found(&mut *self.readers.acquire().await?, &asked).await?;
-        let name = |(path, place): (&String, Option<Place>)| Name {
+        let places: Vec<Option<VaultAndName>> = paths.iter().map(place).collect();
+        let asked: BTreeSet<VaultAndName> = places.iter().flatten().cloned().collect();
+        let asked: Vec<VaultAndName> = asked.into_iter().collect();
+        let found = find_targets(&mut *self.readers.acquire().await?, &asked).await?;
+        let name = |(path, place): (&String, Option<VaultAndName>)| Name {
             key: NameKey::of_file(vault.as_str(), &composed(path)),
             leads_to: place.and_then(|place| found.get(&place).cloned()),
         };
@@ -332,7 +339,7 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         let key = NameKey::of_version(file.as_str(), version);
-        Ok(Name { key, leads_to: row.and_then(Row::leads_to) })
+        Ok(Name { key, leads_to: row.and_then(Row::into_target) })
     }
 }
 

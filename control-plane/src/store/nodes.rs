@@ -7,9 +7,9 @@ use wcdn_proto::{NodeId, Position};
 
 use super::{ROWS, Store, StoreError, Tx, audit, number, row::from_row, sql, statement::Statement};
 use crate::model::{
-    audit::{Class, Draft},
+    audit::{AuditDraft, Class},
     author::Author,
-    node::{Departure, Known, Registered},
+    node::{Departure, NodeRegistration, PersistedNode},
 };
 
 /// Nodes that are read when the control plane starts; more than a cluster may have.
@@ -37,10 +37,10 @@ from_row! {
 }
 
 impl Row {
-    fn known(self) -> Result<Known, StoreError> {
+    fn known(self) -> Result<PersistedNode, StoreError> {
         let damaged = |_| StoreError::Damaged { what: "node" };
-        Ok(Known {
-            who: Registered {
+        Ok(PersistedNode {
+            who: NodeRegistration {
                 node: self.node.parse().map_err(damaged)?,
                 region: self.region.parse().map_err(damaged)?,
                 incarnation: self.incarnation.cast_unsigned(),
@@ -63,9 +63,9 @@ impl Store {
     /// come back at once must not hold up changes.
     pub(crate) async fn remember(
         &self,
-        registered: &[(Registered, Position)],
+        registered: &[(NodeRegistration, Position)],
         lost: &[NodeId],
-        departed: &[(Registered, Departure)],
+        departed: &[(NodeRegistration, Departure)],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         for registered in registered.chunks(ROWS) {
@@ -119,19 +119,20 @@ impl Store {
     /// Marks a node as forgotten, and records that in the audit log.
     pub(crate) async fn forget_node(
         &self,
-        who: &Registered,
+        who: &NodeRegistration,
         by: &Author,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         depart(&mut tx, who, Departure::Forgotten).await?;
-        let done = Draft::done(Class::Operation, "node.forget", by.clone());
+        let done = AuditDraft::done(Class::Operation, "node.forget", by.clone());
         let detail = json!({"region": who.region.as_str()});
-        audit::append(&mut tx, &[Draft { target: who.node.to_string(), detail, ..done }]).await?;
+        audit::append(&mut tx, &[AuditDraft { target: who.node.to_string(), detail, ..done }])
+            .await?;
         Ok(tx.commit().await?)
     }
 
     /// Nodes that are remembered.
-    pub(crate) async fn nodes(&self) -> Result<Vec<Known>, StoreError> {
+    pub(crate) async fn nodes(&self) -> Result<Vec<PersistedNode>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT node, region, incarnation, version, edge_url, strict, epoch, seq, \
              CAST(unixepoch('subsec') * 1000 AS BIGINT) - lost_at_ms AS lost_for_ms, \
@@ -146,7 +147,11 @@ impl Store {
 }
 
 /// Marks a node as departed. A stop does not apply to a later process that has registered under the same name.
-async fn depart(tx: &mut Tx, who: &Registered, departure: Departure) -> Result<(), StoreError> {
+async fn depart(
+    tx: &mut Tx,
+    who: &NodeRegistration,
+    departure: Departure,
+) -> Result<(), StoreError> {
     sqlx::query(
         "UPDATE nodes SET forgotten = $1, (lost_at_ms, departed_at_ms) = (SELECT now_ms, now_ms \
          FROM (SELECT CAST(unixepoch('subsec') * 1000 AS BIGINT) AS now_ms) AS clock) \
@@ -171,7 +176,10 @@ mod tests {
         let (_fresh, store) = on.store().await;
         let who = |incarnation| {
             let (node, region) = ("a".parse().unwrap(), "r".parse().unwrap());
-            Registered { incarnation, ..Registered::unnamed(node, region, false, Duration::ZERO) }
+            NodeRegistration {
+                incarnation,
+                ..NodeRegistration::unnamed(node, region, false, Duration::ZERO)
+            }
         };
         let state = async || {
             let known = store.nodes().await.unwrap().remove(0);
@@ -183,7 +191,7 @@ mod tests {
         assert_eq!(state().await, (true, Some(Departure::Stopped)));
         store.remember(&[(who(2), Position::ORIGIN)], &[], &stop).await.unwrap();
         assert_eq!(state().await, (false, None), "the stop is of an earlier process");
-        store.forget_node(&who(0), &Author::program("test")).await.unwrap();
+        store.forget_node(&who(0), &Author::internal("test")).await.unwrap();
         assert_eq!(state().await, (true, Some(Departure::Forgotten)));
         // An earlier version registers the node, and loses it later.
         let lost_later = sqlx::query("UPDATE nodes SET lost_at_ms = lost_at_ms + 1");

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::{ROWS, Store, StoreError, Tx, number, sql, statement::Statement, uploads::Turn};
+use super::{ROWS, Store, StoreError, Tx, number, sql, statement::Statement, uploads::UploadLease};
 
 /// Error message for a file whose data was lost before it reached Walrus.
-const GONE: &str = "the uploaded data was lost; upload the file again";
+const DATA_LOST: &str = "the uploaded data was lost; upload the file again";
 
 impl Store {
     /// Adds a chunk. Returns false, and adds nothing, if another writer has taken over the upload.
@@ -18,7 +18,7 @@ impl Store {
         name: &str,
         start: u64,
         bytes: &[u8],
-        turn: Option<&Turn>,
+        turn: Option<&UploadLease>,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         if let Some(turn) = turn
@@ -56,11 +56,11 @@ impl Store {
 
     /// Deletes the chunks that start at or after `at`, and returns the remaining length. Returns `None`, and deletes
     /// nothing, if another writer has taken over the upload.
-    pub(crate) async fn cut_spooled(
+    pub(crate) async fn truncate_spooled(
         &self,
         name: &str,
         at: u64,
-        turn: Option<&Turn>,
+        turn: Option<&UploadLease>,
     ) -> Result<Option<u64>, StoreError> {
         let mut tx = self.write().await?;
         if let Some(turn) = turn
@@ -84,7 +84,7 @@ impl Store {
     }
 
     /// Returns the total size of the spool in bytes.
-    pub(crate) async fn spooled(&self) -> Result<u64, StoreError> {
+    pub(crate) async fn spool_size_bytes(&self) -> Result<u64, StoreError> {
         let bytes: i64 =
             sqlx::query_scalar("SELECT CAST(COALESCE(SUM(LENGTH(bytes)), 0) AS BIGINT) FROM spool")
                 .fetch_one(&self.readers)
@@ -124,7 +124,7 @@ impl Store {
 
     /// Compares the database with the names and lengths that the spool actually holds. A file whose data is missing is
     /// marked as failed, and such an upload is deleted. Returns the number of affected files.
-    pub(crate) async fn miss_spooled(
+    pub(crate) async fn reconcile_spool(
         &self,
         kept: &BTreeMap<String, u64>,
     ) -> Result<usize, StoreError> {
@@ -132,7 +132,8 @@ impl Store {
             kept.get(name).is_none_or(|there| *there < number(*length))
         };
         let mut tx = self.write().await?;
-        let files = wanted(&mut tx, "SELECT spool, length FROM blobs WHERE spool <> ''").await?;
+        let files =
+            expected_lengths(&mut tx, "SELECT spool, length FROM blobs WHERE spool <> ''").await?;
         let files: Vec<String> = files.into_iter().filter(is_gone).map(|(name, _)| name).collect();
         for names in files.chunks(ROWS) {
             // A certified blob stays certified until it expires.
@@ -141,23 +142,23 @@ impl Store {
                 "UPDATE blobs SET spool = '', state = CASE WHEN state = 3 THEN 3 ELSE 4 END, \
                  problem = CASE WHEN state = 3 THEN '' ELSE ",
             );
-            update.bind(GONE.to_owned()).push(" END WHERE spool <> '' AND spool IN ");
+            update.bind(DATA_LOST.to_owned()).push(" END WHERE spool <> '' AND spool IN ");
             update.list(names.iter().cloned());
             update.build().execute(&mut *tx).await?;
         }
         let retained = "SELECT retained, length FROM blobs WHERE retained <> ''";
-        for (name, _) in wanted(&mut tx, retained).await?.into_iter().filter(is_gone) {
+        for (name, _) in expected_lengths(&mut tx, retained).await?.into_iter().filter(is_gone) {
             sqlx::query(
                 "UPDATE blobs SET retained = '', problem = CASE WHEN state = 3 THEN '' ELSE $1 END \
                  WHERE retained <> '' AND retained = $2",
             )
-            .bind(GONE)
+            .bind(DATA_LOST)
             .bind(name)
             .execute(&mut *tx)
             .await?;
         }
         let uploads = "SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0";
-        let uploads = wanted(&mut tx, uploads).await?.into_iter().filter(is_gone);
+        let uploads = expected_lengths(&mut tx, uploads).await?.into_iter().filter(is_gone);
         let uploads: Vec<String> = uploads.map(|(name, _)| name).collect();
         for names in uploads.chunks(ROWS) {
             let mut delete =
@@ -170,13 +171,16 @@ impl Store {
     }
 
     /// Returns the size of the write connection pool.
-    pub(crate) fn writers(&self) -> u32 {
+    pub(crate) fn writer_pool_size(&self) -> u32 {
         self.writer.options().get_max_connections()
     }
 }
 
 /// Runs a query for spool names and their expected lengths.
-async fn wanted(tx: &mut Tx, select: &'static str) -> Result<Vec<(String, i64)>, StoreError> {
+async fn expected_lengths(
+    tx: &mut Tx,
+    select: &'static str,
+) -> Result<Vec<(String, i64)>, StoreError> {
     Ok(sqlx::query_as(select).fetch_all(&mut **tx).await?)
 }
 
@@ -209,10 +213,14 @@ mod tests {
         assert_eq!(store.read_spooled("a", 4).await.unwrap(), "wo");
         assert_eq!(store.read_spooled("a", 11).await.unwrap(), "");
         assert_eq!(store.read_spooled("none", 0).await.unwrap(), "");
-        assert_eq!(store.spooled().await.unwrap(), 16);
-        assert_eq!(store.cut_spooled("a", 11, None).await.unwrap(), Some(11));
-        assert_eq!(store.cut_spooled("a", 3, None).await.unwrap(), Some(3));
-        assert_eq!(store.cut_spooled("a", 6, None).await.unwrap(), Some(3), "the rest is gone");
+        assert_eq!(store.spool_size_bytes().await.unwrap(), 16);
+        assert_eq!(store.truncate_spooled("a", 11, None).await.unwrap(), Some(11));
+        assert_eq!(store.truncate_spooled("a", 3, None).await.unwrap(), Some(3));
+        assert_eq!(
+            store.truncate_spooled("a", 6, None).await.unwrap(),
+            Some(3),
+            "the rest is gone"
+        );
         assert_eq!(store.read_spooled("a", 3).await.unwrap(), "");
         let names = store.spooled_names("b").await.unwrap();
         assert_eq!(names, ["a"]);
@@ -227,10 +235,10 @@ mod tests {
         begin(&store, &part).await;
         begin(&store, &upload("three")).await;
         let there = [("place-one", 10), ("place-two", 5)].map(|(name, n)| (name.to_owned(), n));
-        assert_eq!(store.miss_spooled(&BTreeMap::from(there)).await.unwrap(), 0);
+        assert_eq!(store.reconcile_spool(&BTreeMap::from(there)).await.unwrap(), 0);
         assert!(store.upload("two", "k1").await.unwrap().is_some());
         let short = BTreeMap::from([("place-one".to_owned(), 9)]);
-        assert_eq!(store.miss_spooled(&short).await.unwrap(), 1);
+        assert_eq!(store.reconcile_spool(&short).await.unwrap(), 1);
         let stored = store.file(&file.id).await.unwrap().unwrap().current.stored;
         assert_eq!(stored.state, VersionState::Failed);
         assert_eq!(stored.problem, "the uploaded data was lost; upload the file again");

@@ -3,12 +3,12 @@
 use super::{StoreError, Tx, statement::Statement};
 
 /// Encodes tags for a row's `tags` column.
-pub(super) fn joined(tags: &[String]) -> String {
+pub(super) fn encode(tags: &[String]) -> String {
     tags.join("\n")
 }
 
 /// Decodes a row's `tags` column.
-pub(super) fn parted(tags: &str) -> Vec<String> {
+pub(super) fn decode(tags: &str) -> Vec<String> {
     tags.lines().map(str::to_owned).collect()
 }
 

@@ -106,7 +106,7 @@ pub(crate) async fn add_vault(store: &Store, name: &str) -> VaultId {
     let (id, name, created_by) = (VaultId::new(1), name.to_owned(), "test".to_owned());
     let vault =
         Vault { id, name, settings, created_at_ms: 1, created_by, revision: 1, files: 0, bytes: 0 };
-    store.add_vault(&vault, &Author::program("test")).await.unwrap().unwrap();
+    store.add_vault(&vault, &Author::internal("test")).await.unwrap().unwrap();
     vault.id
 }
 
@@ -126,7 +126,7 @@ pub(crate) async fn add_file(store: &Store, vault: &VaultId, name: &str, byte: u
             spool: format!("spool-{name}-{byte}"),
             epochs: 0,
         },
-        by: Author::program("test"),
+        by: Author::internal("test"),
     };
     store.add_version(&new).await.unwrap().unwrap().file.id
 }

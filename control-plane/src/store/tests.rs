@@ -36,7 +36,7 @@ fn key() -> Arc<SigningKey> {
 const MOST: Most = Most { blocks: 1_000, pins: 1_000, keys: 3 };
 
 async fn append(store: &Store, action: Vec<Action>) -> wcdn_proto::Position {
-    let request = |action| Request { action, by: Author::program("test"), token: None };
+    let request = |action| Request { action, by: Author::internal("test"), token: None };
     store
         .append(&key(), MOST, &action.into_iter().map(request).collect::<Vec<_>>())
         .await
@@ -181,7 +181,7 @@ async fn changes_and_receipts_are_forgotten_with_the_log_and_tokens_work_no_long
     let turn = turn(&store).await;
     let request = || Request {
         action: Action::Barrier,
-        by: Author::program("test"),
+        by: Author::internal("test"),
         token: Some("once".to_owned()),
     };
     let first = store.append(&key(), MOST, &[request()]).await.unwrap().new.remove(0);
@@ -204,7 +204,7 @@ async fn changes_and_receipts_are_forgotten_with_the_log_and_tokens_work_no_long
 
 async fn receipts_of_several_control_planes_name_whom_any_of_them_waited_for(on: Backend) {
     let (_fresh, store) = on.store().await;
-    let request = || Request { action: Action::Barrier, by: Author::program("test"), token: None };
+    let request = || Request { action: Action::Barrier, by: Author::internal("test"), token: None };
     let requests: Vec<_> = (0..300).map(|_| request()).collect();
     let changes = store.append(&key(), MOST, &requests).await.unwrap().new;
     let receipts = |lines: &[(&str, NodeState)]| -> Vec<Receipt> {
@@ -262,7 +262,7 @@ async fn what_follows_a_position_is_read_as_it_was_committed(on: Backend) {
     assert!(matches!(store.after(head).await.unwrap(), Following::Anew));
     // As after a promotion.
     store.run("UPDATE head SET lineage = 'of before'").await;
-    let request = Request { action: Action::Barrier, by: Author::program("test"), token: None };
+    let request = Request { action: Action::Barrier, by: Author::internal("test"), token: None };
     let replaced = store.append(&key(), MOST, &[request]).await;
     assert!(matches!(replaced, Err(StoreError::Replaced)));
     assert!(matches!(store.head().await, Err(StoreError::Replaced)));
@@ -348,10 +348,10 @@ async fn a_key_is_known_by_its_hash_alone(on: Backend) {
     let (_fresh, store) = on.store().await;
     assert!(!store.has_keys().await.unwrap());
     let key = ApiKey::generate();
-    assert!(store.add_key("ci", &key, Scopes::ALL, &Author::program("test")).await.unwrap());
+    assert!(store.add_key("ci", &key, Scopes::ALL, &Author::internal("test")).await.unwrap());
     assert!(
         !store
-            .add_key("ci", &ApiKey::generate(), Scopes::ALL, &Author::program("test"))
+            .add_key("ci", &ApiKey::generate(), Scopes::ALL, &Author::internal("test"))
             .await
             .unwrap()
     );
@@ -368,7 +368,7 @@ async fn a_key_is_known_by_its_hash_alone(on: Backend) {
 
 async fn nodes_are_remembered_with_their_lease_and_since_when_they_are_lost(on: Backend) {
     let (_fresh, store) = on.store().await;
-    let who = |n: u16| crate::model::node::Registered {
+    let who = |n: u16| crate::model::node::NodeRegistration {
         node: format!("n{n:04}").parse().unwrap(),
         region: "eu-west".parse().unwrap(),
         incarnation: u64::MAX,

@@ -22,39 +22,41 @@
 //! 2,000 rows per region each for contents and names. Rows are written a thousand at a time: roughly 100,000 a second
 //! on SQLite, and 30,000 on PostgreSQL.
 //!
-//! - `place`: time buckets and subjects
-//! - `tally`, `viewers`, `tops`: the aggregated values
+//! - `buckets`: time buckets and subjects
+//! - `tally`, `viewers`, `top_lists`: the aggregated values
 //! - `rows`: writing and querying counters
-//! - `told`: ingesting node reports
+//! - `ingest`: ingesting node reports
 //! - `owners`: the vaults and files that content belongs to
 //! - `vaults`: the vault that a request by name is billed to
 //! - `contents`: the most requested contents and names
-//! - `news`: control plane activity
+//! - `activity`: control plane activity
 //! - `usage`: monthly usage of vaults
 //! - `days`: daily reports and retention
 
+mod activity;
+mod buckets;
 mod contents;
 mod days;
-mod news;
+mod ingest;
 mod owners;
-mod place;
 mod rows;
 mod tally;
-mod told;
-mod tops;
+mod top_lists;
 mod usage;
 mod vaults;
 mod viewers;
 
-pub(in crate::store) use self::news::{called, paid, stored, uploaded};
+pub(in crate::store) use self::activity::{
+    record_api_calls, record_cost, record_purchase, record_upload,
+};
 pub(crate) use self::{
-    days::kept_ms,
-    owners::Owned,
-    place::{Step, Subject},
-    rows::{Asked, Line, by_time},
+    buckets::{Step, Subject},
+    days::retention_ms,
+    ingest::{NodeTrafficReport, Record},
+    owners::Attribution,
+    rows::{TrafficFilter, TrafficRow, sum_by_time},
     tally::{Sample, Tally},
-    told::{Record, Told},
-    tops::Taken,
+    top_lists::ContentTraffic,
     viewers::is_sketch,
 };
 use super::{Store, StoreError, Tx, number};
@@ -62,14 +64,14 @@ use super::{Store, StoreError, Tx, number};
 /// The in-process lock for traffic writes, and the node reports queued behind it. Writers wait here instead of holding
 /// a connection.
 #[derive(Debug, Default)]
-pub(super) struct Turns {
+pub(super) struct TrafficWriteQueue {
     turn: tokio::sync::Mutex<()>,
-    waiting: parking_lot::Mutex<Vec<told::Waiting>>,
+    waiting: parking_lot::Mutex<Vec<ingest::QueuedReport>>,
 }
 
 /// Progress of compaction and daily reporting.
 #[derive(Debug, Clone, Copy)]
-struct Head {
+struct TrafficWatermarks {
     /// Content batches before this time are closed to new data.
     open_ms: u64,
     /// Batches before this time are compacted.
@@ -81,7 +83,7 @@ struct Head {
 impl Store {
     /// Begins a transaction that locks out the traffic writes of all other control planes. The caller must hold the
     /// in-process lock.
-    async fn write_figures(&self) -> Result<(Tx, Head), StoreError> {
+    async fn begin_traffic_write(&self) -> Result<(Tx, TrafficWatermarks), StoreError> {
         let mut tx = self.write().await?;
         let (open, packed, day): (i64, i64, i64) = sqlx::query_as(
             "INSERT INTO traffic_head (one, open_ms, packed_ms, day_ms) VALUES (1, 0, 0, 0) \
@@ -91,7 +93,7 @@ impl Store {
         .fetch_one(&mut *tx)
         .await?;
         let (open_ms, packed_ms, day_ms) = (number(open), number(packed), number(day));
-        Ok((tx, Head { open_ms, packed_ms, day_ms }))
+        Ok((tx, TrafficWatermarks { open_ms, packed_ms, day_ms }))
     }
 }
 

@@ -4,32 +4,32 @@
 //! bytes.
 //!
 //! - `scope`: which vault a row belongs to
-//! - `open`: pending blobs, which are yet to be stored
+//! - `pending`: pending blobs, which are yet to be stored
 //! - `attempts`: requests to publishers, and purchases that they did not report
 //! - `remote`: blobs that are held at a Tusky endpoint in the meantime
 //! - `retained`: blobs that could not be stored, and wait for a retry
-//! - `spent`: spending against the daily budget
+//! - `budget`: spending against the daily budget
 //! - `certify`: recording certification by Walrus
-//! - `copies`: other IDs of the same bytes
+//! - `aliases`: other IDs of the same bytes
 //! - `mixed`: quilts with files of several vaults
 //! - `served`: the regions that have fetched a blob
-//! - `ends`: expiry and renewal
+//! - `expiry`: expiry and renewal
 
+pub(crate) mod aliases;
 pub(crate) mod attempts;
+mod budget;
 pub(super) mod certify;
-pub(crate) mod copies;
-pub(crate) mod ends;
+pub(crate) mod expiry;
 pub(crate) mod mixed;
-pub(crate) mod open;
+pub(crate) mod pending;
 pub(crate) mod remote;
 mod retained;
 pub(super) mod scope;
 mod served;
-mod spent;
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
-pub(super) use self::served::behind;
+pub(super) use self::served::content_upper_bound;
 use super::{StoreError, Tx, now_ms, sql};
 use crate::model::{blob_key::BlobKey, file::NewVersion, vault::Vault};
 
@@ -55,7 +55,7 @@ impl Epochs {
 }
 
 /// Encodes a state for the `state` column.
-fn stored(state: VersionState) -> i64 {
+fn state_code(state: VersionState) -> i64 {
     i64::from(state as i32)
 }
 
@@ -91,14 +91,14 @@ pub(super) async fn receive(
     .bind(key.to_vec())
     .bind(sql(blob.length))
     .bind(&blob.digest[..])
-    .bind(stored(VersionState::Received))
+    .bind(state_code(VersionState::Received))
     .bind(&blob.spool)
     .bind(i64::from(epochs))
     .bind(i64::from(vault.settings.batches))
     .bind(now)
     .bind(if has_place { blob.id.as_bytes().to_vec() } else { Vec::new() })
     // A failed or expired blob is stored again.
-    .bind(stored(VersionState::Failed))
+    .bind(state_code(VersionState::Failed))
     .bind(&new.media_type)
     .bind(blob.cid.as_ref().map(ToString::to_string).unwrap_or_default())
     .fetch_one(&mut **tx)

@@ -7,7 +7,7 @@ use std::fmt;
 use prost::Message as _;
 use wcdn_proto::pb::admin::v1 as admin;
 
-pub(crate) use self::space::Space;
+pub(crate) use self::space::SpoolCapacity;
 use super::{Store, StoreError, Tx, number, row::from_row, sql};
 use crate::model::file::{File, FileId};
 
@@ -31,12 +31,12 @@ pub(crate) struct Upload {
     /// Unix time in milliseconds.
     pub(crate) expires_at_ms: u64,
     /// The resulting file version, once the upload is complete.
-    pub(crate) became: Option<Became>,
+    pub(crate) became: Option<UploadedVersion>,
 }
 
 /// The file version that a completed upload created.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Became {
+pub(crate) struct UploadedVersion {
     pub(crate) file: FileId,
     pub(crate) version: u32,
 }
@@ -54,9 +54,9 @@ pub(crate) enum Kind {
 
 /// The result of creating an upload.
 #[derive(Debug)]
-pub(crate) enum Begun {
+pub(crate) enum CreateUploadOutcome {
     /// The upload was created, and the caller holds its write lease.
-    Yes(Turn),
+    Yes(UploadLease),
     /// An upload with this ID already exists.
     Known,
     /// The spool has too little free space.
@@ -65,7 +65,7 @@ pub(crate) enum Begun {
 
 /// The exclusive right to write to an upload. It lasts until the writer releases it, or is idle for [`LEASE_MS`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Turn {
+pub(crate) struct UploadLease {
     upload: String,
     writer: String,
 }
@@ -75,7 +75,7 @@ pub(crate) struct Turn {
 pub(crate) const LEASE_MS: i64 = 5_000;
 
 /// Number of expired uploads deleted per transaction.
-const EXPIRED: i64 = 100;
+const EXPIRE_BATCH_SIZE: i64 = 100;
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "upload" };
 
@@ -124,7 +124,7 @@ impl Row {
             expires_at_ms: number(self.expires_at_ms),
             became: match self.file.split_once(' ') {
                 None => None,
-                Some((file, version)) => Some(Became {
+                Some((file, version)) => Some(UploadedVersion {
                     file: file.parse().map_err(|()| DAMAGED)?,
                     version: version.parse().map_err(|_| DAMAGED)?,
                 }),
@@ -133,7 +133,7 @@ impl Row {
     }
 }
 
-impl Turn {
+impl UploadLease {
     fn new(upload: &str) -> Self {
         let writer = format!("{:032x}", rand::random::<u128>());
         Self { upload: upload.to_owned(), writer }
@@ -155,13 +155,13 @@ impl Turn {
 
     /// Records the version that the upload created, in the transaction that adds it, and releases the lease. The bytes
     /// then belong to that version alone. Returns false if another writer has taken over.
-    pub(super) async fn became(&self, tx: &mut Tx, file: &File) -> Result<bool, StoreError> {
+    pub(super) async fn complete(&self, tx: &mut Tx, file: &File) -> Result<bool, StoreError> {
         let noted = sqlx::query(
             "UPDATE uploads SET spool = '', length = $1, received = $1, file = $2, writer = '', \
              writer_until_ms = 0 WHERE id = $3 AND writer = $4",
         )
         .bind(sql(file.current.size))
-        .bind(Became::of(file).to_string())
+        .bind(UploadedVersion::of(file).to_string())
         .bind(&self.upload)
         .bind(&self.writer)
         .execute(&mut **tx)
@@ -170,14 +170,14 @@ impl Turn {
     }
 }
 
-impl Became {
+impl UploadedVersion {
     /// Refers to the current version of a file.
     pub(crate) fn of(file: &File) -> Self {
         Self { file: file.id.clone(), version: file.current.number }
     }
 }
 
-impl fmt::Display for Became {
+impl fmt::Display for UploadedVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.file, self.version)
     }
@@ -192,9 +192,9 @@ impl Store {
     pub(crate) async fn add_upload(
         &self,
         upload: &Upload,
-        space: Option<Space>,
-    ) -> Result<Begun, StoreError> {
-        let turn = Turn::new(&upload.id);
+        space: Option<SpoolCapacity>,
+    ) -> Result<CreateUploadOutcome, StoreError> {
+        let turn = UploadLease::new(&upload.id);
         let (kind, parts) = match &upload.kind {
             Kind::Whole => (0_i64, String::new()),
             Kind::Part => (1, String::new()),
@@ -204,7 +204,7 @@ impl Store {
         if let Some(space) = space
             && !space.is_enough_for(&mut tx, upload).await?
         {
-            return Ok(Begun::NoSpace);
+            return Ok(CreateUploadOutcome::NoSpace);
         }
         let done = sqlx::query(
             "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, spool, \
@@ -224,11 +224,15 @@ impl Store {
         .bind(sql(upload.expires_at_ms))
         .bind(&turn.writer)
         .bind(LEASE_MS)
-        .bind(upload.became.as_ref().map(Became::to_string).unwrap_or_default())
+        .bind(upload.became.as_ref().map(UploadedVersion::to_string).unwrap_or_default())
         .execute(&mut *tx)
         .await?;
         tx.commit().await?;
-        Ok(if done.rows_affected() == 1 { Begun::Yes(turn) } else { Begun::Known })
+        Ok(if done.rows_affected() == 1 {
+            CreateUploadOutcome::Yes(turn)
+        } else {
+            CreateUploadOutcome::Known
+        })
     }
 
     /// Returns the upload with this ID, if this key created it.
@@ -243,12 +247,12 @@ impl Store {
 
     /// Acquires an upload's write lease, extends its expiry and returns its current state. Returns `None` if another
     /// writer holds the lease or the upload no longer exists.
-    pub(crate) async fn take_upload(
+    pub(crate) async fn acquire_upload_lease(
         &self,
         id: &str,
         expires_at_ms: u64,
-    ) -> Result<Option<(Turn, Upload)>, StoreError> {
-        let turn = Turn::new(id);
+    ) -> Result<Option<(UploadLease, Upload)>, StoreError> {
+        let turn = UploadLease::new(id);
         let mut tx = self.write().await?;
         let taken = sqlx::query(
             "UPDATE uploads SET writer = $1, expires_at_ms = $2, \
@@ -273,9 +277,9 @@ impl Store {
 
     /// Saves an upload's length, offset and expiry. Releases the lease unless `goes_on` is set. Returns false if the
     /// caller no longer held it.
-    pub(crate) async fn note_upload(
+    pub(crate) async fn save_upload_progress(
         &self,
-        turn: &Turn,
+        turn: &UploadLease,
         upload: &Upload,
         goes_on: bool,
     ) -> Result<bool, StoreError> {
@@ -304,7 +308,7 @@ impl Store {
     pub(crate) async fn remove_upload(
         &self,
         id: &str,
-        by: Option<&Turn>,
+        by: Option<&UploadLease>,
     ) -> Result<Option<String>, StoreError> {
         let mut tx = self.write().await?;
         let kept: Option<String> = sqlx::query_scalar(
@@ -327,7 +331,7 @@ impl Store {
              RETURNING spool",
         )
         .bind(sql(now_ms))
-        .bind(EXPIRED)
+        .bind(EXPIRE_BATCH_SIZE)
         .fetch_all(&mut *tx)
         .await?;
         tx.commit().await?;

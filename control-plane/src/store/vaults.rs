@@ -17,9 +17,9 @@ use super::{
     Store, StoreError, Tx, audit, names, number, row::from_row, sql, statement::Statement, tagged,
 };
 use crate::model::{
-    audit::{Class, Draft},
+    audit::{AuditDraft, Class},
     author::Author,
-    vault::{Access, Reach, Vault, VaultId, VaultSettings},
+    vault::{Access, Vault, VaultId, VaultScope, VaultSettings},
 };
 
 /// The reason why creating, updating or deleting a vault is rejected.
@@ -46,7 +46,7 @@ pub(crate) enum VaultRefused {
 /// A filter for listing vaults.
 #[derive(Debug, Clone)]
 pub(crate) struct VaultQuery {
-    pub(crate) reach: Reach,
+    pub(crate) reach: VaultScope,
     /// A substring of the name, normalized with [`folded`].
     pub(crate) text: String,
     pub(crate) owner: String,
@@ -94,7 +94,7 @@ impl Row {
             name: self.name,
             settings: VaultSettings {
                 owner: self.owner,
-                tags: tagged::parted(&self.tags),
+                tags: tagged::decode(&self.tags),
                 epochs: u32::try_from(self.epochs).unwrap_or(0),
                 renews: self.renews != 0,
                 batches: self.batches != 0,
@@ -126,18 +126,18 @@ pub(crate) fn folded(text: &str) -> String {
 }
 
 /// Returns the `LIKE` pattern that matches any string containing `text`.
-pub(super) fn containing(text: &str) -> String {
-    format!("%{}%", escaped(text))
+pub(super) fn contains_pattern(text: &str) -> String {
+    format!("%{}%", escape_like(text))
 }
 
 /// Escapes text for use as a literal in `LIKE … ESCAPE '\'`.
-pub(super) fn escaped(text: &str) -> String {
+pub(super) fn escape_like(text: &str) -> String {
     text.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_")
 }
 
 /// Restricts a statement to the vaults that a caller may access. The table must be aliased as `v`.
-pub(super) fn within(statement: &mut Statement, reach: &Reach) {
-    let Reach::Only { owners, vaults } = reach else { return };
+pub(super) fn restrict_to_reach(statement: &mut Statement, reach: &VaultScope) {
+    let VaultScope::Only { owners, vaults } = reach else { return };
     statement.push(" AND (1 = 0");
     if !owners.is_empty() {
         statement.push(" OR v.owner IN ").list(owners.iter().cloned());
@@ -162,7 +162,12 @@ pub(super) async fn locked(tx: &mut Tx, id: &VaultId) -> Result<Option<Vault>, S
 }
 
 /// Adjusts a vault's file and byte counters. The deltas may be negative.
-pub(super) async fn count(tx: &mut Tx, id: &str, files: i64, bytes: i64) -> Result<(), StoreError> {
+pub(super) async fn adjust_counters(
+    tx: &mut Tx,
+    id: &str,
+    files: i64,
+    bytes: i64,
+) -> Result<(), StoreError> {
     sqlx::query("UPDATE vaults SET files = files + $1, bytes = bytes + $2 WHERE id = $3")
         .bind(files)
         .bind(bytes)
@@ -173,7 +178,11 @@ pub(super) async fn count(tx: &mut Tx, id: &str, files: i64, bytes: i64) -> Resu
 }
 
 /// Finds the vault whose name equals `name` after Unicode normalization, excluding the vault with the ID `but`.
-async fn alike(on: &mut AnyConnection, name: &str, but: &str) -> Result<Option<Vault>, StoreError> {
+async fn find_by_normalized_name(
+    on: &mut AnyConnection,
+    name: &str,
+    but: &str,
+) -> Result<Option<Vault>, StoreError> {
     let rows: Vec<Row> = sqlx::query_as(select!("WHERE v.folded = $1 AND v.id <> $2"))
         .bind(folded(name))
         .bind(but)
@@ -184,12 +193,12 @@ async fn alike(on: &mut AnyConnection, name: &str, but: &str) -> Result<Option<V
 }
 
 /// Makes edges refetch who may read a vault, after its members changed.
-pub(super) async fn shared(tx: &mut Tx, id: &VaultId) -> Result<(), StoreError> {
+pub(super) async fn invalidate_access(tx: &mut Tx, id: &VaultId) -> Result<(), StoreError> {
     let name: Option<String> = sqlx::query_scalar("SELECT name FROM vaults WHERE id = $1")
         .bind(id.as_str())
         .fetch_optional(&mut **tx)
         .await?;
-    names::moved_vault(tx, &[id.as_str(), &name.unwrap_or_default()]).await
+    names::enqueue_vault(tx, &[id.as_str(), &name.unwrap_or_default()]).await
 }
 
 /// Adds a vault and returns it as stored. After a refusal the transaction must be rolled back.
@@ -199,7 +208,7 @@ pub(super) async fn add(
     by: &Author,
 ) -> Result<Result<Vault, VaultRefused>, StoreError> {
     let taken = || Ok(Err(VaultRefused::NameTaken(vault.name.clone())));
-    if alike(tx, &vault.name, vault.id.as_str()).await?.is_some() {
+    if find_by_normalized_name(tx, &vault.name, vault.id.as_str()).await?.is_some() {
         return taken();
     }
     let VaultSettings {
@@ -226,7 +235,7 @@ pub(super) async fn add(
     .bind(&vault.name)
     .bind(folded(&vault.name))
     .bind(owner)
-    .bind(tagged::joined(tags))
+    .bind(tagged::encode(tags))
     .bind(i64::from(*epochs))
     .bind(i64::from(*renews))
     .bind(i64::from(*batches))
@@ -250,12 +259,13 @@ pub(super) async fn add(
     };
     let mut vault = vault.clone();
     vault.settings.max_bytes = size_limit::stricter(*max_bytes, inherited);
-    size_limit::save(tx, &vault, if caller == Reach::All { *max_bytes } else { inherited }).await?;
+    size_limit::save(tx, &vault, if caller == VaultScope::All { *max_bytes } else { inherited })
+        .await?;
     tagged::set(tx, vault.id.as_str(), tags).await?;
     // An edge may have looked up this name before the vault existed.
-    names::moved_vault(tx, &[vault.id.as_str(), &vault.name]).await?;
-    let detail = json!({"name": vault.name, "after": told(&vault.settings)});
-    audit::append(tx, &[draft("vault.create", &vault.id, detail, by)]).await?;
+    names::enqueue_vault(tx, &[vault.id.as_str(), &vault.name]).await?;
+    let detail = json!({"name": vault.name, "after": audit_detail(&vault.settings)});
+    audit::append(tx, &[audit_entry("vault.create", &vault.id, detail, by)]).await?;
     Ok(Ok(vault))
 }
 
@@ -271,7 +281,9 @@ impl Store {
         match row {
             Some(row) => row.vault().map(Some),
             None if id_or_name.is_ascii() => Ok(None),
-            None => alike(&mut *self.readers.acquire().await?, id_or_name, "").await,
+            None => {
+                find_by_normalized_name(&mut *self.readers.acquire().await?, id_or_name, "").await
+            }
         }
     }
 
@@ -285,9 +297,11 @@ impl Store {
         let mut readers = self.readers.acquire().await?;
         let mut list = Statement::new(&readers, select!("WHERE v.name > "));
         list.bind(after.to_owned());
-        within(&mut list, &query.reach);
+        restrict_to_reach(&mut list, &query.reach);
         if !query.text.is_empty() {
-            list.push(" AND v.folded LIKE ").bind(containing(&query.text)).push(" ESCAPE '\\'");
+            list.push(" AND v.folded LIKE ")
+                .bind(contains_pattern(&query.text))
+                .push(" ESCAPE '\\'");
         }
         if !query.owner.is_empty() {
             list.push(" AND v.owner = ").bind(query.owner.clone());
@@ -317,7 +331,7 @@ impl Store {
     }
 }
 
-fn told(settings: &VaultSettings) -> Value {
+fn audit_detail(settings: &VaultSettings) -> Value {
     let VaultSettings {
         owner,
         tags,
@@ -346,9 +360,9 @@ fn told(settings: &VaultSettings) -> Value {
     })
 }
 
-fn draft(action: &str, id: &VaultId, detail: Value, by: &Author) -> Draft {
-    let done = Draft::done(Class::Operation, action, by.clone());
-    Draft { target: id.to_string(), detail, ..done }
+fn audit_entry(action: &str, id: &VaultId, detail: Value, by: &Author) -> AuditDraft {
+    let done = AuditDraft::done(Class::Operation, action, by.clone());
+    AuditDraft { target: id.to_string(), detail, ..done }
 }
 
 #[cfg(test)]

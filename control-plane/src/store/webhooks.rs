@@ -2,15 +2,15 @@
 //!
 //! - `outbox`: recording events
 //! - `listeners`: which webhooks may receive an event
-//! - `spread`: fan-out of events into deliveries
+//! - `fan_out`: fan-out of events into deliveries
 //! - `deliveries`: the delivery queue and its results
 //! - `change`: updates and deletion
 
 mod change;
 pub(crate) mod deliveries;
+mod fan_out;
 mod listeners;
 pub(super) mod outbox;
-mod spread;
 
 use std::collections::BTreeSet;
 
@@ -18,17 +18,17 @@ use serde_json::{Value, json};
 use sqlx::AnyConnection;
 
 pub(crate) use self::change::WebhookChange;
-pub(super) use self::change::end_of;
+pub(super) use self::change::disable_for_key;
 use super::{Store, StoreError, Tx, audit, number, row::from_row, sql};
 use crate::model::{
-    audit::{Class, Draft},
+    audit::{AuditDraft, Class},
     author::Author,
     webhook::{Webhook, WebhookId, events::Pattern},
 };
 
 /// Maximum number of webhooks in total, and per API key.
 const MAX_WEBHOOKS: i64 = 1_000;
-const MAX_OF_KEY: i64 = 50;
+const MAX_PER_KEY: i64 = 50;
 
 const DAMAGED: StoreError = StoreError::Damaged { what: "webhook" };
 
@@ -120,7 +120,7 @@ fn lines<T: ToString>(items: &[T]) -> String {
 }
 
 /// Stores the union of all subscribed event patterns, which later audit log writers use to filter events.
-async fn listen(tx: &mut Tx) -> Result<(), StoreError> {
+async fn update_subscriptions(tx: &mut Tx) -> Result<(), StoreError> {
     let wanted: Vec<String> = sqlx::query_scalar("SELECT events FROM webhooks WHERE enabled = 1")
         .fetch_all(&mut **tx)
         .await?;
@@ -178,7 +178,7 @@ impl Store {
         .fetch_one(&mut *tx)
         .await?;
         for (count, what, most) in
-            [(own, "webhooks per key", MAX_OF_KEY), (all, "webhooks in total", MAX_WEBHOOKS)]
+            [(own, "webhooks per key", MAX_PER_KEY), (all, "webhooks in total", MAX_WEBHOOKS)]
         {
             if count >= most {
                 return Ok(Err(WebhookRefused::Full { what, most }));
@@ -200,15 +200,19 @@ impl Store {
         if done.rows_affected() == 0 {
             return Ok(Err(WebhookRefused::NameTaken));
         }
-        audit::append(&mut tx, &[draft("webhook.create", &webhook.id, told(webhook), by)]).await?;
-        listen(&mut tx).await?;
+        audit::append(
+            &mut tx,
+            &[audit_entry("webhook.create", &webhook.id, audit_detail(webhook), by)],
+        )
+        .await?;
+        update_subscriptions(&mut tx).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
 }
 
 /// Describes a webhook for the audit log. Only the host of its URL is included, because the rest may contain a secret.
-fn told(webhook: &Webhook) -> Value {
+fn audit_detail(webhook: &Webhook) -> Value {
     let events: Vec<String> = webhook.events.iter().map(ToString::to_string).collect();
     let vaults: Vec<&str> = webhook.vaults.iter().map(|vault| vault.as_str()).collect();
     json!({
@@ -220,9 +224,9 @@ fn told(webhook: &Webhook) -> Value {
     })
 }
 
-fn draft(action: &str, id: &WebhookId, detail: Value, by: &Author) -> Draft {
-    let done = Draft::done(Class::Operation, action, by.clone());
-    Draft { target: id.to_string(), detail, ..done }
+fn audit_entry(action: &str, id: &WebhookId, detail: Value, by: &Author) -> AuditDraft {
+    let done = AuditDraft::done(Class::Operation, action, by.clone());
+    AuditDraft { target: id.to_string(), detail, ..done }
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ pub(super) type Digests = Vec<((u16, u16), [u8; 32])>;
 
 /// A quilt in a local file, with its index.
 #[derive(Debug)]
-pub(super) struct KeptQuilt {
+pub(super) struct SpooledQuilt {
     columns: Columns,
     index: QuiltIndex,
 }
@@ -31,12 +31,12 @@ struct Columns {
 }
 
 /// Number of bytes of a row that are read at once.
-const PIECE: usize = 64 << 10;
+const CHUNK_SIZE: usize = 64 << 10;
 
 /// Upper bound on the header before a file's content: a name and tags of up to 64 KiB each.
-const MAX_HEAD: usize = 132 << 10;
+const MAX_HEADER_BYTES: usize = 132 << 10;
 
-impl KeptQuilt {
+impl SpooledQuilt {
     /// Opens a blob of `length` bytes. Returns `None` if it is not a quilt.
     pub(super) fn open(encoding: Encoding, file: File, length: u64) -> io::Result<Option<Self>> {
         let Ok(shape) = Shape::of(encoding, length) else { return Ok(None) };
@@ -76,7 +76,7 @@ impl KeptQuilt {
         };
         let again = quilt::build(self.columns.encoding, parts.iter().map(patch).collect());
         let is_same = match again {
-            Ok(again) => self.columns.are_of(&again.blob)?,
+            Ok(again) => self.columns.matches_bytes(&again.blob)?,
             Err(_) => false,
         };
         Ok(is_same.then_some(parts))
@@ -92,7 +92,7 @@ impl Columns {
         }
         let (rows, columns) =
             (usize::from(self.encoding.rows()), usize::from(self.encoding.columns()));
-        let count = (PIECE / self.size).max(1).min(columns.saturating_sub(number));
+        let count = (CHUNK_SIZE / self.size).max(1).min(columns.saturating_sub(number));
         let mut held = vec![Vec::with_capacity(rows * self.size); count];
         let mut piece = vec![0; count * self.size];
         for row in 0..rows {
@@ -125,7 +125,7 @@ impl Columns {
                             length
                         }
                         // The name or the tags continue in the next column.
-                        None if head.len() < MAX_HEAD => continue,
+                        None if head.len() < MAX_HEADER_BYTES => continue,
                         None => return Ok(None),
                     }
                 }
@@ -139,14 +139,14 @@ impl Columns {
     }
 
     /// Returns whether `bytes` equal the quilt's bytes.
-    fn are_of(&self, bytes: &[u8]) -> io::Result<bool> {
+    fn matches_bytes(&self, bytes: &[u8]) -> io::Result<bool> {
         if bytes.len() as u64 != self.encoding.symbols() * self.size as u64 {
             return Ok(false);
         }
-        let mut there = vec![0; PIECE];
-        for (n, piece) in bytes.chunks(PIECE).enumerate() {
+        let mut there = vec![0; CHUNK_SIZE];
+        for (n, piece) in bytes.chunks(CHUNK_SIZE).enumerate() {
             let there = &mut there[..piece.len()];
-            self.file.read_exact_at(there, (n * PIECE) as u64)?;
+            self.file.read_exact_at(there, (n * CHUNK_SIZE) as u64)?;
             if *there != *piece {
                 return Ok(false);
             }
@@ -175,10 +175,10 @@ mod tests {
             .into()
     }
 
-    fn open(blob: &[u8]) -> Option<KeptQuilt> {
+    fn open(blob: &[u8]) -> Option<SpooledQuilt> {
         let mut file = tempfile::tempfile().unwrap();
         file.write_all(blob).unwrap();
-        KeptQuilt::open(ENCODING, file, blob.len() as u64).unwrap()
+        SpooledQuilt::open(ENCODING, file, blob.len() as u64).unwrap()
     }
 
     #[test]

@@ -12,7 +12,7 @@ use wcdn_proto::OriginName;
 use wcdn_tusky::{Endpoint, Key, Tusky};
 use wcdn_walrus::{HttpClient, HttpOptions};
 
-use super::publishers::CONNECT;
+use super::publishers::CONNECT_TIMEOUT;
 use crate::config::{Config, OriginConfig};
 
 /// API keys of Tusky endpoints, by endpoint name.
@@ -34,7 +34,7 @@ pub(crate) struct TuskyAccount<'a> {
 
 impl TuskyEndpoints {
     pub(crate) fn new(config: &Config, keys: &TuskyKeys) -> Self {
-        let options = HttpOptions { connect_timeout: CONNECT, ..HttpOptions::default() };
+        let options = HttpOptions { connect_timeout: CONNECT_TIMEOUT, ..HttpOptions::default() };
         let http = HttpClient::new(options);
         let account = |publisher: &OriginConfig| {
             let OriginConfig { name, url, dialect, cdn, .. } = publisher;

@@ -11,7 +11,7 @@ use tokio::{
 use wcdn_proto::{BlobId, CertifiedBlob};
 use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, BlobResponse, BodyError, QuiltPart};
 
-use super::{Turn, asking::Content, columns::KeptQuilt};
+use super::{StoringLeader, columns::SpooledQuilt, publish::Content};
 use crate::{
     nodes::tracker::State,
     refusal::Refusal,
@@ -32,7 +32,7 @@ enum FetchError {
     Refused(#[from] AggregatorError),
     #[error("the blob download was interrupted")]
     Broken(#[from] BodyError),
-    #[error("the origin sent no data for {} s", STALL.as_secs())]
+    #[error("the origin sent no data for {} s", IDLE_TIMEOUT.as_secs())]
     Stalled,
     #[error("the downloaded data does not match the blob ID")]
     Other,
@@ -45,27 +45,27 @@ enum FetchError {
 }
 
 /// Idle timeout for a source. Aggregators send nothing until they have the whole blob.
-const STALL: Duration = Duration::from_secs(180);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Number of edges, each in a different region, that are tried before the aggregators.
-const EDGES: usize = 2;
+const MAX_EDGE_SOURCES: usize = 2;
 
 /// Number of bytes written to the spool at once.
-const PIECE: usize = 1 << 20;
+const CHUNK_SIZE: usize = 1 << 20;
 
 /// Maximum size of a blob that must be verified by its ID. Each thread that computes the ID needs a fifteenth of the
 /// size in memory.
-const MAX_UNKNOWN: u64 = 512 << 20;
+const MAX_BYTES_WITHOUT_DIGEST: u64 = 512 << 20;
 
 /// Maximum padding in a quilt that WCDN built. With more, it would cost more than two quilts.
-const MAX_EMPTY: u64 = 32 << 20;
+const MAX_QUILT_PADDING: u64 = 32 << 20;
 
-impl Turn {
+impl StoringLeader {
     /// Downloads a blob so that a publisher can renew it.
     ///
     /// A quilt, which has no known digest, is returned as its files, because publishers accept larger quilts than
     /// blobs. The exception is a quilt whose files would produce a different quilt, which would be paid for instead.
-    pub(super) async fn fetch_again(
+    pub(super) async fn fetch_for_renewal(
         &self,
         blob: &BlobId,
         digest: Option<[u8; 32]>,
@@ -73,23 +73,23 @@ impl Turn {
         let Fetched { place, told } = self.fetch_blob(blob, digest).await?;
         let parts = match digest {
             Some(_) => None,
-            None => self.parts_of(&place, told.length).await,
+            None => self.unpack_quilt(&place, told.length).await,
         };
         let Some(parts) = parts else { return Some((told, Content::Kept(place))) };
-        self.remove(&place).await;
+        self.remove_from_spool(&place).await;
         Some((told, Content::Files(parts)))
     }
 
-    async fn parts_of(&self, place: &str, length: u64) -> Option<Vec<QuiltPart>> {
+    async fn unpack_quilt(&self, place: &str, length: u64) -> Option<Vec<QuiltPart>> {
         let shared = &*self.shared;
-        if length > shared.batching.bytes.saturating_add(MAX_EMPTY) {
+        if length > shared.batching.bytes.saturating_add(MAX_QUILT_PADDING) {
             return None;
         }
         let file = shared.spool.file(place).await.ok()?;
         // Unpacking and checking a quilt needs several times its size in memory.
         let _one = self.opening.lock().await;
         let encoding = shared.encoding;
-        let opening = spawn_blocking(move || match KeptQuilt::open(encoding, file, length)? {
+        let opening = spawn_blocking(move || match SpooledQuilt::open(encoding, file, length)? {
             Some(mut quilt) => quilt.parts(),
             None => Ok(None),
         });
@@ -104,12 +104,12 @@ impl Turn {
         digest: Option<[u8; 32]>,
     ) -> Option<Fetched> {
         for source in self.sources() {
-            let place = Spool::name();
+            let place = Spool::new_entry_name();
             match self.fetch_into(&place, &source, blob, digest).await {
                 Ok(told) => return Some(Fetched { place, told }),
                 Err(error) => {
                     tracing::debug!(%blob, error = &error as &dyn std::error::Error, "cannot fetch a blob from this source");
-                    self.remove(&place).await;
+                    self.remove_from_spool(&place).await;
                 }
             }
         }
@@ -123,18 +123,18 @@ impl Turn {
         blob: &BlobId,
         digest: Option<[u8; 32]>,
     ) -> Result<CertifiedBlob, FetchError> {
-        let (mut coming, spool) = (ask(source, blob).await?, &self.shared.spool);
-        if digest.is_none() && coming.total() > MAX_UNKNOWN {
+        let (mut coming, spool) = (request_blob(source, blob).await?, &self.shared.spool);
+        if digest.is_none() && coming.total() > MAX_BYTES_WITHOUT_DIGEST {
             return Err(FetchError::Large { length: coming.total() });
         }
         // An empty blob needs a spool entry too.
         spool.append(place, 0, Bytes::new()).await?;
         let (mut hasher, mut buffer, mut at) = (blake3::Hasher::new(), BytesMut::new(), 0);
         loop {
-            let chunk = next(&mut coming).await?;
+            let chunk = next_chunk(&mut coming).await?;
             let is_end = chunk.is_none();
             buffer.extend_from_slice(&chunk.unwrap_or_default());
-            if buffer.len() >= PIECE || (is_end && !buffer.is_empty()) {
+            if buffer.len() >= CHUNK_SIZE || (is_end && !buffer.is_empty()) {
                 let piece = buffer.split().freeze();
                 hasher.update(&piece);
                 let length = piece.len() as u64;
@@ -169,11 +169,11 @@ impl Turn {
         }
         let mut edges: Vec<BaseUrl> = edges.into_values().collect();
         edges.shuffle(&mut rand::rng());
-        self.shared.publishers.sources(edges.into_iter().take(EDGES))
+        self.shared.publishers.sources(edges.into_iter().take(MAX_EDGE_SOURCES))
     }
 
     /// Deletes a downloaded blob from the spool.
-    pub(super) async fn remove(&self, place: &str) {
+    pub(super) async fn remove_from_spool(&self, place: &str) {
         if let Err(error) = self.shared.spool.remove(place).await {
             // The sweep for orphaned spool entries will delete it.
             tracing::warn!(
@@ -184,12 +184,12 @@ impl Turn {
     }
 }
 
-async fn ask(source: &Aggregator, blob: &BlobId) -> Result<BlobResponse, FetchError> {
-    let answer = timeout(STALL, source.bypassing_cached_404().blob(blob)).await;
+async fn request_blob(source: &Aggregator, blob: &BlobId) -> Result<BlobResponse, FetchError> {
+    let answer = timeout(IDLE_TIMEOUT, source.bypassing_cached_404().blob(blob)).await;
     Ok(answer.map_err(|_| FetchError::Stalled)??)
 }
 
-async fn next(coming: &mut BlobResponse) -> Result<Option<Bytes>, FetchError> {
-    let chunk = timeout(STALL, coming.chunk()).await;
+async fn next_chunk(coming: &mut BlobResponse) -> Result<Option<Bytes>, FetchError> {
+    let chunk = timeout(IDLE_TIMEOUT, coming.chunk()).await;
     Ok(chunk.map_err(|_| FetchError::Stalled)??)
 }

@@ -9,7 +9,7 @@ use prometheus_client::{
 };
 use wcdn_proto::OriginName;
 
-use crate::store::uploaded::ends::ExpiryCounts;
+use crate::store::uploaded::expiry::ExpiryCounts;
 
 /// The metrics of the publishing job. Only the leading control plane reports values.
 #[derive(Debug)]
@@ -86,30 +86,30 @@ impl StoringMetrics {
         self.renewals_overdue.set(i64::try_from(counts.renewals_overdue).unwrap_or(i64::MAX));
     }
 
-    pub(super) fn stored(&self, publisher: &OriginName, took: Duration, frost: u64) {
-        self.seconds.get_or_create(&of(publisher)).observe(took.as_secs_f64());
-        self.paid(publisher.as_str(), frost);
+    pub(super) fn record_success(&self, publisher: &OriginName, took: Duration, frost: u64) {
+        self.seconds.get_or_create(&publisher_label(publisher)).observe(took.as_secs_f64());
+        self.record_cost(publisher.as_str(), frost);
     }
 
-    pub(super) fn paid(&self, publisher: &str, frost: u64) {
+    pub(super) fn record_cost(&self, publisher: &str, frost: u64) {
         self.frost.get_or_create(&Publisher { publisher: publisher.to_owned() }).inc_by(frost);
     }
 
-    pub(super) fn failed(&self, publisher: &OriginName, reason: &'static str) {
+    pub(super) fn record_failure(&self, publisher: &OriginName, reason: &'static str) {
         let failure = Failure { publisher: publisher.to_string(), reason };
         self.failures.get_or_create(&failure).inc();
     }
 
     /// Clears the failing gauge of every publisher.
-    pub(super) fn forget_failing(&self) {
+    pub(super) fn clear_failing(&self) {
         self.failing.clear();
     }
 
-    pub(super) fn failing(&self, publisher: &OriginName, is_failing: bool) {
-        self.failing.get_or_create(&of(publisher)).set(i64::from(is_failing));
+    pub(super) fn set_failing(&self, publisher: &OriginName, is_failing: bool) {
+        self.failing.get_or_create(&publisher_label(publisher)).set(i64::from(is_failing));
     }
 }
 
-fn of(publisher: &OriginName) -> Publisher {
+fn publisher_label(publisher: &OriginName) -> Publisher {
     Publisher { publisher: publisher.to_string() }
 }

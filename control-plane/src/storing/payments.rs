@@ -6,15 +6,15 @@ use wcdn_proto::{BlobId, OriginName};
 use wcdn_walrus::BlobStatus;
 
 use super::{
-    Turn,
-    asking::{Certificate, Upload},
-    verdict::{Paid, Verdict},
+    StoringLeader,
+    classify::{ClassifiedFailure, PaymentState},
+    publish::{Certificate, PublishRequest},
 };
 use crate::store::{
     now_ms,
     uploaded::{
         attempts::{Outcome, UnconfirmedPurchase},
-        open::Attempt,
+        pending::Attempt,
     },
 };
 
@@ -50,20 +50,24 @@ impl Purchases {
     }
 }
 
-impl Turn {
-    pub(super) async fn purchases(&self, upload: &Upload) -> Purchases {
+impl StoringLeader {
+    pub(super) async fn purchases(&self, upload: &PublishRequest) -> Purchases {
         let listing = || self.store().unconfirmed_purchases(&upload.blob, &upload.payer);
-        Purchases(self.surely("list purchases", listing).await)
+        Purchases(self.retry_forever("list purchases", listing).await)
     }
 
     /// Describes the next request to a publisher, with its expected cost.
-    pub(super) fn attempt<'a>(&self, upload: &'a Upload, publisher: &'a OriginName) -> Attempt<'a> {
+    pub(super) fn attempt<'a>(
+        &self,
+        upload: &'a PublishRequest,
+        publisher: &'a OriginName,
+    ) -> Attempt<'a> {
         let shared = &*self.shared;
         // Intake has rejected blobs that are too large to encode.
         let encoded = shared.encoding.encoded_len(upload.length).unwrap_or(u64::MAX);
         let price = *shared.price.lock();
-        let limit =
-            u64::try_from((self.limit(upload.length) + MARGIN).as_millis()).unwrap_or(u64::MAX);
+        let limit = u64::try_from((self.publish_timeout(upload.length) + MARGIN).as_millis())
+            .unwrap_or(u64::MAX);
         Attempt {
             blob: upload.blob,
             of: &upload.of,
@@ -71,7 +75,7 @@ impl Turn {
             attempt: upload.attempts.saturating_add(1),
             publisher: publisher.as_str(),
             until_ms: now_ms().saturating_add(limit),
-            frost: price.of(encoded, upload.epochs),
+            frost: price.upper_bound(encoded, upload.epochs),
             max_frost_per_day: shared.config.max_frost_per_day,
             estimate: price.estimate(encoded, upload.epochs),
         }
@@ -82,7 +86,7 @@ impl Turn {
         &self,
         attempt: &Attempt<'_>,
         earlier: &Purchases,
-        verdict: &Verdict,
+        verdict: &ClassifiedFailure,
     ) -> bool {
         let before = earlier.at(attempt.publisher);
         let maybe_paid = before.filter(|purchase| purchase.frost > 0);
@@ -90,24 +94,26 @@ impl Turn {
         // A publisher that was found not to have paid gets no second series of retries: it would keep the others from being tried.
         let may_fail_over = !has_retries || before.is_some_and(|purchase| purchase.frost == 0);
         let (outcome, is_sticky) = match verdict.paid {
-            Paid::Nothing if maybe_paid.is_none() => (Outcome::Unpaid, false),
-            Paid::Nothing => (Outcome::RetryRejected, has_retries && verdict.may_pass),
-            Paid::InVain => (Outcome::Unknown, false),
-            Paid::ForIt => (Outcome::Unknown, has_retries),
-            Paid::Perhaps if may_fail_over && self.is_unregistered(&attempt.blob).await => {
+            PaymentState::Nothing if maybe_paid.is_none() => (Outcome::Unpaid, false),
+            PaymentState::Nothing => (Outcome::RetryRejected, has_retries && verdict.may_pass),
+            PaymentState::InVain => (Outcome::Unknown, false),
+            PaymentState::ForIt => (Outcome::Unknown, has_retries),
+            PaymentState::Perhaps if may_fail_over && self.is_unregistered(&attempt.blob).await => {
                 (Outcome::NotRegistered, false)
             }
-            Paid::Perhaps => (Outcome::ServerError, has_retries),
+            PaymentState::Perhaps => (Outcome::ServerError, has_retries),
         };
-        self.surely("record failure", || self.store().fail_attempt(self.fence, attempt, outcome))
-            .await;
+        self.retry_forever("record failure", || {
+            self.store().fail_attempt(self.fence, attempt, outcome)
+        })
+        .await;
         is_sticky
     }
 
     /// Adds the estimated cost of unconfirmed purchases to the cost that a publisher reported.
     pub(super) async fn add_estimates(
         &self,
-        upload: &Upload,
+        upload: &PublishRequest,
         earlier: &Purchases,
         certificate: &mut Certificate,
     ) {
@@ -116,7 +122,7 @@ impl Turn {
         let all = self.purchases(upload).await;
         let others = all.0.iter().filter(|purchase| purchase.publisher != publisher);
         for purchase in others.chain(reused) {
-            self.shared.metrics.paid(&purchase.publisher, purchase.frost);
+            self.shared.metrics.record_cost(&purchase.publisher, purchase.frost);
             certificate.cost_frost = certificate.cost_frost.saturating_add(purchase.frost);
             certificate.estimated_cost_frost =
                 certificate.estimated_cost_frost.saturating_add(purchase.frost);

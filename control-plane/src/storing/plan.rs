@@ -5,19 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use wcdn_proto::BlobId;
 use wcdn_walrus::Encoding;
 
-use crate::{model::blob_key::BlobKey, store::uploaded::open::OpenBlob};
+use crate::{model::blob_key::BlobKey, store::uploaded::pending::PendingBlob};
 
 /// A unit of work for a publishing worker.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Job {
     /// Store one blob, or the quilt that already holds it on Walrus.
-    Alone(OpenBlob),
+    Alone(PendingBlob),
     /// Build a quilt from small files, and store it.
-    Together(Vec<OpenBlob>),
+    Together(Vec<PendingBlob>),
     /// Store a quilt that was planned earlier.
     Quilt(BlobId),
     /// Send a blob to Tusky, or check whether Tusky has stored it.
-    AtTusky(OpenBlob),
+    AtTusky(PendingBlob),
 }
 
 /// The limits for batching files into quilts.
@@ -37,7 +37,7 @@ pub(super) struct Batching {
 /// Files being collected for one quilt.
 #[derive(Debug, Default)]
 struct Group {
-    files: Vec<OpenBlob>,
+    files: Vec<PendingBlob>,
     bytes: u64,
     /// The size of the largest file.
     longest: u64,
@@ -45,7 +45,7 @@ struct Group {
 
 impl Job {
     /// Returns the keys that mark this job as in progress.
-    pub(super) fn names(&self) -> Vec<BlobKey> {
+    pub(super) fn lock_keys(&self) -> Vec<BlobKey> {
         match self {
             Self::Alone(blob) | Self::AtTusky(blob) => {
                 // With the blob itself, so that two vaults do not buy it at the same time.
@@ -62,7 +62,7 @@ impl Batching {
     /// Plans jobs for the due blobs, in their order, and skips those that are already in progress.
     pub(super) fn plan(
         &self,
-        due: Vec<OpenBlob>,
+        due: Vec<PendingBlob>,
         under_way: &BTreeSet<BlobKey>,
         now_ms: u64,
     ) -> Vec<Job> {
@@ -97,30 +97,30 @@ impl Batching {
             if group.files.iter().any(|file| file.id.blob() == blob.id.blob()) {
                 continue;
             }
-            if !self.has_room(group, &blob) {
+            if !self.fits(group, &blob) {
                 jobs.push(Job::Together(std::mem::take(group).files));
             }
             group.bytes += blob.length;
             group.longest = group.longest.max(blob.length);
             group.files.push(blob);
         }
-        let has_waited = |blob: &OpenBlob| now_ms >= blob.received_at_ms + self.delay_ms;
+        let has_waited = |blob: &PendingBlob| now_ms >= blob.received_at_ms + self.delay_ms;
         let ready = groups.into_values().filter(|group| group.files.iter().any(has_waited));
         jobs.extend(ready.map(|group| Job::Together(group.files)));
         jobs
     }
 
     /// Returns whether one more file fits into the group.
-    fn has_room(&self, group: &Group, blob: &OpenBlob) -> bool {
+    fn fits(&self, group: &Group, blob: &PendingBlob) -> bool {
         let (files, bytes) = (group.files.len() + 1, group.bytes + blob.length);
         let is_small = bytes <= self.bytes && files <= self.files;
-        is_small && !self.is_dear(files as u64, bytes, group.longest.max(blob.length))
+        is_small && !self.is_wasteful(files as u64, bytes, group.longest.max(blob.length))
     }
 
     /// Estimates whether one quilt of these files costs more than two would. All columns have the same length, and each
     /// file takes whole columns. A large file among many small ones gets few columns, which makes all of them long and
     /// mostly empty.
-    fn is_dear(&self, files: u64, bytes: u64, longest: u64) -> bool {
+    fn is_wasteful(&self, files: u64, bytes: u64, longest: u64) -> bool {
         let columns = u64::from(self.encoding.columns());
         let column = bytes.div_ceil(columns.saturating_sub(files).max(1)).min(longest);
         let cost = |bytes| self.encoding.encoded_len(bytes).unwrap_or(u64::MAX);
@@ -128,14 +128,14 @@ impl Batching {
     }
 
     /// Returns whether a blob may join a quilt. A blob that is already on Walrus stays as it is.
-    fn is_small(&self, blob: &OpenBlob) -> bool {
+    fn is_small(&self, blob: &PendingBlob) -> bool {
         blob.batches && blob.end_epoch.is_none() && blob.length <= self.bytes
     }
 }
 
 /// Returns whether a stored blob's remaining term covers most of the requested one. It is then not bought again;
 /// otherwise a user who uploads the same bytes with every build would pay in every epoch.
-pub(super) fn lasts(end_epoch: u32, present: u32, wanted: u32) -> bool {
+pub(super) fn covers_term(end_epoch: u32, present: u32, wanted: u32) -> bool {
     let left = u64::from(end_epoch.saturating_sub(present));
     left * 4 >= u64::from(wanted) * 3
 }
@@ -155,9 +155,9 @@ mod tests {
         encoding: Encoding::PUBLIC,
     };
 
-    fn blob(n: u32, length: u64, batches: bool) -> OpenBlob {
+    fn blob(n: u32, length: u64, batches: bool) -> PendingBlob {
         let id = BlobId::from_bytes(*blake3::hash(&n.to_le_bytes()).as_bytes());
-        OpenBlob {
+        PendingBlob {
             id: id.into(),
             length,
             digest: [0; 32],
@@ -177,7 +177,7 @@ mod tests {
         }
     }
 
-    fn plan(due: Vec<OpenBlob>, now_ms: u64) -> Vec<Job> {
+    fn plan(due: Vec<PendingBlob>, now_ms: u64) -> Vec<Job> {
         BATCHING.plan(due, &BTreeSet::new(), now_ms)
     }
 
@@ -188,9 +188,9 @@ mod tests {
         assert_eq!(plan(small(3), 5_000), [Job::Together(small(3))]);
         assert_eq!(plan(small(1), 5_000), [Job::Together(small(1))], "one alone, too");
         assert_eq!(plan(small(12), 1), [Job::Together(small(10))], "ten need not wait");
-        let long = OpenBlob { epochs: Epochs::exactly(6), ..blob(9, 50, true) };
+        let long = PendingBlob { epochs: Epochs::exactly(6), ..blob(9, 50, true) };
         assert_eq!(plan([small(2), vec![long]].concat(), 5_000).len(), 2);
-        let of_another = OpenBlob { vault: "private".to_owned(), ..blob(9, 50, true) };
+        let of_another = PendingBlob { vault: "private".to_owned(), ..blob(9, 50, true) };
         assert_eq!(plan([small(2), vec![of_another]].concat(), 5_000).len(), 2);
     }
 
@@ -211,7 +211,7 @@ mod tests {
     fn what_is_large_or_wants_to_be_alone_goes_alone_at_once() {
         let due = vec![blob(1, 1_001, true), blob(2, 50, false)];
         assert_eq!(plan(due.clone(), 0), due.into_iter().map(Job::Alone).collect::<Vec<_>>());
-        let there = OpenBlob { end_epoch: Some(7), ..blob(3, 50, true) };
+        let there = PendingBlob { end_epoch: Some(7), ..blob(3, 50, true) };
         assert_eq!(plan(vec![there.clone()], 0), [Job::Alone(there)]);
     }
 
@@ -220,7 +220,7 @@ mod tests {
         let under_way = BTreeSet::from([blob(1, 50, false).id]);
         let second = |batches| {
             let first = blob(1, 50, batches);
-            OpenBlob { id: BlobKey::random(first.id.blob()), ..first }
+            PendingBlob { id: BlobKey::random(first.id.blob()), ..first }
         };
         assert!(BATCHING.plan(vec![second(false)], &under_way, 5_000).is_empty());
         assert_eq!(BATCHING.plan(vec![second(true)], &under_way, 5_000).len(), 1);
@@ -230,7 +230,7 @@ mod tests {
 
     #[test]
     fn what_tusky_is_to_store_is_in_no_quilt_of_ours() {
-        let theirs = |n| OpenBlob { backend: "tusky".to_owned(), ..blob(n, 50, true) };
+        let theirs = |n| PendingBlob { backend: "tusky".to_owned(), ..blob(n, 50, true) };
         let jobs = plan(vec![theirs(1), theirs(2)], 0);
         assert_eq!(jobs, [theirs(1), theirs(2)].map(Job::AtTusky));
     }
@@ -238,7 +238,7 @@ mod tests {
     #[test]
     fn a_quilt_that_was_made_is_stored_as_it_is_unless_somebody_is_at_it() {
         let quilt = BlobId::from_bytes([7; 32]);
-        let of = |n| OpenBlob { quilt: Some(quilt), ..blob(n, 50, true) };
+        let of = |n| PendingBlob { quilt: Some(quilt), ..blob(n, 50, true) };
         assert_eq!(plan(vec![of(1), of(2)], 0), [Job::Quilt(quilt)]);
         let under_way = BTreeSet::from([quilt.into(), blob(3, 0, false).id]);
         assert!(BATCHING.plan(vec![of(1), blob(3, 50, false)], &under_way, 0).is_empty());
@@ -247,16 +247,16 @@ mod tests {
     #[test]
     fn what_is_in_a_quilt_on_walrus_is_stored_again_with_it_and_once() {
         let quilt = BlobId::from_bytes([7; 32]);
-        let of = |n| OpenBlob { quilt: Some(quilt), end_epoch: Some(35), ..blob(n, 50, true) };
+        let of = |n| PendingBlob { quilt: Some(quilt), end_epoch: Some(35), ..blob(n, 50, true) };
         let jobs = plan(vec![of(1), of(2)], 0);
         assert_eq!(jobs, [Job::Alone(of(1))]);
-        assert_eq!(jobs[0].names(), [of(1).id, quilt.into()]);
+        assert_eq!(jobs[0].lock_keys(), [of(1).id, quilt.into()]);
     }
 
     #[test]
     fn bytes_are_paid_for_again_once_a_quarter_of_their_time_is_over() {
-        assert!(lasts(60, 34, 26) && lasts(54, 34, 26) && !lasts(53, 34, 26));
-        assert!(lasts(35, 34, 1) && !lasts(35, 34, 2) && !lasts(30, 34, 1));
+        assert!(covers_term(60, 34, 26) && covers_term(54, 34, 26) && !covers_term(53, 34, 26));
+        assert!(covers_term(35, 34, 1) && !covers_term(35, 34, 2) && !covers_term(30, 34, 1));
     }
 
     proptest! {
@@ -267,7 +267,7 @@ mod tests {
             let files = (0..).zip(files).map(|(n, (length, batches))| blob(n, length, batches));
             let files: Vec<_> = files.collect();
             let jobs = plan(files.clone(), 5_000);
-            let mut named: Vec<BlobKey> = jobs.iter().flat_map(Job::names).collect();
+            let mut named: Vec<BlobKey> = jobs.iter().flat_map(Job::lock_keys).collect();
             let mut all: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
             named.sort_unstable();
             all.sort_unstable();

@@ -2,17 +2,17 @@
 
 /// Prices in FROST per encoded MiB, as of late 2026: storage per epoch, and the one-time write fee. Storage nodes vote
 /// on both, so they are doubled until a real purchase has been observed.
-const STORAGE: u64 = 2 * 100_000;
-const WRITE: u64 = 2 * 20_000;
+const STORAGE_FROST_PER_MIB: u64 = 2 * 100_000;
+const WRITE_FROST_PER_MIB: u64 = 2 * 20_000;
 
 /// A cost model based on the most recent purchase.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Price {
-    paid: Option<Paid>,
+    paid: Option<ObservedPrice>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Paid {
+struct ObservedPrice {
     /// The cost per storage unit.
     frost: u64,
     epochs: u64,
@@ -25,10 +25,12 @@ fn units(encoded: u64) -> u64 {
 
 impl Price {
     /// Returns an upper bound on the cost of a blob of `encoded` bytes, assuming that prices do not change.
-    pub(super) fn of(self, encoded: u64, epochs: u32) -> u64 {
+    pub(super) fn upper_bound(self, encoded: u64, epochs: u32) -> u64 {
         let epochs = u64::from(epochs.max(1));
         let each = match self.paid {
-            None => STORAGE.saturating_mul(epochs).saturating_add(WRITE),
+            None => {
+                STORAGE_FROST_PER_MIB.saturating_mul(epochs).saturating_add(WRITE_FROST_PER_MIB)
+            }
             // The observed price includes the one-time fee, so it is scaled up for more epochs but not down for fewer.
             Some(paid) if epochs <= paid.epochs => paid.frost,
             Some(paid) => paid.frost.saturating_mul(epochs).div_ceil(paid.epochs),
@@ -36,9 +38,11 @@ impl Price {
         units(encoded).saturating_mul(each)
     }
 
-    /// Estimates the actual cost in FROST, without the safety margin of [`Self::of`].
+    /// Estimates the actual cost in FROST, without the safety margin of [`Self::upper_bound`].
     pub(crate) fn estimate(self, encoded: u64, epochs: u32) -> u64 {
-        let list = |epochs: u64| STORAGE.saturating_mul(epochs).saturating_add(WRITE) / 2;
+        let list = |epochs: u64| {
+            STORAGE_FROST_PER_MIB.saturating_mul(epochs).saturating_add(WRITE_FROST_PER_MIB) / 2
+        };
         let wanted = list(u64::from(epochs.max(1)));
         let each = self
             .paid
@@ -47,11 +51,11 @@ impl Price {
     }
 
     /// Updates the model from a purchase.
-    pub(super) fn paid(&mut self, frost: u64, encoded: u64, epochs: u32) {
+    pub(super) fn record_purchase(&mut self, frost: u64, encoded: u64, epochs: u32) {
         // A publisher that reuses storage it already owns reports no cost.
         if frost > 0 {
             let frost = frost.div_ceil(units(encoded));
-            self.paid = Some(Paid { frost, epochs: u64::from(epochs.max(1)) });
+            self.paid = Some(ObservedPrice { frost, epochs: u64::from(epochs.max(1)) });
         }
     }
 }
@@ -72,10 +76,10 @@ mod tests {
                 units(encoded) * (storage * u64::from(epochs) + write)
             };
             let mut price = Price::default();
-            price.paid(cost(first), first.0, first.1);
-            price.paid(0, 1, 1);
-            prop_assert!(price.of(then.0, then.1) >= cost(then));
-            prop_assert_eq!(price.of(first.0, first.1), cost(first));
+            price.record_purchase(cost(first), first.0, first.1);
+            price.record_purchase(0, 1, 1);
+            prop_assert!(price.upper_bound(then.0, then.1) >= cost(then));
+            prop_assert_eq!(price.upper_bound(first.0, first.1), cost(first));
         }
     }
 
@@ -83,13 +87,13 @@ mod tests {
     fn an_estimate_follows_the_last_price_for_any_term() {
         let mut price = Price::default();
         assert_eq!(price.estimate(66_034_000, 26), 63 * 2_620_000);
-        price.paid(63 * 1_310_000, 66_034_000, 26);
+        price.record_purchase(63 * 1_310_000, 66_034_000, 26);
         assert_eq!(price.estimate(66_034_000, 1), 63 * 60_000);
     }
 
     #[test]
     fn until_something_was_paid_the_last_known_prices_count_double() {
         // 17 bytes for a year on mainnet.
-        assert_eq!(Price::default().of(66_034_000, 26), 2 * 63 * 2_620_000);
+        assert_eq!(Price::default().upper_bound(66_034_000, 26), 2 * 63 * 2_620_000);
     }
 }

@@ -13,13 +13,13 @@ use wcdn_proto::OriginName;
 use wcdn_walrus::{Aggregator, BaseUrl, HttpClient, HttpOptions, Publisher, TokenSecret};
 
 use super::{
+    classify::{REASON_BUSY, REASON_INTERNAL, REASON_QUOTA},
     metrics::StoringMetrics,
-    verdict::{BUSY, NO_MONEY, QUOTA},
 };
 use crate::{
     config::Config,
     health::Monitor,
-    model::audit::Draft,
+    model::audit::AuditDraft,
     origin::{
         record::State,
         standing::Level,
@@ -45,8 +45,8 @@ pub(super) struct Publishers {
     /// the pool.
     tusky: BTreeSet<OriginName>,
     secrets: PublisherSecrets,
-    known: Mutex<HashMap<OriginName, Record>>,
-    levels: Mutex<Levels>,
+    known: Mutex<HashMap<OriginName, FailureHistory>>,
+    levels: Mutex<HealthCache>,
 }
 
 /// A publisher to try, with its client.
@@ -58,7 +58,7 @@ pub(super) struct Candidate {
 
 /// A publisher's failures since its last success.
 #[derive(Debug, Clone, Copy, Default)]
-struct Record {
+struct FailureHistory {
     /// The time of the last failure.
     failed: Option<Instant>,
     /// The number of failures, excluding overload.
@@ -71,7 +71,7 @@ struct Record {
 
 /// A cache of each publisher's health level, with the time it was read.
 #[derive(Debug, Default)]
-struct Levels {
+struct HealthCache {
     read: Option<Instant>,
     levels: HashMap<OriginName, Level>,
 }
@@ -89,30 +89,30 @@ struct Rank {
 }
 
 /// The connect timeout.
-pub(super) const CONNECT: Duration = Duration::from_secs(5);
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time for which a publisher ranks lower after one failure, and after repeated failures.
-const REST: Duration = Duration::from_secs(30);
-const LONG_REST: Duration = Duration::from_secs(600);
+const BACKOFF: Duration = Duration::from_secs(30);
+const LONG_BACKOFF: Duration = Duration::from_secs(600);
 
 /// Number of aggregators tried when downloading a stored blob.
-const AGGREGATORS: usize = 3;
+const MAX_AGGREGATOR_SOURCES: usize = 3;
 
 /// TTL of the cached health levels.
-const BELIEVED: Duration = Duration::from_secs(10);
+const HEALTH_CACHE_TTL: Duration = Duration::from_secs(10);
 
 /// Number of consecutive failures that trigger an alert. A single one may be caused by the blob.
-const BROKE: u32 = 3;
+const EMPTY_WALLET_THRESHOLD: u32 = 3;
 
 /// Interval at which that alert is repeated. It fires for an hour each time, and uploads are retried at least every
 /// half hour.
-const REMINDER: Duration = Duration::from_secs(20 * 60);
+const ALERT_REPEAT_INTERVAL: Duration = Duration::from_secs(20 * 60);
 
 impl Publishers {
     pub(super) fn new(config: &Config, health: Monitor, secrets: PublisherSecrets) -> Self {
         let client = |public_only| {
             HttpClient::new(HttpOptions {
-                connect_timeout: CONNECT,
+                connect_timeout: CONNECT_TIMEOUT,
                 public_only,
                 ..HttpOptions::default()
             })
@@ -134,7 +134,7 @@ impl Publishers {
 
     /// Returns all publishers, best first. If `last` is given, that publisher comes before the others.
     pub(super) async fn candidates(&self, records: &Records, last: Option<&str>) -> Vec<Candidate> {
-        self.learn(records).await;
+        self.refresh_health(records).await;
         let (now, known) = (Instant::now(), self.known.lock().clone());
         let targets = Target::all(&self.health.pools.now()).into_iter();
         let publishers = targets.filter(|target| target.key.kind == Kind::Publisher);
@@ -148,7 +148,7 @@ impl Publishers {
                 let rank = Rank {
                     is_ejected: target.origin.ejected,
                     is_another: last.is_some_and(|last| last != name.as_str()),
-                    has_just_failed: record.rests(now),
+                    has_just_failed: record.is_backing_off(now),
                     is_worse_than_healthy: level < Level::Healthy,
                     place,
                 };
@@ -184,14 +184,15 @@ impl Publishers {
         let mut aggregators = Target::all(&self.health.pools.now());
         aggregators.retain(|it| it.key.kind == Kind::Aggregator && !it.origin.ejected);
         aggregators.shuffle(&mut rand::rng());
-        let aggregators = aggregators.iter().take(AGGREGATORS);
+        let aggregators = aggregators.iter().take(MAX_AGGREGATOR_SOURCES);
         edges.chain(aggregators.map(|target| self.health.prober.aggregator(target))).collect()
     }
 
     /// Reloads the health levels if the cached ones have expired.
-    async fn learn(&self, records: &Records) {
+    async fn refresh_health(&self, records: &Records) {
         let now = Instant::now();
-        let is_known = |levels: &Levels| levels.read.is_some_and(|read| now < read + BELIEVED);
+        let is_known =
+            |levels: &HealthCache| levels.read.is_some_and(|read| now < read + HEALTH_CACHE_TTL);
         if is_known(&self.levels.lock()) {
             return;
         }
@@ -202,26 +203,26 @@ impl Publishers {
             State::At(level) => (key.name, level),
             State::Ejected => (key.name, Level::Unhealthy),
         });
-        *self.levels.lock() = Levels { read: Some(now), levels: levels.collect() };
+        *self.levels.lock() = HealthCache { read: Some(now), levels: levels.collect() };
     }
 
     /// Records a successful request to a publisher.
-    pub(super) fn stored(&self, name: &OriginName, metrics: &StoringMetrics) {
-        let before = self.known.lock().insert(name.clone(), Record::default());
-        metrics.failing(name, false);
-        if before.is_some_and(|before| before.broke >= BROKE) {
+    pub(super) fn record_success(&self, name: &OriginName, metrics: &StoringMetrics) {
+        let before = self.known.lock().insert(name.clone(), FailureHistory::default());
+        metrics.set_failing(name, false);
+        if before.is_some_and(|before| before.broke >= EMPTY_WALLET_THRESHOLD) {
             tracing::info!(publisher = %name, "publisher recovered");
         }
     }
 
     /// Clears the failure history, after another control plane has taken over.
-    pub(super) fn forget(&self) {
+    pub(super) fn clear_history(&self) {
         self.known.lock().clear();
     }
 
     /// Records a failed request. If the publisher seems unable to pay, raises an alert before the others run out of
     /// funds too.
-    pub(super) fn failed(
+    pub(super) fn record_failure(
         &self,
         name: &OriginName,
         reason: &'static str,
@@ -230,34 +231,35 @@ impl Publishers {
     ) {
         let broke = self.known.lock().entry(name.clone()).or_default().fail(reason, Instant::now());
         if let Some(broke) = broke {
-            metrics.failing(name, true);
+            metrics.set_failing(name, true);
             tracing::warn!(
                 publisher = %name,
                 "publisher is failing repeatedly; its wallet may be empty"
             );
             let detail = json!({"failures": broke});
-            records.audit.note(Draft::system("publisher.failing", name.to_string(), detail));
+            records.audit.note(AuditDraft::system("publisher.failing", name.to_string(), detail));
         }
     }
 }
 
-impl Record {
+impl FailureHistory {
     /// Records a failure. Returns the number of consecutive payment failures if an alert is due.
     fn fail(&mut self, reason: &str, now: Instant) -> Option<u32> {
         self.failed = Some(now);
-        self.failures += u32::from(reason != BUSY);
-        let is_broke = [NO_MONEY, QUOTA].contains(&reason);
+        self.failures += u32::from(reason != REASON_BUSY);
+        let is_broke = [REASON_INTERNAL, REASON_QUOTA].contains(&reason);
         self.broke = if is_broke { self.broke + 1 } else { 0 };
-        let is_due = self.broke == BROKE || self.told.is_some_and(|told| now >= told + REMINDER);
-        (self.broke >= BROKE && is_due).then(|| {
+        let is_due = self.broke == EMPTY_WALLET_THRESHOLD
+            || self.told.is_some_and(|told| now >= told + ALERT_REPEAT_INTERVAL);
+        (self.broke >= EMPTY_WALLET_THRESHOLD && is_due).then(|| {
             self.told = Some(now);
             self.broke
         })
     }
 
     /// Returns whether the publisher is backing off, so that others are tried first.
-    fn rests(&self, now: Instant) -> bool {
-        let rest = if self.failures > 1 { LONG_REST } else { REST };
+    fn is_backing_off(&self, now: Instant) -> bool {
+        let rest = if self.failures > 1 { LONG_BACKOFF } else { BACKOFF };
         self.failed.is_some_and(|failed| now < failed + rest)
     }
 }
@@ -270,21 +272,22 @@ mod tests {
     fn one_that_failed_is_asked_once_more_before_others_are_for_long() {
         let failed = Instant::now();
         let rests = |failures, seconds| {
-            let record = Record { failed: Some(failed), failures, ..Record::default() };
-            record.rests(failed + Duration::from_secs(seconds))
+            let record =
+                FailureHistory { failed: Some(failed), failures, ..FailureHistory::default() };
+            record.is_backing_off(failed + Duration::from_secs(seconds))
         };
         assert!(rests(1, 29) && !rests(1, 31) && rests(2, 31) && !rests(2, 601));
-        assert!(!Record::default().rests(failed));
+        assert!(!FailureHistory::default().is_backing_off(failed));
     }
 
     #[test]
     fn an_empty_wallet_is_told_of_again_for_as_long_as_it_is_empty() {
-        let (mut record, began) = (Record::default(), Instant::now());
+        let (mut record, began) = (FailureHistory::default(), Instant::now());
         let mut fail =
             |reason, minute: u64| record.fail(reason, began + Duration::from_secs(60 * minute));
-        let told = [0, 1, 2, 3, 21, 22, 52].map(|minute| fail(NO_MONEY, minute));
+        let told = [0, 1, 2, 3, 21, 22, 52].map(|minute| fail(REASON_INTERNAL, minute));
         assert_eq!(told, [None, None, Some(3), None, None, Some(6), Some(7)]);
-        assert_eq!([fail(BUSY, 90), fail(NO_MONEY, 91)], [None, None]);
+        assert_eq!([fail(REASON_BUSY, 90), fail(REASON_INTERNAL, 91)], [None, None]);
     }
 
     #[test]

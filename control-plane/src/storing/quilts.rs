@@ -14,14 +14,14 @@ use wcdn_walrus::{
 };
 
 use super::{
-    Turn,
-    asking::{Content, Failure, Next, Upload},
+    StoringLeader,
+    publish::{Content, PublishFailure, PublishRequest, RetrySchedule},
 };
 use crate::{
     base32,
     model::{blob_key::BlobKey, file_change::Certified},
     spool::SpoolError,
-    store::uploaded::open::OpenBlob,
+    store::uploaded::pending::PendingBlob,
 };
 
 /// A locally built quilt, with the IDs that it will have on Walrus.
@@ -30,42 +30,48 @@ struct Quilt {
     files: Vec<Certified>,
 }
 
-impl Turn {
+impl StoringLeader {
     /// Builds a quilt from files, and stores it.
-    pub(super) async fn store_together(&self, files: Vec<OpenBlob>) {
-        let Some((parts, quilt)) = self.make(&files).await else { return };
+    pub(super) async fn store_as_quilt(&self, files: Vec<PendingBlob>) {
+        let Some((parts, quilt)) = self.assemble_quilt(&files).await else { return };
         let place = |file: &Certified| (file.id, Some(file.content));
         let places: Vec<_> = quilt.files.iter().map(place).collect();
         let vault = files.first().map_or("", |file| &file.vault);
         // Otherwise the next planning round builds another quilt.
-        if self.surely("place", || self.store().place_blobs(self.fence, vault, &places)).await {
-            self.store_made(&files, parts, quilt).await;
+        if self
+            .retry_forever("place", || self.store().assign_patch_ids(self.fence, vault, &places))
+            .await
+        {
+            self.publish_quilt(&files, parts, quilt).await;
         }
     }
 
     /// Stores a quilt that was planned earlier.
     pub(super) async fn store_quilt(&self, id: BlobId) {
-        let files = self.surely("look", || self.store().open_blobs_of(&id)).await;
+        let files = self.retry_forever("look", || self.store().pending_blobs_in_quilt(&id)).await;
         if files.is_empty() {
             return;
         }
-        let Some((parts, quilt)) = self.make(&files).await else { return };
+        let Some((parts, quilt)) = self.assemble_quilt(&files).await else { return };
         let payer = &files[0].vault;
         if quilt.blob.id == id && files.iter().all(|file| file.vault == *payer) {
-            return self.store_made(&files, parts, quilt).await;
+            return self.publish_quilt(&files, parts, quilt).await;
         }
         // A file was deleted or moved to another vault, so the others form a new quilt.
         let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
-        self.surely("discard quilt", || self.store().write_off_quilt(self.fence, &id, payer, &ids))
-            .await;
+        self.retry_forever("discard quilt", || {
+            self.store().write_off_quilt(self.fence, &id, payer, &ids)
+        })
+        .await;
         let places: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
-        self.surely("place", || self.store().place_blobs(self.fence, payer, &places)).await;
+        self.retry_forever("place", || self.store().assign_patch_ids(self.fence, payer, &places))
+            .await;
     }
 
-    async fn store_made(&self, files: &[OpenBlob], parts: Vec<QuiltPart>, quilt: Quilt) {
+    async fn publish_quilt(&self, files: &[PendingBlob], parts: Vec<QuiltPart>, quilt: Quilt) {
         let epochs = files.iter().map(|file| file.epochs.or(self.shared.config.epochs)).max();
         let tried = files.iter().max_by_key(|file| file.attempts);
-        let upload = Upload {
+        let upload = PublishRequest {
             blob: quilt.blob.id,
             length: quilt.blob.length,
             epochs: epochs.unwrap_or(self.shared.config.epochs),
@@ -75,20 +81,20 @@ impl Turn {
             attempts: tried.map_or(0, |file| file.attempts),
             asked: tried.map(|file| file.asked.clone()).unwrap_or_default(),
         };
-        let files: Vec<&OpenBlob> = files.iter().collect();
-        match self.ask(&upload).await {
+        let files: Vec<&PendingBlob> = files.iter().collect();
+        match self.publish(&upload).await {
             Ok(certificate) => {
                 self.certify(quilt.blob, quilt.files, &upload.payer, upload.epochs, certificate)
                     .await;
-                self.forget(&files).await;
+                self.release_spooled(&files).await;
             }
-            Err(failure) => self.put_off(&upload.blob, &files, &failure).await,
+            Err(failure) => self.retry_or_give_up(&upload.blob, &files, &failure).await,
         }
     }
 
     /// Builds the request parts and the resulting quilt. An unreadable file is postponed, and the others later proceed
     /// without it.
-    async fn make(&self, files: &[OpenBlob]) -> Option<(Vec<QuiltPart>, Quilt)> {
+    async fn assemble_quilt(&self, files: &[PendingBlob]) -> Option<(Vec<QuiltPart>, Quilt)> {
         let mut parts = Vec::with_capacity(files.len());
         for file in files {
             match self.read(file).await {
@@ -97,9 +103,13 @@ impl Turn {
                     tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                     let problem = "cannot read the file from the spool".to_owned();
                     // Counts as an attempt, so that the file is eventually given up.
-                    let failure =
-                        Failure { problem, next: Next::Soon, needs_operator: true, asked: 3 };
-                    self.put_off(&file.id.blob(), &[file], &failure).await;
+                    let failure = PublishFailure {
+                        problem,
+                        next: RetrySchedule::Soon,
+                        needs_operator: true,
+                        asked: 3,
+                    };
+                    self.retry_or_give_up(&file.id.blob(), &[file], &failure).await;
                     return None;
                 }
             }
@@ -111,16 +121,20 @@ impl Turn {
         match building.await.ok()? {
             Ok(quilt) => Some((parts, quilt)),
             Err(problem) => {
-                let files: Vec<&OpenBlob> = files.iter().collect();
-                let failure =
-                    Failure { problem, next: Next::Never, needs_operator: false, asked: 1 };
-                self.put_off(&files.first()?.id.blob(), &files, &failure).await;
+                let files: Vec<&PendingBlob> = files.iter().collect();
+                let failure = PublishFailure {
+                    problem,
+                    next: RetrySchedule::Never,
+                    needs_operator: false,
+                    asked: 1,
+                };
+                self.retry_or_give_up(&files.first()?.id.blob(), &files, &failure).await;
                 None
             }
         }
     }
 
-    async fn read(&self, file: &OpenBlob) -> Result<Bytes, SpoolError> {
+    async fn read(&self, file: &PendingBlob) -> Result<Bytes, SpoolError> {
         let length = usize::try_from(file.length).unwrap_or(usize::MAX);
         let mut bytes = BytesMut::with_capacity(length);
         while bytes.len() < length {
@@ -136,7 +150,7 @@ impl Turn {
 }
 
 /// Converts a file to a quilt part. Its ID is the identifier, because file names can collide and change.
-fn part(file: &OpenBlob, content: Bytes) -> QuiltPart {
+fn part(file: &PendingBlob, content: Bytes) -> QuiltPart {
     let media = Some(&file.media_type).filter(|media| !media.is_empty());
     let tags = media.map(|media| ("content-type".to_owned(), media.clone()));
     QuiltPart { identifier: file.id.to_string(), content, tags: BTreeMap::from_iter(tags) }
@@ -145,7 +159,7 @@ fn part(file: &OpenBlob, content: Bytes) -> QuiltPart {
 /// Tags one patch with a hash of the vault's ID, so that two vaults with the same files get different quilts.
 ///
 /// Files from before this tag existed get none: their patch IDs may have been returned already.
-fn add_salt(files: &[OpenBlob], parts: &mut [QuiltPart]) {
+fn add_salt(files: &[PendingBlob], parts: &mut [QuiltPart]) {
     let salted = files.iter().zip(parts).filter(|(file, _)| !file.is_legacy);
     let Some((file, part)) = salted.min_by_key(|(file, _)| file.id) else { return };
     let salt = blake3::keyed_hash(file.id.blob().as_bytes(), file.vault.as_bytes());

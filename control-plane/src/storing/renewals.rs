@@ -6,22 +6,22 @@ use futures_util::{StreamExt as _, stream};
 use tokio::time::timeout;
 use wcdn_proto::BlobId;
 
-use super::{Turn, asking::Upload};
+use super::{StoringLeader, publish::PublishRequest};
 use crate::store::{
     now_ms,
-    uploaded::ends::{PAGE_ROWS, Renewal},
+    uploaded::expiry::{PAGE_ROWS, Renewal},
 };
 
 /// Interval between scans, unless a new epoch begins first. A failed renewal is retried until the blob expires.
-const ROUND: Duration = Duration::from_secs(1_800);
+const SCAN_INTERVAL: Duration = Duration::from_secs(1_800);
 
 /// Minimum number of epochs to buy. The blob already lasts until the next epoch, so fewer would not extend it.
-const LEAST_EPOCHS: u32 = 2;
+const MIN_RENEWAL_EPOCHS: u32 = 2;
 
 /// Time before the end of an epoch at which a blob is stored although storage nodes have not reported its end.
 const STATUS_DEADLINE_MS: u64 = 6 * 3_600_000;
 
-impl Turn {
+impl StoringLeader {
     /// Renews blobs that expire after the current epoch, if their vault enables renewal. Runs while the lease is held.
     pub(super) async fn renew(&self) {
         let mut epochs = self.shared.committees.watch();
@@ -32,7 +32,7 @@ impl Turn {
                 self.renew_all(next_epoch, next_epoch).await;
                 self.renew_all(0, next_epoch).await;
             }
-            drop(timeout(ROUND, epochs.changed()).await);
+            drop(timeout(SCAN_INTERVAL, epochs.changed()).await);
         }
     }
 
@@ -41,7 +41,7 @@ impl Turn {
         let mut last = None;
         loop {
             let looking = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
-            let page = self.surely("look", looking).await;
+            let page = self.retry_forever("look", looking).await;
             let found = page.renewals(self.shared.config.epochs);
             // Renew concurrently, so that one slow blob cannot delay the others until they expire.
             let renewing = |renewal| Box::pin(self.renew_one(renewal, end_epoch > 0, next_epoch));
@@ -60,13 +60,13 @@ impl Turn {
         if !has_end && !self.is_link_due(blob, next_epoch).await {
             return;
         }
-        let digest = self.surely("look", || self.store().digest_of(blob)).await;
-        let Some((told, content)) = self.fetch_again(blob, digest).await else {
+        let digest = self.retry_forever("look", || self.store().digest_of(blob)).await;
+        let Some((told, content)) = self.fetch_for_renewal(blob, digest).await else {
             tracing::warn!(%blob, "cannot renew a blob because no source returned its data");
             return;
         };
-        let place = content.place();
-        let upload = Upload {
+        let place = content.spool_name();
+        let upload = PublishRequest {
             blob: *blob,
             length: told.length,
             epochs: renewal_epochs(renewal.epochs),
@@ -76,9 +76,9 @@ impl Turn {
             attempts: 1,
             asked: String::new(),
         };
-        match self.ask(&upload).await {
+        match self.publish(&upload).await {
             Ok(certificate) => {
-                let files = self.surely("look", || self.store().certified_in(blob)).await;
+                let files = self.retry_forever("look", || self.store().certified_in(blob)).await;
                 // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
                 self.record_certificate(told, files, &upload.payer, upload.epochs, certificate)
                     .await;
@@ -88,7 +88,7 @@ impl Turn {
             }
         }
         if let Some(place) = place {
-            self.remove(&place).await;
+            self.remove_from_spool(&place).await;
         }
     }
 
@@ -106,12 +106,13 @@ impl Turn {
             return !can_wait;
         };
         let Some(end) = committees.guaranteed_end(status) else { return true };
-        self.surely("record expiry", || self.store().set_end_epoch(self.fence, blob, end)).await;
+        self.retry_forever("record expiry", || self.store().set_end_epoch(self.fence, blob, end))
+            .await;
         end <= next_epoch
     }
 }
 
 /// Returns the number of epochs that a renewal buys for a file that is wanted for `wanted` epochs.
 pub(crate) fn renewal_epochs(wanted: u32) -> u32 {
-    wanted.max(LEAST_EPOCHS)
+    wanted.max(MIN_RENEWAL_EPOCHS)
 }

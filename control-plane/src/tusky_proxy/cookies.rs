@@ -4,22 +4,23 @@
 //! cookies, so a name prefix distinguishes them: `tusky.`. Tusky cookies without that prefix are renamed in responses
 //! and restored in requests.
 
-const OWN: &str = "tusky.";
-const RENAMED: &str = "tusky.via.";
+const TUSKY_PREFIX: &str = "tusky.";
+const RENAMED_PREFIX: &str = "tusky.via.";
 
 /// Selects Tusky's cookies and restores their original names.
-pub(super) fn to_endpoint<'a>(sent: impl Iterator<Item = &'a str>) -> String {
+pub(super) fn upstream_cookies<'a>(sent: impl Iterator<Item = &'a str>) -> String {
     let pairs = sent.flat_map(|cookies| cookies.split(';')).map(str::trim);
-    let pairs = pairs.filter(|pair| pair.starts_with(OWN));
-    let pairs: Vec<&str> = pairs.map(|pair| pair.strip_prefix(RENAMED).unwrap_or(pair)).collect();
+    let pairs = pairs.filter(|pair| pair.starts_with(TUSKY_PREFIX));
+    let pairs: Vec<&str> =
+        pairs.map(|pair| pair.strip_prefix(RENAMED_PREFIX).unwrap_or(pair)).collect();
     pairs.join("; ")
 }
 
 /// Rewrites a `Set-Cookie` value to apply only under the path `home`. Returns `None` if it is malformed.
-pub(super) fn to_program(set: &str, home: &str) -> Option<String> {
+pub(super) fn rewrite_set_cookie(set: &str, home: &str) -> Option<String> {
     let (pair, attributes) = set.split_once(';').unwrap_or((set, ""));
     let (name, value) = pair.trim().split_once('=')?;
-    let prefix = if name.starts_with(OWN) { "" } else { RENAMED };
+    let prefix = if name.starts_with(TUSKY_PREFIX) { "" } else { RENAMED_PREFIX };
     let is_kept = |attribute: &&str| {
         let name = attribute.split('=').next().unwrap_or_default().trim();
         !["", "path", "domain"].iter().any(|other| name.eq_ignore_ascii_case(other))
@@ -37,14 +38,14 @@ mod tests {
     fn a_cookie_comes_back_as_it_was_and_those_of_others_stay_here() {
         let set =
             "AWSALB=x=1; Expires=Tue, 01 Dec 2026 10:00:00 GMT; Path=/; domain=.tusky.io; Secure";
-        let told = to_program(set, "/tusky/main").unwrap();
+        let told = rewrite_set_cookie(set, "/tusky/main").unwrap();
         let expected =
             "tusky.via.AWSALB=x=1; Path=/tusky/main; Expires=Tue, 01 Dec 2026 10:00:00 GMT; Secure";
         assert_eq!(told, expected);
-        let own = to_program("tusky.upload.session.id=7", "/tusky/main").unwrap();
+        let own = rewrite_set_cookie("tusky.upload.session.id=7", "/tusky/main").unwrap();
         assert_eq!(own, "tusky.upload.session.id=7; Path=/tusky/main");
         let sent = ["session=ours; tusky.via.AWSALB=x=1", "tusky.upload.session.id=7"];
-        assert_eq!(to_endpoint(sent.into_iter()), "AWSALB=x=1; tusky.upload.session.id=7");
-        assert_eq!(to_program("nonsense", "/tusky/main"), None);
+        assert_eq!(upstream_cookies(sent.into_iter()), "AWSALB=x=1; tusky.upload.session.id=7");
+        assert_eq!(rewrite_set_cookie("nonsense", "/tusky/main"), None);
     }
 }

@@ -19,7 +19,7 @@ fn endpoint(dialect: Dialect) -> Endpoint {
 }
 
 fn led(dialect: Dialect, path: &str, query: Option<&str>) -> Option<String> {
-    target(&endpoint(dialect), path, query).map(|uri| uri.to_string())
+    upstream_uri(&endpoint(dialect), path, query).map(|uri| uri.to_string())
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn the_endpoint_gets_its_own_key_and_nothing_of_ours() {
     ] {
         headers.insert(name, value.parse().unwrap());
     }
-    let passed = to_endpoint(&endpoint(Dialect::V1), &headers);
+    let passed = upstream_request_headers(&endpoint(Dialect::V1), &headers);
     assert_eq!(passed["api-key"], "the operator's key");
     assert_eq!(passed["cookie"], "tusky.upload.session.id=7");
     assert_eq!((passed["upload-offset"].clone(), passed.len()), ("5".parse().unwrap(), 3));
@@ -72,7 +72,7 @@ fn whoever_begins_an_upload_goes_on_with_it_here() {
     let location = |dialect, status, location: &str| {
         let headers = HeaderMap::from_iter([(LOCATION, location.parse().unwrap())]);
         let status = StatusCode::from_u16(status).unwrap();
-        let passed = to_program(&endpoint(dialect), "/tusky/main", status, &headers);
+        let passed = client_response_headers(&endpoint(dialect), "/tusky/main", status, &headers);
         passed[LOCATION].to_str().unwrap().to_owned()
     };
     for at in ["https://api.example/uploads/7", "http://10.0.0.1:3/uploads/7", "/uploads/7"] {
@@ -89,7 +89,7 @@ proptest! {
     #[test]
     fn no_path_leads_to_keys(path in "(files|cdn|me|\\.\\.|%2e|api-keys|/|\\\\|;){1,6}") {
         for dialect in [Dialect::V1, Dialect::V2] {
-            if let Some(uri) = target(&endpoint(dialect), &path, None) {
+            if let Some(uri) = upstream_uri(&endpoint(dialect), &path, None) {
                 let mut parts = uri.path().split('/');
                 prop_assert!(!parts.any(|part| ["api-keys", ".."].contains(&part)), "{}", uri);
                 prop_assert!(!uri.path().contains(['%', '\\', ';']), "{}", uri);

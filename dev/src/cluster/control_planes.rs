@@ -6,7 +6,7 @@ use wcdn_postgres::Postgres;
 
 use super::{Cluster, Home};
 use crate::{
-    control_plane::{Contact, ControlPlane, Files, Sockets},
+    control_plane::{ConnectionInfo, ControlPlane, ControlPlaneFiles, Sockets},
     gossip_socket::{self, GossipSocket, listen},
     topology::{CONTROL_ADMIN_PORT, CONTROL_PORT, Ports, Topology},
 };
@@ -152,7 +152,7 @@ impl Cluster {
     pub(crate) fn control_plane_files(
         &self,
         n: usize,
-    ) -> anyhow::Result<(wcdn_control_plane::Config, Files)> {
+    ) -> anyhow::Result<(wcdn_control_plane::Config, ControlPlaneFiles)> {
         let mut config = self.control_config()?;
         config.gossip.node = format!("control-plane-{}", n + 1).parse()?;
         config
@@ -168,7 +168,7 @@ impl Cluster {
             n => self.home.path.join(format!("control-plane-{}", n + 1)),
         };
         let key = self.topology.api_key.clone();
-        Ok((config, Files { home, first, cluster_key: self.home.cluster_key(), key }))
+        Ok((config, ControlPlaneFiles { home, first, cluster_key: self.home.cluster_key(), key }))
     }
 
     /// Changes the configuration with which control planes are started next.
@@ -211,7 +211,7 @@ impl Cluster {
     }
 
     /// Returns the connection details of all running control planes, for edges.
-    pub(crate) fn contacts(&self) -> Vec<Contact> {
-        self.control_planes().map(ControlPlane::contact).collect()
+    pub(crate) fn connection_infos(&self) -> Vec<ConnectionInfo> {
+        self.control_planes().map(ControlPlane::connection_info).collect()
     }
 }

@@ -17,7 +17,7 @@ const MAX_FILE: usize = 1 << 30;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct How {
+struct AddQuery {
     /// File name. If it contains "/", the file joins the others that were added to that folder.
     #[serde(default)]
     name: String,
@@ -26,7 +26,7 @@ struct How {
 }
 
 #[derive(Debug, Serialize)]
-struct Answer {
+struct AddResponse {
     cid: String,
     /// CID of the name's top-level folder, with its current contents.
     folder: Option<String>,
@@ -38,12 +38,12 @@ pub(super) fn routes() -> Router<Arc<Gateway>> {
 
 async fn add(
     State(gateway): State<Arc<Gateway>>,
-    Query(How { name, hostile }): Query<How>,
+    Query(AddQuery { name, hostile }): Query<AddQuery>,
     body: Bytes,
-) -> Json<Answer> {
+) -> Json<AddResponse> {
     if let Some(graph) = hostile {
         let cid = hostile::add(&gateway.blocks, graph).to_string();
-        return Json(Answer { cid, folder: None });
+        return Json(AddResponse { cid, folder: None });
     }
     let cid = gateway.blocks.file(&body).cid.to_string();
     let folder = name.trim_matches('/').split_once('/').map(|(folder, name)| {
@@ -54,5 +54,5 @@ async fn add(
             files.iter().map(|(name, body)| (name.as_str(), body.clone())).collect();
         gateway.blocks.folder(&files).cid.to_string()
     });
-    Json(Answer { cid, folder })
+    Json(AddResponse { cid, folder })
 }

@@ -12,7 +12,7 @@ pub(super) struct Blocks(RwLock<HashMap<Cid, Bytes>>);
 
 /// An added file or folder, with the total size of its blocks in bytes.
 #[derive(Debug)]
-pub(super) struct Added {
+pub(super) struct AddedDag {
     pub(super) cid: Cid,
     size: u64,
 }
@@ -24,15 +24,15 @@ impl Blocks {
     }
 
     /// Stores a block under a CID without verifying it.
-    pub(super) fn keep(&self, cid: Cid, block: Bytes) {
+    pub(super) fn insert(&self, cid: Cid, block: Bytes) {
         self.0.write().insert(cid, block);
     }
 
-    pub(super) fn file(&self, bytes: &[u8]) -> Added {
+    pub(super) fn file(&self, bytes: &[u8]) -> AddedDag {
         self.add(0, |keep| import::file(bytes, keep))
     }
 
-    pub(super) fn folder(&self, files: &[(&str, Bytes)]) -> Added {
+    pub(super) fn folder(&self, files: &[(&str, Bytes)]) -> AddedDag {
         let (mut entries, mut folders) = (Vec::new(), BTreeMap::<&str, Vec<_>>::new());
         for (name, bytes) in files {
             match name.split_once('/') {
@@ -45,32 +45,32 @@ impl Blocks {
         entries.extend(folders.iter().map(|(name, files)| entry(name, self.folder(files))));
         // dag-pb nodes keep their links sorted by name.
         entries.sort();
-        self.add(below(&entries), |keep| import::folder(&entries, keep))
+        self.add(total_size(&entries), |keep| import::folder(&entries, keep))
     }
 
     /// Adds a sharded folder without subfolders, however few files it has.
-    pub(super) fn large_folder(&self, files: &[(&str, Bytes)]) -> Added {
+    pub(super) fn large_folder(&self, files: &[(&str, Bytes)]) -> AddedDag {
         let entries = files.iter().map(|(name, bytes)| entry(name, self.file(bytes)));
         let mut entries: Vec<_> = entries.collect();
         entries.sort();
-        self.add(below(&entries), |keep| import::sharded(&entries, keep))
+        self.add(total_size(&entries), |keep| import::sharded(&entries, keep))
     }
 
     /// Stores the blocks that `make` produces. `below` is the size in bytes of the existing blocks that they link to.
-    fn add(&self, below: u64, make: impl FnOnce(&mut dyn FnMut(Cid, Bytes)) -> Cid) -> Added {
+    fn add(&self, below: u64, make: impl FnOnce(&mut dyn FnMut(Cid, Bytes)) -> Cid) -> AddedDag {
         let mut size = below;
         let cid = make(&mut |cid, block| {
             size += block.len() as u64;
-            self.keep(cid, block);
+            self.insert(cid, block);
         });
-        Added { cid, size }
+        AddedDag { cid, size }
     }
 }
 
-fn entry(name: &str, Added { cid, size }: Added) -> (String, Cid, u64) {
+fn entry(name: &str, AddedDag { cid, size }: AddedDag) -> (String, Cid, u64) {
     (name.to_owned(), cid, size)
 }
 
-fn below(entries: &[(String, Cid, u64)]) -> u64 {
+fn total_size(entries: &[(String, Cid, u64)]) -> u64 {
     entries.iter().map(|(_, _, size)| size).sum()
 }

@@ -16,7 +16,7 @@ use http::{StatusCode, header};
 use serde::{Deserialize, Serialize};
 use wcdn_ipfs::Cid;
 
-use super::{Gateway, asked::Format, blocks::Blocks, walk::Walk};
+use super::{Gateway, blocks::Blocks, request::Format, walk::Walk};
 use crate::standin::{
     faults::Refused,
     socket::{Cut, Ending},
@@ -74,18 +74,18 @@ pub(super) struct Stats {
 }
 
 pub(super) fn routes() -> Router<Arc<Gateway>> {
-    let faults = get(shown).put(set).delete(cleared);
+    let faults = get(get_faults).put(set_faults).delete(clear_faults);
     Router::new().route("/_faults", faults).route("/_stats", get(stats))
 }
 
-async fn shown(State(gateway): State<Arc<Gateway>>) -> Json<Faults> {
+async fn get_faults(State(gateway): State<Arc<Gateway>>) -> Json<Faults> {
     Json(gateway.faults.lock().clone())
 }
 
 /// Sets the faults. Accepts JSON with any `Content-Type`, because curl defaults to a form type.
-async fn set(State(gateway): State<Arc<Gateway>>, body: Bytes) -> Response {
+async fn set_faults(State(gateway): State<Arc<Gateway>>, body: Bytes) -> Response {
     let faults = serde_json::from_slice::<Faults>(&body).map_err(|error| error.to_string());
-    match faults.and_then(Faults::checked) {
+    match faults.and_then(Faults::validate) {
         Ok(faults) => {
             gateway.faults.lock().clone_from(&faults);
             Json(faults).into_response()
@@ -94,7 +94,7 @@ async fn set(State(gateway): State<Arc<Gateway>>, body: Bytes) -> Response {
     }
 }
 
-async fn cleared(State(gateway): State<Arc<Gateway>>) -> Json<Faults> {
+async fn clear_faults(State(gateway): State<Arc<Gateway>>) -> Json<Faults> {
     *gateway.faults.lock() = Faults::default();
     Json(Faults::default())
 }
@@ -104,7 +104,7 @@ async fn stats(State(gateway): State<Arc<Gateway>>) -> Json<Stats> {
 }
 
 /// Counts a request and applies the configured faults.
-pub(super) async fn before(
+pub(super) async fn inject_faults(
     State(gateway): State<Arc<Gateway>>,
     request: Request,
     next: Next,
@@ -128,7 +128,7 @@ pub(super) async fn before(
 }
 
 impl Faults {
-    fn checked(self) -> Result<Self, String> {
+    fn validate(self) -> Result<Self, String> {
         if !self.error_rate.is_none_or(|share| (0.0..=1.0).contains(&share)) {
             return Err("error_rate must be between 0 and 1".to_owned());
         }
@@ -154,12 +154,12 @@ impl Faults {
     }
 
     /// Returns the CID of the block to treat as missing.
-    pub(super) fn lacked(&self) -> Option<Cid> {
+    pub(super) fn missing_block(&self) -> Option<Cid> {
         self.lacks.as_ref()?.parse().ok()
     }
 
     /// Corrupts a block if a fault requires it.
-    pub(super) fn spoil(&self, cid: &Cid, block: Bytes) -> Bytes {
+    pub(super) fn maybe_corrupt(&self, cid: &Cid, block: Bytes) -> Bytes {
         let is_this = |text: &String| text.parse::<Cid>().is_ok_and(|it| it == *cid);
         if !self.corrupt && !self.corrupt_block.as_ref().is_some_and(is_this) {
             return block;
@@ -171,9 +171,12 @@ impl Faults {
     }
 
     /// Applies the ordering, truncation and extra-block faults to an archive's blocks.
-    pub(super) fn arrange(&self, walk: Walk) -> Box<dyn Iterator<Item = (Cid, Bytes)> + Send> {
+    pub(super) fn apply_to_blocks(
+        &self,
+        walk: Walk,
+    ) -> Box<dyn Iterator<Item = (Cid, Bytes)> + Send> {
         /// Limit on the blocks buffered for reordering, since an archive may be endless.
-        const MOST: usize = 100_000;
+        const MAX_REORDERED_BLOCKS: usize = 100_000;
         let most = self.car_blocks.unwrap_or(usize::MAX);
         let others = (0..self.extra_blocks).map(|n| {
             let block = Bytes::from(format!("nobody asked for this: {n}"));
@@ -182,7 +185,7 @@ impl Faults {
         if !self.unordered {
             return Box::new(others.chain(walk).take(most));
         }
-        let blocks: Vec<_> = walk.take(MOST).collect();
+        let blocks: Vec<_> = walk.take(MAX_REORDERED_BLOCKS).collect();
         Box::new(others.chain(blocks.into_iter().rev()).take(most))
     }
 
@@ -227,7 +230,7 @@ impl Stats {
     }
 
     /// Counts a response that is about to be sent.
-    pub(super) fn sent(&mut self, format: &Format) {
+    pub(super) fn record_response(&mut self, format: &Format) {
         match format {
             Format::Raw => self.blocks += 1,
             Format::Car(_) => self.cars += 1,

@@ -36,41 +36,40 @@ fn part(n: u8) -> Bytes {
 
 /// Adds a graph and returns its root CID.
 pub(super) fn add(blocks: &Blocks, graph: Hostile) -> Cid {
-    let leaf = |n: u8| keep(blocks, RAW, part(n));
+    let leaf = |n: u8| store_block(blocks, RAW, part(n));
     let length = part(0).len() as u64;
     match graph {
-        Hostile::LargeBlock => keep(blocks, RAW, vec![7_u8; (2 << 20) + 1].into()),
+        Hostile::LargeBlock => store_block(blocks, RAW, vec![7_u8; (2 << 20) + 1].into()),
         Hostile::OtherBytes => {
             let (first, second) = (leaf(1), cid(RAW, &part(2)));
-            blocks.keep(second.clone(), part(3));
-            keep(blocks, DAG_PB, file(&[(first, length), (second, length)]))
+            blocks.insert(second.clone(), part(3));
+            store_block(blocks, DAG_PB, file(&[(first, length), (second, length)]))
         }
         Hostile::LongerPart => {
-            keep(blocks, DAG_PB, file(&[(leaf(1), length), (leaf(4), length + 1)]))
+            store_block(blocks, DAG_PB, file(&[(leaf(1), length), (leaf(4), length + 1)]))
         }
         Hostile::ShorterPart => {
-            keep(blocks, DAG_PB, file(&[(leaf(1), length), (leaf(5), length - 1)]))
+            store_block(blocks, DAG_PB, file(&[(leaf(1), length), (leaf(5), length - 1)]))
         }
-        Hostile::Deep => {
-            (0..1_000).fold(leaf(6), |below, _| keep(blocks, DAG_PB, file(&[(below, length)])))
-        }
+        Hostile::Deep => (0..1_000)
+            .fold(leaf(6), |below, _| store_block(blocks, DAG_PB, file(&[(below, length)]))),
         Hostile::Endless => {
-            let end = (keep(blocks, RAW, vec![0_u8; 1 << 18].into()), 1 << 18);
+            let end = (store_block(blocks, RAW, vec![0_u8; 1 << 18].into()), 1 << 18);
             let twice = |(cid, size): (Cid, u64), _| {
                 let node = file(&[(cid.clone(), size), (cid, size)]);
-                (keep(blocks, DAG_PB, node), 2 * size)
+                (store_block(blocks, DAG_PB, node), 2 * size)
             };
             (0..43).fold(end, twice).0
         }
         Hostile::Names => {
             let links = [("../out", 7), ("twice", 8), ("twice", 9)];
             let links = links.map(|(name, n)| (name, leaf(n), length));
-            keep(blocks, DAG_PB, node(&links, &[0x08, 1]))
+            store_block(blocks, DAG_PB, node(&links, &[0x08, 1]))
         }
         Hostile::WideShard => {
             let mut about = vec![0x08, 5, 0x28, 0x22, 0x30];
-            put(&mut about, 1 << 30);
-            keep(blocks, DAG_PB, node(&[], &about))
+            put_varint(&mut about, 1 << 30);
+            store_block(blocks, DAG_PB, node(&[], &about))
         }
     }
 }
@@ -79,9 +78,9 @@ pub(super) fn add(blocks: &Blocks, graph: Hostile) -> Cid {
 const RAW: u8 = 0x55;
 const DAG_PB: u8 = 0x70;
 
-fn keep(blocks: &Blocks, codec: u8, block: Bytes) -> Cid {
+fn store_block(blocks: &Blocks, codec: u8, block: Bytes) -> Cid {
     let cid = cid(codec, &block);
-    blocks.keep(cid.clone(), block);
+    blocks.insert(cid.clone(), block);
     cid
 }
 
@@ -95,10 +94,10 @@ fn cid(codec: u8, block: &[u8]) -> Cid {
 fn file(parts: &[(Cid, u64)]) -> Bytes {
     let size = parts.iter().map(|(_, size)| size).sum();
     let mut about = vec![0x08, 2, 0x18];
-    put(&mut about, size);
+    put_varint(&mut about, size);
     for (_, size) in parts {
         about.push(0x20);
-        put(&mut about, *size);
+        put_varint(&mut about, *size);
     }
     let links: Vec<_> = parts.iter().map(|(cid, size)| ("", cid.clone(), *size)).collect();
     node(&links, &about)
@@ -112,7 +111,7 @@ fn node(links: &[(&str, Cid, u64)], about: &[u8]) -> Bytes {
         field(&mut link, 0x0a, &cid.to_bytes());
         field(&mut link, 0x12, name.as_bytes());
         link.push(0x18);
-        put(&mut link, *size);
+        put_varint(&mut link, *size);
         field(&mut node, 0x12, &link);
     }
     field(&mut node, 0x0a, about);
@@ -121,12 +120,12 @@ fn node(links: &[(&str, Cid, u64)], about: &[u8]) -> Bytes {
 
 fn field(to: &mut Vec<u8>, key: u8, bytes: &[u8]) {
     to.push(key);
-    put(to, bytes.len() as u64);
+    put_varint(to, bytes.len() as u64);
     to.extend_from_slice(bytes);
 }
 
 /// Appends a varint.
-fn put(to: &mut Vec<u8>, mut number: u64) {
+fn put_varint(to: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         to.push(number.to_le_bytes()[0] | 0x80);
         number >>= 7;

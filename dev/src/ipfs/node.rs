@@ -40,16 +40,16 @@ impl Node {
     pub(super) fn read(cid: &Cid, block: &[u8]) -> Self {
         match cid.codec() {
             Codec::Raw => Self { own: block.len() as u64, ..Self::default() },
-            Codec::DagPb => Self::of(block),
+            Codec::DagPb => Self::parse_dag_pb(block),
             Codec::Other(_) => Self { kind: Kind::Other, ..Self::default() },
         }
     }
 
-    fn of(block: &[u8]) -> Self {
+    fn parse_dag_pb(block: &[u8]) -> Self {
         let (mut node, mut sizes) = (Self { kind: Kind::Other, ..Self::default() }, Vec::new());
         for field in Fields(block) {
             match field {
-                (1, Value::Bytes(data)) => sizes = node.describe(data),
+                (1, Value::Bytes(data)) => sizes = node.parse_unixfs(data),
                 (2, Value::Bytes(link)) => node.links.extend(Link::read(link)),
                 _ => {}
             }
@@ -61,7 +61,7 @@ impl Node {
     }
 
     /// Parses the node's UnixFS data. Returns the number of file bytes under each link.
-    fn describe(&mut self, data: &[u8]) -> Vec<u64> {
+    fn parse_unixfs(&mut self, data: &[u8]) -> Vec<u64> {
         let (mut kind, mut fanout, mut sizes) = (0, 0, Vec::new());
         for field in Fields(data) {
             match field {
@@ -69,7 +69,7 @@ impl Node {
                 (2, Value::Bytes(own)) => self.own = own.len() as u64,
                 (4, Value::Number(size)) => sizes.push(size),
                 (4, Value::Bytes(mut packed)) => {
-                    sizes.extend(std::iter::from_fn(|| number(&mut packed)));
+                    sizes.extend(std::iter::from_fn(|| take_varint(&mut packed)));
                 }
                 (6, Value::Number(number)) => fanout = number,
                 _ => {}
@@ -116,11 +116,11 @@ impl<'a> Iterator for Fields<'a> {
     type Item = (u64, Value<'a>);
 
     fn next(&mut self) -> Option<Self::Item> {
-        let key = number(&mut self.0)?;
+        let key = take_varint(&mut self.0)?;
         let value = match key & 7 {
-            0 => Value::Number(number(&mut self.0)?),
+            0 => Value::Number(take_varint(&mut self.0)?),
             2 => {
-                let length = usize::try_from(number(&mut self.0)?).ok()?;
+                let length = usize::try_from(take_varint(&mut self.0)?).ok()?;
                 let (bytes, rest) = self.0.split_at_checked(length)?;
                 self.0 = rest;
                 Value::Bytes(bytes)
@@ -132,7 +132,7 @@ impl<'a> Iterator for Fields<'a> {
 }
 
 /// Consumes a varint from the front of `bytes`.
-fn number(bytes: &mut &[u8]) -> Option<u64> {
+fn take_varint(bytes: &mut &[u8]) -> Option<u64> {
     let mut number = 0;
     for shift in (0..64).step_by(7) {
         let (first, rest) = bytes.split_first()?;

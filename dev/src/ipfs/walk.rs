@@ -8,14 +8,14 @@ use bytes::Bytes;
 use wcdn_ipfs::Cid;
 
 use super::{
-    asked::Scope,
     blocks::Blocks,
     node::{Kind, Link, Node},
+    request::Scope,
 };
 
 /// One gateway's view of the block store.
 #[derive(Debug, Clone)]
-pub(super) struct Known {
+pub(super) struct BlockView {
     pub(super) blocks: Arc<Blocks>,
     /// A block to treat as missing.
     pub(super) lacks: Option<Cid>,
@@ -23,7 +23,7 @@ pub(super) struct Known {
 
 /// A resolved path.
 #[derive(Debug)]
-pub(super) struct Found {
+pub(super) struct ResolvedPath {
     /// The root, then the target of each path segment. The last one is `end`.
     pub(super) roots: Vec<Cid>,
     /// All blocks traversed before `end`.
@@ -34,7 +34,7 @@ pub(super) struct Found {
 /// An iterator over the blocks of an archive.
 #[derive(Debug)]
 pub(super) struct Walk {
-    known: Known,
+    known: BlockView,
     /// Stack of blocks still to visit.
     left: Vec<Step>,
     /// Blocks already sent, and whether their descendants were included. `None` if duplicates are sent.
@@ -44,12 +44,12 @@ pub(super) struct Walk {
 #[derive(Debug)]
 struct Step {
     cid: Cid,
-    below: Below,
+    below: Descendants,
 }
 
 /// Which descendants of a block to send.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Below {
+enum Descendants {
     Nothing,
     /// The blocks of the same file or folder.
     Entity,
@@ -58,7 +58,7 @@ enum Below {
     All,
 }
 
-impl Known {
+impl BlockView {
     pub(super) fn get(&self, cid: &Cid) -> Option<Bytes> {
         if self.lacks.as_ref() == Some(cid) { None } else { self.blocks.get(cid) }
     }
@@ -73,11 +73,11 @@ impl Known {
     }
 
     /// Resolves a path from `root`. Returns `None` if a name or a block is missing.
-    pub(super) fn find(&self, root: Cid, path: &[&str]) -> Option<Found> {
+    pub(super) fn find(&self, root: Cid, path: &[&str]) -> Option<ResolvedPath> {
         self.get(&root)?;
-        let mut found = Found { roots: vec![root.clone()], passed: Vec::new(), end: root };
+        let mut found = ResolvedPath { roots: vec![root.clone()], passed: Vec::new(), end: root };
         for name in path {
-            let mut way = self.way(&found.end, name)?;
+            let mut way = self.path_to_entry(&found.end, name)?;
             found.end = way.pop()?;
             found.passed.extend(way);
             found.roots.push(found.end.clone());
@@ -88,7 +88,7 @@ impl Known {
 
     /// Returns the blocks from a folder to its entry `name`, inclusive. Searches a sharded folder instead of hashing
     /// the name.
-    fn way(&self, folder: &Cid, name: &str) -> Option<Vec<Cid>> {
+    fn path_to_entry(&self, folder: &Cid, name: &str) -> Option<Vec<Cid>> {
         let node = self.node(folder)?;
         let digits = match node.kind {
             Kind::Folder => 0,
@@ -99,7 +99,7 @@ impl Known {
             match link.split_at_checked(digits) {
                 Some((_, entry)) if entry == name => return Some(vec![folder.clone(), cid]),
                 Some((_, "")) if digits > 0 => {
-                    if let Some(mut way) = self.way(&cid, name) {
+                    if let Some(mut way) = self.path_to_entry(&cid, name) {
                         way.insert(0, folder.clone());
                         return Some(way);
                     }
@@ -114,28 +114,28 @@ impl Known {
 impl Walk {
     /// Creates a traversal of the path's blocks, followed by the requested scope at its end.
     pub(super) fn new(
-        known: Known,
-        found: Found,
+        known: BlockView,
+        found: ResolvedPath,
         scope: Scope,
         bytes: Option<Range<u64>>,
         sends_again: bool,
     ) -> Self {
         let below = match (scope, bytes) {
-            (Scope::Block, _) => Below::Nothing,
-            (_, Some(bytes)) => Below::Bytes(bytes),
-            (Scope::Entity, None) => Below::Entity,
-            (Scope::All, None) => Below::All,
+            (Scope::Block, _) => Descendants::Nothing,
+            (_, Some(bytes)) => Descendants::Bytes(bytes),
+            (Scope::Entity, None) => Descendants::Entity,
+            (Scope::All, None) => Descendants::All,
         };
-        let passed = found.passed.into_iter().map(|cid| Step { cid, below: Below::Nothing });
+        let passed = found.passed.into_iter().map(|cid| Step { cid, below: Descendants::Nothing });
         let mut left: Vec<_> = passed.chain([Step { cid: found.end, below }]).collect();
         left.reverse();
         Self { known, left, sent: (!sends_again).then(HashMap::new) }
     }
 
     /// Marks a block as sent. Returns whether it had been sent before, and whether its descendants had.
-    fn note(&mut self, Step { cid, below }: &Step) -> (bool, bool) {
+    fn mark_sent(&mut self, Step { cid, below }: &Step) -> (bool, bool) {
         let Some(sent) = &mut self.sent else { return (false, false) };
-        let is_all = matches!(below, Below::Entity | Below::All);
+        let is_all = matches!(below, Descendants::Entity | Descendants::All);
         let before = sent.get(cid).copied();
         sent.insert(cid.clone(), is_all || before == Some(true));
         (before.is_some(), before == Some(true))
@@ -149,7 +149,7 @@ impl Iterator for Walk {
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             let step = self.left.pop()?;
-            let (was_sent, was_all) = self.note(&step);
+            let (was_sent, was_all) = self.mark_sent(&step);
             if was_all {
                 continue;
             }
@@ -169,29 +169,31 @@ impl Iterator for Walk {
 }
 
 /// Selects the children of a node to send.
-fn steps(node: Node, below: &Below) -> Vec<Step> {
+fn steps(node: Node, below: &Descendants) -> Vec<Step> {
     let (kind, mut at) = (node.kind, node.own);
     let step = |link: Link| {
         let begin = at;
         at = at.saturating_add(link.bytes);
         let below = match (below, kind) {
-            (Below::Nothing, _) => return None,
-            (Below::All, _) => Below::All,
-            (Below::Entity | Below::Bytes(_), Kind::Folder | Kind::Other) => return None,
-            (Below::Entity | Below::Bytes(_), Kind::Shard { digits }) => {
+            (Descendants::Nothing, _) => return None,
+            (Descendants::All, _) => Descendants::All,
+            (Descendants::Entity | Descendants::Bytes(_), Kind::Folder | Kind::Other) => {
+                return None;
+            }
+            (Descendants::Entity | Descendants::Bytes(_), Kind::Shard { digits }) => {
                 // Longer names belong to entries rather than child shards.
                 return (link.name.len() == digits)
-                    .then_some(Step { cid: link.cid, below: Below::Entity });
+                    .then_some(Step { cid: link.cid, below: Descendants::Entity });
             }
-            (Below::Entity, Kind::File) => Below::Entity,
-            (Below::Bytes(wanted), Kind::File) => {
+            (Descendants::Entity, Kind::File) => Descendants::Entity,
+            (Descendants::Bytes(wanted), Kind::File) => {
                 let part = wanted.start.max(begin)..wanted.end.min(at);
                 if part.is_empty() {
                     return None;
                 }
                 match part == (begin..at) {
-                    true => Below::Entity,
-                    false => Below::Bytes(part.start - begin..part.end - begin),
+                    true => Descendants::Entity,
+                    false => Descendants::Bytes(part.start - begin..part.end - begin),
                 }
             }
         };

@@ -98,7 +98,7 @@ async fn read(
     let range = if ignores_ranges { None } else { range::of(&asked.headers, bytes.len())? };
     let part = range.clone().map_or(Part::Whole { is_checked }, Part::Bytes);
     daemon.stats.lock().whole_reads += u64::from(range.is_none());
-    daemon.gather(id, bytes.len(), &part).await?;
+    daemon.simulate_read(id, bytes.len(), &part).await?;
     let body = range.clone().map_or_else(|| bytes.clone(), |range| bytes.slice(range));
     let mut response = success(body, &id.to_string(), asked, attributes);
     if let Some(range) = range {
@@ -126,7 +126,7 @@ async fn byte_range(
         })
     })?;
     // This route has no other word for what storage nodes do not give.
-    let gathered = daemon.gather(&id, bytes.len(), &Part::Bytes(window.clone())).await;
+    let gathered = daemon.simulate_read(&id, bytes.len(), &Part::Bytes(window.clone())).await;
     gathered.map_err(|_| internal())?;
     let etag = format!("{id}-{start}-{length}");
     Ok(success(bytes.slice(window), &etag, &asked, &Tags::new()))
@@ -157,7 +157,7 @@ async fn index(daemon: &Daemon, id: &BlobId) -> Result<(Bytes, QuiltIndex), Refu
     let index = QuiltIndex::read(daemon.store.encoding(), std::slice::from_ref(&quilt));
     let index = index.map_err(|_| internal())?;
     let columns = index.patches().first().map_or(1, |patch| patch.start);
-    daemon.gather(id, quilt.len(), &Part::Columns(columns)).await?;
+    daemon.simulate_read(id, quilt.len(), &Part::Columns(columns)).await?;
     Ok((quilt, index))
 }
 
@@ -168,7 +168,7 @@ async fn patch(
     asked: &Parts,
 ) -> Result<Response, Refusal> {
     let columns = Part::Columns(id.end().saturating_sub(id.start()));
-    daemon.gather(&id.quilt(), quilt.len(), &columns).await?;
+    daemon.simulate_read(&id.quilt(), quilt.len(), &columns).await?;
     let patch = quilt::read_patch(daemon.store.encoding(), &[quilt], id.start(), id.end());
     let patch = patch.map_err(|_| internal())?;
     let mut response = success(patch.data, &id.quilt().to_string(), asked, &patch.tags);

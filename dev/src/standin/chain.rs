@@ -56,7 +56,7 @@ pub struct ChainNode {
 
 /// An object as the full node returns it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Stored {
+pub(super) struct ChainObject {
     pub(super) version: u64,
     pub(super) contents: Vec<u8>,
 }
@@ -120,7 +120,7 @@ impl Chain {
     }
 
     /// Returns the object with this ID, if it exists.
-    pub(super) fn object(&self, id: &ObjectId) -> Option<Stored> {
+    pub(super) fn object(&self, id: &ObjectId) -> Option<ChainObject> {
         let state = self.state.lock();
         let contents = if *id == STAKING_OBJECT {
             layout::staking(&state)
@@ -130,7 +130,7 @@ impl Chain {
             let number = (0..state.nodes.len()).find(|number| node_id(*number) == *id)?;
             layout::node(id, &state.nodes[number])
         };
-        Some(Stored { version: state.version, contents })
+        Some(ChainObject { version: state.version, contents })
     }
 }
 

@@ -51,11 +51,11 @@ pub struct FullNodeFaults {
 }
 
 /// Rate limit of public full nodes.
-const CALLS: usize = 100;
-const WITHIN: Duration = Duration::from_secs(30);
+const RATE_LIMIT_CALLS: usize = 100;
+const RATE_LIMIT_WINDOW: Duration = Duration::from_secs(30);
 
 /// Maximum number of objects in one call.
-const MOST: usize = 1_000;
+const MAX_BATCH_SIZE: usize = 1_000;
 
 /// Fields returned if a call has no read mask.
 const DEFAULT_MASK: [&str; 3] = ["object_id", "version", "digest"];
@@ -75,9 +75,9 @@ impl FullNode {
         let faults = self.faults.lock().clone();
         let mut calls = self.calls.lock();
         let of_client = calls.entry(client).or_default();
-        of_client.retain(|at| at.elapsed() < WITHIN);
+        of_client.retain(|at| at.elapsed() < RATE_LIMIT_WINDOW);
         of_client.push(Instant::now());
-        let is_too_much = of_client.len() > CALLS;
+        let is_too_much = of_client.len() > RATE_LIMIT_CALLS;
         let status = faults.status.or(is_too_much.then_some(StatusCode::TOO_MANY_REQUESTS));
         let token = request.headers().get("x-token").map(|token| token.as_bytes());
         if let Some(status) = status {
@@ -110,8 +110,8 @@ impl FullNode {
     }
 
     fn get_batch(&self, asked: &BatchGetObjectsRequest) -> Result<BatchGetObjectsResponse, Status> {
-        if asked.requests.len() > MOST {
-            let told = format!("number of batch requests exceed limit of {MOST}");
+        if asked.requests.len() > MAX_BATCH_SIZE {
+            let told = format!("number of batch requests exceed limit of {MAX_BATCH_SIZE}");
             return Err(Status::invalid_argument(told));
         }
         let found = asked.requests.iter().map(|one| {

@@ -8,26 +8,26 @@ use wcdn_walrus::{BlobId, ObjectId, QuiltPatchId};
 pub(super) struct Id<T>(pub(super) T);
 
 /// An ID type with a name for use in parse errors.
-pub(super) trait Named: std::str::FromStr {
+pub(super) trait NamedId: std::str::FromStr {
     const NAME: &'static str;
 }
 
-impl Named for BlobId {
+impl NamedId for BlobId {
     const NAME: &'static str = "a blob ID";
 }
 
-impl Named for ObjectId {
+impl NamedId for ObjectId {
     const NAME: &'static str = "an object ID";
 }
 
-impl Named for QuiltPatchId {
+impl NamedId for QuiltPatchId {
     const NAME: &'static str = "a quilt patch ID";
 }
 
 struct IdVisitor<T>(std::marker::PhantomData<T>);
 
 /// axum includes the parameter and its value only in errors raised inside a visitor.
-impl<T: Named> serde::de::Visitor<'_> for IdVisitor<T> {
+impl<T: NamedId> serde::de::Visitor<'_> for IdVisitor<T> {
     type Value = Id<T>;
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -39,7 +39,7 @@ impl<T: Named> serde::de::Visitor<'_> for IdVisitor<T> {
     }
 }
 
-impl<'de, T: Named> Deserialize<'de> for Id<T> {
+impl<'de, T: NamedId> Deserialize<'de> for Id<T> {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         from.deserialize_str(IdVisitor(std::marker::PhantomData))
     }

@@ -1,10 +1,10 @@
 //! What a publisher answers.
 //!
 //! - `token`: whom it lets store
-//! - `room`: how many at once
+//! - `concurrency`: how many at once
 //! - `wallet`: what that costs
 
-mod room;
+mod concurrency;
 mod token;
 mod wallet;
 
@@ -26,7 +26,7 @@ use wcdn_walrus::{
     quilt::{self, Tags},
 };
 
-use self::{room::Room, token::Tokens, wallet::Wallets};
+use self::{concurrency::ConcurrencyLimiter, token::UsedTokens, wallet::Wallets};
 use super::{
     Daemon, EPOCH,
     answer::{Aip, Refusal, event, internal, json_response, malformed},
@@ -40,10 +40,10 @@ use super::{
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     wallets: Wallets,
-    tokens: Tokens,
+    tokens: UsedTokens,
     /// Each route has its own.
-    blobs: Room,
-    quilts: Room,
+    blobs: ConcurrencyLimiter,
+    quilts: ConcurrencyLimiter,
 }
 
 const UNCONFIRMED: Aip = Aip {
@@ -147,8 +147,8 @@ async fn store(
     Query(parameters): Query<Parameters>,
     mut request: Request,
 ) -> Result<Response, Refusal> {
-    let claims = daemon.admit(request.headers())?;
-    let _place = daemon.memory.blobs.enter().await?;
+    let claims = daemon.authenticate(request.headers())?;
+    let _place = daemon.memory.blobs.acquire().await?;
     parameters.check()?;
     let limit = daemon.faults.lock().max_body.unwrap_or(daemon.max_body);
     DefaultBodyLimit::max(limit).apply(&mut request);
@@ -163,8 +163,8 @@ async fn store_quilt(
     Query(parameters): Query<Parameters>,
     request: Request,
 ) -> Result<Response, Refusal> {
-    let claims = daemon.admit(request.headers())?;
-    let _place = daemon.memory.quilts.enter().await?;
+    let claims = daemon.authenticate(request.headers())?;
+    let _place = daemon.memory.quilts.acquire().await?;
     parameters.check()?;
     let limit = daemon.faults.lock().max_body.unwrap_or(daemon.max_quilt_body);
     let files = form::read(request, limit).await?;

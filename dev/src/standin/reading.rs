@@ -19,7 +19,7 @@ use super::{
 };
 
 /// Time that an aggregator waits for a row that no storage node returns.
-pub(super) const DEAD_ROW: Duration = Duration::from_secs(10);
+pub(super) const DEAD_ROW_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time that an aggregator spends on an unavailable blob: six attempts with backoff.
 const UNAVAILABLE_MS: u64 = 17_000;
@@ -37,17 +37,17 @@ pub(super) enum Part {
 
 /// The network link that all reads of an aggregator share.
 #[derive(Debug)]
-pub(super) struct Line(Semaphore);
+pub(super) struct SharedLink(Semaphore);
 
-impl Default for Line {
+impl Default for SharedLink {
     fn default() -> Self {
         Self(Semaphore::new(1))
     }
 }
 
-impl Line {
+impl SharedLink {
     /// Time for which one request holds the link before yielding it.
-    const TURN: Duration = Duration::from_millis(50);
+    const TIME_SLICE: Duration = Duration::from_millis(50);
 
     /// Occupies the link for `time`, in slices shared with other requests: N concurrent reads take N times as long.
     /// Dropping the future releases the link.
@@ -56,7 +56,7 @@ impl Line {
         while !left.is_zero() {
             let _turn = self.0.acquire().await.expect("nobody closes the line");
             let begun = Instant::now();
-            sleep(left.min(Self::TURN)).await;
+            sleep(left.min(Self::TIME_SLICE)).await;
             // Subtract the measured time, because sleeps overshoot and the error would accumulate.
             left = left.saturating_sub(begun.elapsed());
         }
@@ -68,7 +68,7 @@ impl Daemon {
     ///
     /// # Errors
     /// Returns the aggregator's error response if storage nodes return too little data.
-    pub(super) async fn gather(
+    pub(super) async fn simulate_read(
         &self,
         id: &BlobId,
         length: usize,
@@ -87,8 +87,8 @@ impl Daemon {
             Part::Bytes(range) => {
                 let row = usize::from(encoding.columns()) * symbol;
                 let rows = range.start / row..range.end.div_ceil(row);
-                if rows.clone().any(|row| faults.has_lost(id, row)) {
-                    sleep(DEAD_ROW).await;
+                if rows.clone().any(|row| faults.is_row_lost(id, row)) {
+                    sleep(DEAD_ROW_TIMEOUT).await;
                     return Err(internal().into());
                 }
                 rows.len() * row
@@ -106,7 +106,7 @@ impl Daemon {
 impl Faults {
     /// Returns whether a row is on dead storage nodes. All aggregators with the same `dead_rows` fraction agree, and a
     /// lost row stays lost at a larger fraction.
-    pub(super) fn has_lost(&self, id: &BlobId, row: usize) -> bool {
+    pub(super) fn is_row_lost(&self, id: &BlobId, row: usize) -> bool {
         let mut hasher = DefaultHasher::new();
         (id, row).hash(&mut hasher);
         // An `f64` has 53 bits of precision.

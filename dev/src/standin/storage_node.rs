@@ -18,7 +18,7 @@ use super::{
     Daemon, EPOCH, Kind,
     answer::{Aip, Refusal, event, internal, json_response},
     path_id::Id,
-    reading::DEAD_ROW,
+    reading::DEAD_ROW_TIMEOUT,
     slivers,
 };
 
@@ -154,9 +154,9 @@ async fn sliver(
     if !has_slivers {
         return Err(SLIVER_NOT_FOUND.into());
     }
-    if daemon.faults.lock().has_lost(&id, pair.into()) {
+    if daemon.faults.lock().is_row_lost(&id, pair.into()) {
         // A dead node would not respond at all.
-        sleep(DEAD_ROW).await;
+        sleep(DEAD_ROW_TIMEOUT).await;
         return Err(internal().into());
     }
     let sliver = match sliver {

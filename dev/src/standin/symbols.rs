@@ -19,7 +19,7 @@ use super::{
     Daemon,
     answer::{Aip, Refusal},
     path_id::Id,
-    reading::DEAD_ROW,
+    reading::DEAD_ROW_TIMEOUT,
     slivers::put_length,
     storage_node::{INDEX_OUT_OF_RANGE, SHARD_NOT_ASSIGNED, SLIVER_NOT_FOUND, bcs},
 };
@@ -157,10 +157,10 @@ impl Daemon {
 /// Drops the items whose sliver pair is lost to the `dead_rows` fault. If all are, it hangs as a dead node would.
 async fn without_dead<T>(daemon: &Daemon, id: &BlobId, items: Vec<(u16, T)>) -> Vec<T> {
     let (faults, count) = (daemon.faults.lock().clone(), items.len());
-    let alive = items.into_iter().filter(|(pair, _)| !faults.has_lost(id, (*pair).into()));
+    let alive = items.into_iter().filter(|(pair, _)| !faults.is_row_lost(id, (*pair).into()));
     let alive: Vec<_> = alive.map(|(_, item)| item).collect();
     if alive.is_empty() && count > 0 {
-        sleep(DEAD_ROW).await;
+        sleep(DEAD_ROW_TIMEOUT).await;
     }
     alive
 }

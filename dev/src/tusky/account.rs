@@ -10,20 +10,20 @@ use wcdn_walrus::{BaseUrl, Encoding, HttpClient, HttpOptions, Publisher};
 
 use super::{
     faults::Faults,
-    things::{Kind, Thing, Things, text},
-    uploads::Uploading,
+    resources::{Kind, Resource, Resources, text},
+    uploads::PendingUpload,
 };
 
 /// The single account that all credentials share.
 #[derive(Debug)]
 pub(super) struct Account {
     key: &'static str,
-    pub(super) things: Mutex<Things>,
+    pub(super) things: Mutex<Resources>,
     /// The user's profile.
-    pub(super) user: Mutex<Thing>,
+    pub(super) user: Mutex<Resource>,
     /// File contents by file ID. Tusky serves them immediately, regardless of their state on Walrus.
     pub(super) contents: Mutex<HashMap<String, Bytes>>,
-    pub(super) uploads: Mutex<HashMap<String, Uploading>>,
+    pub(super) uploads: Mutex<HashMap<String, PendingUpload>>,
     /// Session tokens issued to wallets.
     pub(super) sessions: Mutex<HashSet<String>>,
     pub(super) faults: Mutex<Faults>,
@@ -57,7 +57,7 @@ impl Account {
         tasks: TaskTracker,
         shutdown: CancellationToken,
     ) -> Self {
-        let user = thing(json!({"address": OWNER, "name": "Stand-in", "guest": false}));
+        let user = to_resource(json!({"address": OWNER, "name": "Stand-in", "guest": false}));
         Self {
             key,
             things: Mutex::default(),
@@ -74,7 +74,7 @@ impl Account {
 
     /// Returns whether `key` is an active API key of the account.
     pub(super) fn has_key(&self, key: &str) -> bool {
-        let is_good = |it: &Thing| text(it, "key") == key && text(it, "status") == "active";
+        let is_good = |it: &Resource| text(it, "key") == key && text(it, "status") == "active";
         key == self.key || self.things.lock().all(Kind::ApiKey).any(is_good)
     }
 }
@@ -83,7 +83,7 @@ impl Account {
 ///
 /// # Panics
 /// Panics if the value is not an object.
-pub(super) fn thing(json: Value) -> Thing {
+pub(super) fn to_resource(json: Value) -> Resource {
     match json {
         Value::Object(thing) => thing,
         other => unreachable!("{other} is no object"),

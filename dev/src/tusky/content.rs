@@ -14,32 +14,32 @@ use serde_json::Value;
 
 use super::{
     account::Account,
-    admission::is_owner,
-    answer::{Trouble, as_message},
+    auth::is_owner,
+    error::{ApiError, render_cdn_error},
     faults,
-    things::{Kind, text},
+    resources::{Kind, text},
 };
 
 /// Builds the router of the v1 CDN.
 pub(super) fn router(account: Arc<Account>) -> Router {
     Router::new()
-        .route("/{id}", get(of_file))
-        .route_layer(from_fn_with_state(Arc::clone(&account), faults::before))
-        .layer(map_response(as_message))
+        .route("/{id}", get(download))
+        .route_layer(from_fn_with_state(Arc::clone(&account), faults::inject_faults))
+        .layer(map_response(render_cdn_error))
         .with_state(account)
 }
 
-pub(super) async fn of_file(
+pub(super) async fn download(
     State(account): State<Arc<Account>>,
     Path(id): Path<String>,
     asked: HeaderMap,
-) -> Result<Response, Trouble> {
+) -> Result<Response, ApiError> {
     let file = account.things.lock().get(Kind::File, &id)?.clone();
     let is_sealed = file.contains_key("__encrypted__");
     if is_sealed && !is_owner(&account, &asked) {
-        return Err(Trouble(StatusCode::FORBIDDEN, "you have no access to this file"));
+        return Err(ApiError(StatusCode::FORBIDDEN, "you have no access to this file"));
     }
-    let bytes = account.contents.lock().get(&id).cloned().ok_or(Trouble::NOT_FOUND)?;
+    let bytes = account.contents.lock().get(&id).cloned().ok_or(ApiError::NOT_FOUND)?;
     let mut response = bytes.into_response();
     let mut say = |name: HeaderName, value: &str| {
         if let Ok(value) = HeaderValue::from_str(value) {

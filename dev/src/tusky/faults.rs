@@ -14,7 +14,7 @@ use bytes::Bytes;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use super::{account::Account, answer::Trouble};
+use super::{account::Account, error::ApiError};
 use crate::standin::faults::Refused;
 
 /// The faults of one account. All faults that are set apply together.
@@ -37,16 +37,16 @@ pub struct Faults {
 
 /// Returns the control routes, which faults do not affect.
 pub(super) fn routes() -> Router<Arc<Account>> {
-    let faults = get(shown).put(set).delete(cleared);
+    let faults = get(get_faults).put(set_faults).delete(clear_faults);
     Router::new().route("/_faults", faults).route("/_uploads", delete(forget_uploads))
 }
 
-async fn shown(State(account): State<Arc<Account>>) -> Json<Faults> {
+async fn get_faults(State(account): State<Arc<Account>>) -> Json<Faults> {
     Json(account.faults.lock().clone())
 }
 
 /// Sets the faults. Accepts JSON with any `Content-Type`, because curl defaults to a form type.
-async fn set(State(account): State<Arc<Account>>, body: Bytes) -> Response {
+async fn set_faults(State(account): State<Arc<Account>>, body: Bytes) -> Response {
     match serde_json::from_slice::<Faults>(&body) {
         Ok(faults) => {
             account.faults.lock().clone_from(&faults);
@@ -56,7 +56,7 @@ async fn set(State(account): State<Arc<Account>>, body: Bytes) -> Response {
     }
 }
 
-async fn cleared(State(account): State<Arc<Account>>) -> Json<Faults> {
+async fn clear_faults(State(account): State<Arc<Account>>) -> Json<Faults> {
     *account.faults.lock() = Faults::default();
     Json(Faults::default())
 }
@@ -67,7 +67,7 @@ async fn forget_uploads(State(account): State<Arc<Account>>) {
 }
 
 /// Applies the configured faults to a request.
-pub(super) async fn before(
+pub(super) async fn inject_faults(
     State(account): State<Arc<Account>>,
     request: Request,
     next: Next,
@@ -80,7 +80,7 @@ pub(super) async fn before(
         return response;
     }
     match faults.status.map(StatusCode::from_u16) {
-        Some(Ok(status)) => Trouble(status, "injected fault").into_response(),
+        Some(Ok(status)) => ApiError(status, "injected fault").into_response(),
         Some(Err(_)) => StatusCode::BAD_GATEWAY.into_response(),
         None => next.run(request).await,
     }

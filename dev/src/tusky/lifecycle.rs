@@ -9,22 +9,22 @@ use tokio::{task::spawn_blocking, time::sleep};
 use wcdn_walrus::{QuiltPart, StoreOptions, Stored, blob_id};
 
 use super::{
-    account::{Account, thing},
-    answer::Trouble,
-    things::{Kind, Thing, in_days, new_id, now},
+    account::{Account, to_resource},
+    error::ApiError,
+    resources::{Kind, Resource, in_days, new_id, now},
     unzip::unzip,
-    uploads::{About, Uploading, place},
+    uploads::{PendingUpload, UploadMetadata, destination_fields},
 };
 
 /// Size in bytes below which files are batched into quilts.
-const BATCHED: usize = 1 << 20;
+const BATCH_THRESHOLD: usize = 1 << 20;
 
 /// Number of epochs that Tusky buys. An epoch lasts one day in the Walrus simulator.
 const EPOCHS: u32 = 26;
 
 /// How a group of files is stored on Walrus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Packing {
+pub(super) enum StorageMode {
     /// Each as a blob of its own.
     Alone,
     /// All in one quilt.
@@ -33,12 +33,17 @@ pub(super) enum Packing {
 
 impl Account {
     /// Turns an upload into a file with the same ID, or into the contained files if it is an archive to extract.
-    pub(super) fn keep(self: &Arc<Self>, id: &str, upload: Uploading) -> Result<(), Trouble> {
-        let Uploading { mut about, bytes, .. } = upload;
+    pub(super) fn complete_upload(
+        self: &Arc<Self>,
+        id: &str,
+        upload: PendingUpload,
+    ) -> Result<(), ApiError> {
+        let PendingUpload { mut about, bytes, .. } = upload;
         let bytes = Bytes::from(bytes);
         about.insert("uploadId".to_owned(), id.to_owned());
         let files: Vec<_> = if about.get("uncompress").is_some_and(|it| it == "true") {
-            let files = unzip(bytes).map_err(|_| Trouble::bad("this is no zip archive"))?;
+            let files =
+                unzip(bytes).map_err(|_| ApiError::bad_request("this is no zip archive"))?;
             about.insert("filetype".to_owned(), "application/octet-stream".to_owned());
             files.into_iter().map(|(name, content)| (new_id(), name, content)).collect()
         } else {
@@ -47,10 +52,14 @@ impl Account {
         };
         for (id, name, content) in files {
             self.add_file(&id, name, &about, content.clone())?;
-            let packing = if content.len() < BATCHED { Packing::Batched } else { Packing::Alone };
+            let packing = if content.len() < BATCH_THRESHOLD {
+                StorageMode::Batched
+            } else {
+                StorageMode::Alone
+            };
             let (account, stop) = (Arc::clone(self), self.shutdown.clone());
             self.tasks.spawn(async move {
-                let bringing = account.bring(vec![(id, content)], packing);
+                let bringing = account.store_in_steps(vec![(id, content)], packing);
                 if let Some(Err(error)) = stop.run_until_cancelled(bringing).await {
                     tracing::warn!(%error, "the Tusky simulator cannot store a file on Walrus");
                 }
@@ -63,13 +72,13 @@ impl Account {
         &self,
         id: &str,
         name: String,
-        about: &About,
+        about: &UploadMetadata,
         content: Bytes,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), ApiError> {
         let mut things = self.things.lock();
-        let mut file = place(&things, about)?;
+        let mut file = destination_fields(&things, about)?;
         let number = |key: &str| about.get(key).and_then(|text| text.parse::<u64>().ok());
-        file.extend(thing(json!({
+        file.extend(to_resource(json!({
             "id": id, "name": name, "size": content.len(), "uploadId": about.get("uploadId"),
             "mimeType": about.get("filetype").map_or("text/plain", String::as_str),
             "encryptedAesKey": about.get("encryptedAesKey"), "network": "testnet",
@@ -81,12 +90,16 @@ impl Account {
     }
 
     /// Stores files on Walrus, updating their status after each step.
-    async fn bring(&self, files: Vec<(String, Bytes)>, packing: Packing) -> anyhow::Result<()> {
+    async fn store_in_steps(
+        &self,
+        files: Vec<(String, Bytes)>,
+        packing: StorageMode,
+    ) -> anyhow::Result<()> {
         self.step().await;
         for (id, content) in &files {
             let (encoding, content) = (self.walrus.encoding, content.clone());
             let blob = spawn_blocking(move || blob_id(encoding, &[content])).await??.to_string();
-            self.note(id, thing(json!({"encodedAt": now(), "blobId": blob})));
+            self.update_file(id, to_resource(json!({"encodedAt": now(), "blobId": blob})));
         }
         self.step().await;
         if self.faults.lock().uncertified {
@@ -96,7 +109,7 @@ impl Account {
         self.store(files, packing).await?;
         self.step().await;
         for id in ids {
-            self.note(&id, thing(json!({"certifiedEpoch": 34})));
+            self.update_file(&id, to_resource(json!({"certifiedEpoch": 34})));
         }
         Ok(())
     }
@@ -105,11 +118,11 @@ impl Account {
     pub(super) async fn store(
         &self,
         files: Vec<(String, Bytes)>,
-        packing: Packing,
+        packing: StorageMode,
     ) -> anyhow::Result<()> {
         let publisher = &self.walrus.publisher;
         let options = StoreOptions { epochs: Some(EPOCHS), ..StoreOptions::default() };
-        if packing == Packing::Alone {
+        if packing == StorageMode::Alone {
             for (id, content) in files {
                 let stored = publisher.store(content, options.clone()).await?;
                 let object = match &stored {
@@ -118,7 +131,7 @@ impl Account {
                 };
                 let blob = stored.blob_id().to_string();
                 let more = json!({"blobId": blob, "blobObjectId": object, "ref": object});
-                self.note_stored(&id, thing(more));
+                self.mark_stored(&id, to_resource(more));
             }
             return Ok(());
         }
@@ -132,20 +145,20 @@ impl Account {
         for patch in &quilt.patches {
             let (quilt, patch_id) = (quilt.blob_id().to_string(), patch.id.to_string());
             let more = json!({"quiltId": quilt, "quiltPatchId": patch_id});
-            self.note_stored(&patch.identifier, thing(more));
+            self.mark_stored(&patch.identifier, to_resource(more));
         }
         Ok(())
     }
 
-    fn note_stored(&self, id: &str, more: Thing) {
-        let mut facts = thing(json!({
+    fn mark_stored(&self, id: &str, more: Resource) {
+        let mut facts = to_resource(json!({
             "storedAt": now(), "storedEpoch": 34, "endEpoch": 34 + EPOCHS, "expiresAt": in_days(EPOCHS.into()),
         }));
         facts.extend(more);
-        self.note(id, facts);
+        self.update_file(id, facts);
     }
 
-    fn note(&self, id: &str, facts: Thing) {
+    fn update_file(&self, id: &str, facts: Resource) {
         // The file may have been deleted in the meantime.
         let _file_or_not = self.things.lock().change(Kind::File, id, facts).is_ok();
     }

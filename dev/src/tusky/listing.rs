@@ -4,14 +4,14 @@ use serde::Deserialize;
 
 use super::{
     account::Account,
+    resources::{Kind, Resource, is_trashed, text},
     rules::TRASH,
-    things::{Kind, Thing, is_trashed, text},
 };
 
 /// Filters and pagination parameters of a list request.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Asked {
+pub(super) struct ListQuery {
     vault_id: Option<String>,
     parent_id: Option<String>,
     upload_id: Option<String>,
@@ -23,34 +23,35 @@ pub(super) struct Asked {
 }
 
 /// One page of items, and the cursor of the next page.
-pub(super) type Page = (Vec<Thing>, Option<String>);
+pub(super) type Page = (Vec<Resource>, Option<String>);
 
 impl Account {
     /// Returns a page of at most `limit` items.
-    pub(super) fn page(&self, kind: Kind, asked: &Asked, limit: usize) -> Page {
+    pub(super) fn page(&self, kind: Kind, asked: &ListQuery, limit: usize) -> Page {
         let things = self.things.lock();
-        let mut found: Vec<&Thing> = things.all(kind).filter(|thing| asked.wants(thing)).collect();
-        found.sort_by(|one, other| place(other).cmp(&place(one)));
-        if let Some(after) = asked.next_token.as_deref().and_then(read) {
-            found.retain(|thing| place(thing) < after);
+        let mut found: Vec<&Resource> =
+            things.all(kind).filter(|thing| asked.matches(thing)).collect();
+        found.sort_by(|one, other| sort_key(other).cmp(&sort_key(one)));
+        if let Some(after) = asked.next_token.as_deref().and_then(parse_cursor) {
+            found.retain(|thing| sort_key(thing) < after);
         }
         let is_last = found.len() <= limit;
         found.truncate(limit);
         let next = found.last().filter(|_| !is_last).map(|thing| {
-            let (changed, id) = place(thing);
+            let (changed, id) = sort_key(thing);
             format!("{changed}.{id}")
         });
         (found.into_iter().cloned().collect(), next)
     }
 }
 
-impl Asked {
+impl ListQuery {
     /// Restricts the query to one vault.
-    pub(super) fn within(self, vault: String) -> Self {
+    pub(super) fn in_vault(self, vault: String) -> Self {
         Self { vault_id: Some(vault), ..self }
     }
 
-    fn wants(&self, thing: &Thing) -> bool {
+    fn matches(&self, thing: &Resource) -> bool {
         let is = |asked: &Option<String>, key| {
             asked.as_deref().is_none_or(|asked| text(thing, key) == asked)
         };
@@ -67,11 +68,11 @@ impl Asked {
 }
 
 /// Returns a resource's unique sort key: its update time and ID.
-fn place(thing: &Thing) -> (u64, &str) {
+fn sort_key(thing: &Resource) -> (u64, &str) {
     (text(thing, "updatedAt").parse().unwrap_or_default(), text(thing, "id"))
 }
 
-fn read(token: &str) -> Option<(u64, &str)> {
+fn parse_cursor(token: &str) -> Option<(u64, &str)> {
     let (changed, id) = token.split_once('.')?;
     Some((changed.parse().ok()?, id))
 }

@@ -3,23 +3,23 @@
 use serde_json::{Value, json};
 
 use super::{
-    account::{Account, OWNER, thing},
-    answer::Trouble,
-    things::{Kind, Thing, text},
+    account::{Account, OWNER, to_resource},
+    error::ApiError,
+    resources::{Kind, Resource, text},
 };
 
 impl Account {
     /// Adds a member by wallet address.
-    pub(super) fn add_member(&self, vault: &str, asked: &Thing) -> Result<Thing, Trouble> {
+    pub(super) fn add_member(&self, vault: &str, asked: &Resource) -> Result<Resource, ApiError> {
         let mut things = self.things.lock();
         let around = things.get(Kind::Vault, vault)?;
         let (address, role) = (text(asked, "address"), text(asked, "role"));
         if !["owner", "contributor", "viewer"].contains(&role) || address.is_empty() {
-            return Err(Trouble::bad("an address and a role are wanted"));
+            return Err(ApiError::bad_request("an address and a role are wanted"));
         }
         // Both fields are strings in responses, whatever their type in the request.
         let as_text = |key: &str| asked.get(key).filter(|it| !it.is_null()).map(Value::to_string);
-        let member = thing(json!({
+        let member = to_resource(json!({
             "vaultId": vault, "owner": OWNER, "memberAddress": address, "role": role,
             "status": "accepted", "expiresAt": as_text("expiresAt"),
             "allowedPaths": as_text("allowedPaths"), "ownerAccess": asked.get("ownerAccess"),
@@ -31,7 +31,7 @@ impl Account {
     }
 
     /// Revokes a membership or key. It stays listed with the status `revoked`.
-    pub(super) fn revoke(&self, kind: Kind, id: &str) -> Result<Thing, Trouble> {
-        self.things.lock().change(kind, id, thing(json!({"status": "revoked"})))
+    pub(super) fn revoke(&self, kind: Kind, id: &str) -> Result<Resource, ApiError> {
+        self.things.lock().change(kind, id, to_resource(json!({"status": "revoked"})))
     }
 }

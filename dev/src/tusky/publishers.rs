@@ -13,7 +13,7 @@ use crate::secret_file;
 
 impl Tuskys {
     /// Adds the publishers `tusky-v1` and `tusky-v2` to `config`, and writes their keys to `home`.
-    pub(crate) fn introduce(&self, config: &mut Config, home: &Path) -> anyhow::Result<()> {
+    pub(crate) fn add_as_publishers(&self, config: &mut Config, home: &Path) -> anyhow::Result<()> {
         let dialects = [PublisherDialect::TuskyV1, PublisherDialect::TuskyV2];
         let both = [(&self.v1, KEY_V1), (&self.v2, KEY_V2)];
         for ((endpoint, key), dialect) in both.into_iter().zip(dialects) {

@@ -4,9 +4,9 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use super::{
-    account::{Account, OWNER, thing},
-    answer::Trouble,
-    things::{Kind, Thing, Things, is_trashed, text},
+    account::{Account, OWNER, to_resource},
+    error::ApiError,
+    resources::{Kind, Resource, Resources, is_trashed, text},
 };
 
 /// ID of the trash folder, which all vaults share.
@@ -17,56 +17,71 @@ const CHANGEABLE: [&str; 8] =
     ["name", "description", "tags", "status", "parentId", "role", "expiresAt", "keys"];
 
 impl Account {
-    pub(super) fn add_vault(&self, asked: &Thing) -> Result<Thing, Trouble> {
-        named(asked)?;
+    pub(super) fn add_vault(&self, asked: &Resource) -> Result<Resource, ApiError> {
+        require_name(asked)?;
         let is_encrypted = asked.get("encrypted") == Some(&Value::Bool(true));
-        let mut vault = thing(json!({
+        let mut vault = to_resource(json!({
             "owner": OWNER, "name": asked["name"], "description": asked.get("description"),
             "tags": asked.get("tags"), "encrypted": is_encrypted, "status": "active",
         }));
         if is_encrypted {
             // Clients read one field name in lists and the other in single vaults.
             let keys = asked.get("keys").cloned().unwrap_or_default();
-            vault.extend(thing(json!({"keys": keys, "__keys__": keys, "__encrypted__": true})));
+            vault.extend(to_resource(
+                json!({"keys": keys, "__keys__": keys, "__encrypted__": true}),
+            ));
         }
         let vault = self.things.lock().add(Kind::Vault, vault);
-        self.add_member(text(&vault, "id"), &thing(json!({"address": OWNER, "role": "owner"})))?;
+        self.add_member(
+            text(&vault, "id"),
+            &to_resource(json!({"address": OWNER, "role": "owner"})),
+        )?;
         Ok(vault)
     }
 
-    pub(super) fn add_folder(&self, asked: &Thing) -> Result<Thing, Trouble> {
-        named(asked)?;
+    pub(super) fn add_folder(&self, asked: &Resource) -> Result<Resource, ApiError> {
+        require_name(asked)?;
         let mut things = self.things.lock();
-        let mut folder = place_in(&things, text(asked, "vaultId"), text(asked, "parentId"))?;
-        folder.extend(thing(json!({"name": asked["name"], "type": "Folder", "size": 0})));
+        let mut folder =
+            inherited_fields(&things, text(asked, "vaultId"), text(asked, "parentId"))?;
+        folder.extend(to_resource(json!({"name": asked["name"], "type": "Folder", "size": 0})));
         Ok(things.add(Kind::Folder, folder))
     }
 
     /// Updates a resource. Trashing or restoring a folder also applies to its contents.
-    pub(super) fn change(&self, kind: Kind, id: &str, mut by: Thing) -> Result<Thing, Trouble> {
+    pub(super) fn change(
+        &self,
+        kind: Kind,
+        id: &str,
+        mut by: Resource,
+    ) -> Result<Resource, ApiError> {
         by.retain(|key, _| CHANGEABLE.contains(&key.as_str()));
         let mut things = self.things.lock();
         let before = things.get(kind, id)?;
         if let Some(parent) = by.get("parentId").and_then(Value::as_str) {
-            place_in(&things, text(before, "vaultId"), parent)?;
+            inherited_fields(&things, text(before, "vaultId"), parent)?;
         }
         if let Some(status) = by.get("status").filter(|_| kind == Kind::Folder).cloned() {
-            for (kind, id) in things.below(id) {
-                things.change(kind, &id, thing(json!({"status": status})))?;
+            for (kind, id) in things.descendants(id) {
+                things.change(kind, &id, to_resource(json!({"status": status})))?;
             }
         }
         things.change(kind, id, by)
     }
 
     /// Permanently deletes a resource. A vault must be empty, and a file or folder must be in the trash.
-    pub(super) fn remove(&self, kind: Kind, id: &str) -> Result<(), Trouble> {
+    pub(super) fn remove(&self, kind: Kind, id: &str) -> Result<(), ApiError> {
         let mut things = self.things.lock();
         let is_trashed = is_trashed(things.get(kind, id)?);
-        let below = things.below(id);
+        let below = things.descendants(id);
         match kind {
-            Kind::Vault if !below.is_empty() => return Err(Trouble::bad("the vault is not empty")),
+            Kind::Vault if !below.is_empty() => {
+                return Err(ApiError::bad_request("the vault is not empty"));
+            }
             Kind::Folder | Kind::File if !is_trashed => {
-                return Err(Trouble::bad("only what is in the trash can be deleted permanently"));
+                return Err(ApiError::bad_request(
+                    "only what is in the trash can be deleted permanently",
+                ));
             }
             _ => {}
         }
@@ -78,10 +93,10 @@ impl Account {
     }
 
     /// Empties a vault.
-    pub(super) fn purge(&self, vault: &str) -> Result<(), Trouble> {
+    pub(super) fn purge(&self, vault: &str) -> Result<(), ApiError> {
         let mut things = self.things.lock();
         things.get(Kind::Vault, vault)?;
-        for (kind, id) in things.below(vault) {
+        for (kind, id) in things.descendants(vault) {
             things.remove(kind, &id);
             self.contents.lock().remove(&id);
         }
@@ -89,11 +104,13 @@ impl Account {
     }
 
     /// Returns the trash as a folder resource.
-    pub(super) fn trash(&self) -> Thing {
+    pub(super) fn trash(&self) -> Resource {
         let things = self.things.lock();
         let files = things.all(Kind::File).filter(|file| is_trashed(file));
         let size: u64 = files.filter_map(|file| file.get("size")?.as_u64()).sum();
-        thing(json!({"id": TRASH, "name": "Trash", "type": "Folder", "owner": OWNER, "size": size}))
+        to_resource(
+            json!({"id": TRASH, "name": "Trash", "type": "Folder", "owner": OWNER, "size": size}),
+        )
     }
 
     pub(super) fn empty_trash(&self) {
@@ -110,21 +127,25 @@ impl Account {
 }
 
 /// Returns the fields that a folder or file inherits from its location. An empty `parent` means the vault's root.
-pub(super) fn place_in(things: &Things, vault: &str, parent: &str) -> Result<Thing, Trouble> {
+pub(super) fn inherited_fields(
+    things: &Resources,
+    vault: &str,
+    parent: &str,
+) -> Result<Resource, ApiError> {
     let around = things.get(Kind::Vault, vault)?;
     let parent = if parent.is_empty() { vault } else { parent };
     if parent != vault && is_trashed(things.get(Kind::Folder, parent)?) {
-        return Err(Trouble::bad("the folder is in the trash"));
+        return Err(ApiError::bad_request("the folder is in the trash"));
     }
-    Ok(thing(json!({
+    Ok(to_resource(json!({
         "vaultId": vault, "parentId": parent, "owner": OWNER, "status": "active",
         "__encrypted__": around.get("__encrypted__"), "__keys__": around.get("__keys__"),
     })))
 }
 
-fn named(asked: &Thing) -> Result<(), Trouble> {
+fn require_name(asked: &Resource) -> Result<(), ApiError> {
     if text(asked, "name").is_empty() {
-        return Err(Trouble(StatusCode::BAD_REQUEST, "a name is missing"));
+        return Err(ApiError(StatusCode::BAD_REQUEST, "a name is missing"));
     }
     Ok(())
 }

@@ -7,15 +7,15 @@ use bytes::Bytes;
 use serde_json::json;
 
 use super::{
-    account::{Account, thing},
-    answer::Trouble,
-    lifecycle::Packing,
-    things::{new_id, text},
-    uploads::About,
+    account::{Account, to_resource},
+    error::ApiError,
+    lifecycle::StorageMode,
+    resources::{new_id, text},
+    uploads::UploadMetadata,
 };
 
 /// One in this many files gets its own blob. Each blob takes the Walrus simulator up to 250 ms.
-const ALONE: usize = 100;
+const UNBATCHED_INTERVAL: usize = 100;
 
 const VAULTS: [&str; 2] = ["photos", "papers"];
 const FOLDERS: [&str; 2] = ["2024", "2025"];
@@ -23,14 +23,14 @@ const FOLDERS: [&str; 2] = ["2024", "2025"];
 /// Distributes `files` files round-robin over vaults and folders. Batched files get no blob ID of their own, because
 /// computing one takes as long as storing a blob.
 pub(super) async fn fill(account: &Arc<Account>, files: usize) -> anyhow::Result<()> {
-    let refused = |Trouble(_, why)| anyhow!(why);
+    let refused = |ApiError(_, why)| anyhow!(why);
     let mut places = Vec::new();
     for name in VAULTS {
-        let vault = account.add_vault(&thing(json!({"name": name}))).map_err(refused)?;
+        let vault = account.add_vault(&to_resource(json!({"name": name}))).map_err(refused)?;
         let vault = text(&vault, "id");
         places.push((vault.to_owned(), vault.to_owned()));
         for name in FOLDERS {
-            let folder = thing(json!({"vaultId": vault, "name": name}));
+            let folder = to_resource(json!({"vaultId": vault, "name": name}));
             let folder = account.add_folder(&folder).map_err(refused)?;
             places.push((vault.to_owned(), text(&folder, "id").to_owned()));
         }
@@ -44,14 +44,14 @@ pub(super) async fn fill(account: &Arc<Account>, files: usize) -> anyhow::Result
             ("parentId", parent.as_str()),
             ("filetype", "text/plain"),
         ];
-        let about: About = about.map(|(key, it)| (key.to_owned(), it.to_owned())).into();
+        let about: UploadMetadata = about.map(|(key, it)| (key.to_owned(), it.to_owned())).into();
         account.add_file(&id, name, &about, content.clone()).map_err(refused)?;
-        let pile = if n.is_multiple_of(ALONE) { &mut alone } else { &mut batched };
+        let pile = if n.is_multiple_of(UNBATCHED_INTERVAL) { &mut alone } else { &mut batched };
         pile.push((id, content));
     }
     // A quilt holds two files for every three shards, minus the space for its index.
     for batch in batched.chunks(usize::from(account.walrus.encoding.n_shards() / 2)) {
-        account.store(batch.to_vec(), Packing::Batched).await?;
+        account.store(batch.to_vec(), StorageMode::Batched).await?;
     }
-    account.store(alone, Packing::Alone).await
+    account.store(alone, StorageMode::Alone).await
 }

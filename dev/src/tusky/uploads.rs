@@ -20,27 +20,27 @@ use wcdn_tusky::MAX_FILE;
 
 use super::{
     account::Account,
-    answer::Trouble,
-    rules::place_in,
-    things::{Thing, Things, new_id},
+    error::ApiError,
+    resources::{Resource, Resources, new_id},
+    rules::inherited_fields,
 };
 
 /// An incomplete upload.
 #[derive(Debug)]
-pub(super) struct Uploading {
+pub(super) struct PendingUpload {
     /// File metadata, keyed by its tus names.
-    pub(super) about: About,
+    pub(super) about: UploadMetadata,
     length: u64,
     pub(super) bytes: Vec<u8>,
 }
 
-pub(super) type About = BTreeMap<String, String>;
+pub(super) type UploadMetadata = BTreeMap<String, String>;
 
-type Its = State<Arc<Account>>;
+type AccountState = State<Arc<Account>>;
 
 const TUS: (&str, &str) = ("tus-resumable", "1.0.0");
 
-const TOO_LARGE: Trouble = Trouble(StatusCode::PAYLOAD_TOO_LARGE, "the file is too large");
+const TOO_LARGE: ApiError = ApiError(StatusCode::PAYLOAD_TOO_LARGE, "the file is too large");
 
 /// Returns the upload routes under `prefix`.
 pub(super) fn routes(prefix: &str) -> Router<Arc<Account>> {
@@ -50,10 +50,10 @@ pub(super) fn routes(prefix: &str) -> Router<Arc<Account>> {
 }
 
 async fn create(
-    State(account): Its,
-    Query(query): Query<About>,
+    State(account): AccountState,
+    Query(query): Query<UploadMetadata>,
     request: Request,
-) -> Result<Response, Trouble> {
+) -> Result<Response, ApiError> {
     let (head, body) = request.into_parts();
     let mut about = metadata(&head.headers);
     about.extend(query);
@@ -61,12 +61,12 @@ async fn create(
     let by_tus = number(&head.headers, "upload-length");
     let length = by_tus.or_else(|| number(&head.headers, header::CONTENT_LENGTH.as_str()));
     match length {
-        None | Some(0) => return Err(Trouble::bad("the file is empty")),
+        None | Some(0) => return Err(ApiError::bad_request("the file is empty")),
         Some(length) if length > MAX_FILE => return Err(TOO_LARGE),
         Some(_) => {}
     }
     let (id, length) = (new_id(), length.unwrap_or_default());
-    let upload = Uploading { about, length, bytes: Vec::new() };
+    let upload = PendingUpload { about, length, bytes: Vec::new() };
     account.uploads.lock().insert(id.clone(), upload);
     let has = receive(&account, &id, body).await?;
     let host = head.headers.get(header::HOST).and_then(|host| host.to_str().ok());
@@ -77,21 +77,21 @@ async fn create(
 }
 
 async fn append(
-    State(account): Its,
+    State(account): AccountState,
     Path(id): Path<String>,
     request: Request,
-) -> Result<Response, Trouble> {
+) -> Result<Response, ApiError> {
     let (head, body) = request.into_parts();
-    if !is_of_session(&head.headers, &id) {
-        return Err(Trouble(StatusCode::NOT_FOUND, "this server has no such upload"));
+    if !has_session_cookie(&head.headers, &id) {
+        return Err(ApiError(StatusCode::NOT_FOUND, "this server has no such upload"));
     }
     if account.faults.lock().full {
-        return Err(Trouble::QUOTA);
+        return Err(ApiError::QUOTA);
     }
     let has = account.uploads.lock().get(&id).map(|upload| upload.bytes.len() as u64);
-    if has.ok_or(Trouble::NOT_FOUND)? != number(&head.headers, "upload-offset").unwrap_or(u64::MAX)
+    if has.ok_or(ApiError::NOT_FOUND)? != number(&head.headers, "upload-offset").unwrap_or(u64::MAX)
     {
-        return Err(Trouble(StatusCode::CONFLICT, "the offset is another one"));
+        return Err(ApiError(StatusCode::CONFLICT, "the offset is another one"));
     }
     let has = receive(&account, &id, body).await?;
     let headers = [("upload-offset", has.to_string())];
@@ -99,9 +99,12 @@ async fn append(
 }
 
 /// Reports an upload's offset. A completed upload is no longer found.
-async fn offset(State(account): Its, Path(id): Path<String>) -> Result<Response, Trouble> {
+async fn offset(
+    State(account): AccountState,
+    Path(id): Path<String>,
+) -> Result<Response, ApiError> {
     let uploads = account.uploads.lock();
-    let upload = uploads.get(&id).ok_or(Trouble::NOT_FOUND)?;
+    let upload = uploads.get(&id).ok_or(ApiError::NOT_FOUND)?;
     let about = upload.about.iter().map(|(key, it)| format!("{key} {}", STANDARD.encode(it)));
     let headers = [
         ("upload-offset", upload.bytes.len().to_string()),
@@ -112,31 +115,34 @@ async fn offset(State(account): Its, Path(id): Path<String>) -> Result<Response,
     Ok(([TUS], headers).into_response())
 }
 
-fn is_of_session(headers: &HeaderMap, id: &str) -> bool {
+fn has_session_cookie(headers: &HeaderMap, id: &str) -> bool {
     let cookies = headers.get_all(header::COOKIE).into_iter().filter_map(|it| it.to_str().ok());
     let session = format!("tusky.upload.session.id={id}");
     cookies.flat_map(|it| it.split(';')).any(|cookie| cookie.trim() == session)
 }
 
 /// Checks the quota and that the destination exists.
-fn admit(account: &Account, about: &About) -> Result<(), Trouble> {
+fn admit(account: &Account, about: &UploadMetadata) -> Result<(), ApiError> {
     if account.faults.lock().full {
-        return Err(Trouble::QUOTA);
+        return Err(ApiError::QUOTA);
     }
-    place(&account.things.lock(), about).map(drop)
+    destination_fields(&account.things.lock(), about).map(drop)
 }
 
 /// Returns the fields that a file inherits from its destination.
-pub(super) fn place(things: &Things, about: &About) -> Result<Thing, Trouble> {
+pub(super) fn destination_fields(
+    things: &Resources,
+    about: &UploadMetadata,
+) -> Result<Resource, ApiError> {
     let text = |key: &str| about.get(key).map(String::as_str).unwrap_or_default();
-    place_in(things, text("vaultId"), text("parentId"))
+    inherited_fields(things, text("vaultId"), text("parentId"))
 }
 
 /// Appends the request body, keeping partial data if the connection drops. Returns the new offset.
-async fn receive(account: &Arc<Account>, id: &str, mut body: Body) -> Result<u64, Trouble> {
+async fn receive(account: &Arc<Account>, id: &str, mut body: Body) -> Result<u64, ApiError> {
     while let Some(Ok(frame)) = body.frame().await {
         let mut uploads = account.uploads.lock();
-        let Uploading { length, bytes, .. } = uploads.get_mut(id).ok_or(Trouble::NOT_FOUND)?;
+        let PendingUpload { length, bytes, .. } = uploads.get_mut(id).ok_or(ApiError::NOT_FOUND)?;
         bytes.extend_from_slice(&frame.into_data().unwrap_or_default());
         if bytes.len() as u64 > *length {
             uploads.remove(id);
@@ -144,19 +150,19 @@ async fn receive(account: &Arc<Account>, id: &str, mut body: Body) -> Result<u64
         }
     }
     let mut uploads = account.uploads.lock();
-    let upload = uploads.get(id).ok_or(Trouble::NOT_FOUND)?;
+    let upload = uploads.get(id).ok_or(ApiError::NOT_FOUND)?;
     let (has, length) = (upload.bytes.len() as u64, upload.length);
     let whole = if has == length { uploads.remove(id) } else { None };
     drop(uploads);
     if let Some(upload) = whole {
-        account.keep(id, upload)?;
+        account.complete_upload(id, upload)?;
     }
     Ok(has)
 }
 
 /// Parses `Upload-Metadata`, whose values are base64. A single-request upload may name the file in
 /// `Content-Disposition`.
-fn metadata(headers: &HeaderMap) -> About {
+fn metadata(headers: &HeaderMap) -> UploadMetadata {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let pairs = text("upload-metadata").unwrap_or_default().split(',').filter_map(|pair| {
         let (key, value) = pair.trim().split_once(' ')?;

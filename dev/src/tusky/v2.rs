@@ -13,20 +13,20 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::{
-    account::{Account, thing},
-    admission,
-    answer::{Answer, Trouble, as_error},
-    content, faults,
-    listing::Asked,
-    things::{Kind, Thing, text},
+    account::{Account, to_resource},
+    auth, content,
+    error::{ApiError, JsonResult, render_v2_error},
+    faults,
+    listing::ListQuery,
+    resources::{Kind, Resource, text},
     uploads,
 };
 
-type Its = State<Arc<Account>>;
+type AccountState = State<Arc<Account>>;
 
 /// Maximum and default page sizes.
 const MAX_PAGE: usize = 100;
-const PAGE: usize = 20;
+const DEFAULT_PAGE_SIZE: usize = 20;
 
 pub(super) fn router(account: Arc<Account>) -> Router {
     Router::new()
@@ -35,83 +35,89 @@ pub(super) fn router(account: Arc<Account>) -> Router {
         .route("/v2/volumes/{id}/folders", get(folders).post(add_folder))
         .route("/v2/volumes/{id}/files", get(files))
         .route("/v2/files/{id}", get(file).delete(remove_file))
-        .route("/v2/files/{id}/download", get(content::of_file))
+        .route("/v2/files/{id}/download", get(content::download))
         .merge(uploads::routes("/v2"))
-        .route_layer(from_fn_with_state(Arc::clone(&account), admission::before))
+        .route_layer(from_fn_with_state(Arc::clone(&account), auth::require_auth))
         .route("/v2/", get(|| async { "Tusky" }))
-        .route_layer(from_fn_with_state(Arc::clone(&account), faults::before))
+        .route_layer(from_fn_with_state(Arc::clone(&account), faults::inject_faults))
         .merge(faults::routes())
-        .layer(map_response(as_error))
+        .layer(map_response(render_v2_error))
         .with_state(account)
 }
 
-async fn volumes(State(account): Its, Query(asked): Query<Asked>) -> Answer {
-    listed(&account, Kind::Vault, &asked)
+async fn volumes(State(account): AccountState, Query(asked): Query<ListQuery>) -> JsonResult {
+    list_resources(&account, Kind::Vault, &asked)
 }
 
-async fn add_volume(State(account): Its, Json(asked): Json<Value>) -> Answer {
+async fn add_volume(State(account): AccountState, Json(asked): Json<Value>) -> JsonResult {
     let asked = json!({"name": asked["name"], "encrypted": asked["encrypted"]});
-    Ok(Json(shown(Kind::Vault, &account.add_vault(&thing(asked))?)))
+    Ok(Json(to_v2_json(Kind::Vault, &account.add_vault(&to_resource(asked))?)))
 }
 
-async fn volume(State(account): Its, Path(id): Path<String>) -> Answer {
-    Ok(Json(shown(Kind::Vault, account.things.lock().get(Kind::Vault, &id)?)))
+async fn volume(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
+    Ok(Json(to_v2_json(Kind::Vault, account.things.lock().get(Kind::Vault, &id)?)))
 }
 
-async fn remove_volume(State(account): Its, Path(id): Path<String>) -> Result<StatusCode, Trouble> {
+async fn remove_volume(
+    State(account): AccountState,
+    Path(id): Path<String>,
+) -> Result<StatusCode, ApiError> {
     account.remove(Kind::Vault, &id)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn folders(
-    State(account): Its,
+    State(account): AccountState,
     Path(volume): Path<String>,
-    Query(asked): Query<Asked>,
-) -> Answer {
-    listed(&account, Kind::Folder, &asked.within(volume))
+    Query(asked): Query<ListQuery>,
+) -> JsonResult {
+    list_resources(&account, Kind::Folder, &asked.in_vault(volume))
 }
 
 async fn add_folder(
-    State(account): Its,
+    State(account): AccountState,
     Path(volume): Path<String>,
     Json(asked): Json<Value>,
-) -> Answer {
+) -> JsonResult {
     let asked = json!({"vaultId": volume, "name": asked["name"], "parentId": asked["parentId"]});
-    Ok(Json(shown(Kind::Folder, &account.add_folder(&thing(asked))?)))
+    Ok(Json(to_v2_json(Kind::Folder, &account.add_folder(&to_resource(asked))?)))
 }
 
 async fn files(
-    State(account): Its,
+    State(account): AccountState,
     Path(volume): Path<String>,
-    Query(asked): Query<Asked>,
-) -> Answer {
-    listed(&account, Kind::File, &asked.within(volume))
+    Query(asked): Query<ListQuery>,
+) -> JsonResult {
+    list_resources(&account, Kind::File, &asked.in_vault(volume))
 }
 
-async fn file(State(account): Its, Path(id): Path<String>) -> Answer {
-    Ok(Json(shown(Kind::File, account.things.lock().get(Kind::File, &id)?)))
+async fn file(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
+    Ok(Json(to_v2_json(Kind::File, account.things.lock().get(Kind::File, &id)?)))
 }
 
 /// Deletes a file permanently. API v2 has no trash for files.
-async fn remove_file(State(account): Its, Path(id): Path<String>) -> Result<StatusCode, Trouble> {
-    account.change(Kind::File, &id, thing(json!({"status": "deleted"})))?;
+async fn remove_file(
+    State(account): AccountState,
+    Path(id): Path<String>,
+) -> Result<StatusCode, ApiError> {
+    account.change(Kind::File, &id, to_resource(json!({"status": "deleted"})))?;
     account.remove(Kind::File, &id)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn listed(account: &Account, kind: Kind, asked: &Asked) -> Answer {
-    let limit = asked.limit.unwrap_or(PAGE);
+fn list_resources(account: &Account, kind: Kind, asked: &ListQuery) -> JsonResult {
+    let limit = asked.limit.unwrap_or(DEFAULT_PAGE_SIZE);
     if !(1..=MAX_PAGE).contains(&limit) {
         let why = "the limit lies between 1 and 100";
-        return Err(Trouble(StatusCode::UNPROCESSABLE_ENTITY, why));
+        return Err(ApiError(StatusCode::UNPROCESSABLE_ENTITY, why));
     }
     let (things, next) = account.page(kind, asked, limit);
-    let data: Vec<_> = things.iter().map(|thing| shown(kind, thing)).collect();
+    let data: Vec<_> = things.iter().map(|thing| to_v2_json(kind, thing)).collect();
     Ok(Json(json!({"data": data, "hasMore": next.is_some(), "nextCursor": next})))
 }
 
 /// Converts a resource to its v2 form. There is no status field: a file gets its Walrus IDs once it is stored.
-fn shown(kind: Kind, thing: &Thing) -> Value {
+fn to_v2_json(kind: Kind, thing: &Resource) -> Value {
     let (id, name, volume) = (thing.get("id"), thing.get("name"), thing.get("vaultId"));
     let time = |key: &str| -> Option<String> {
         Some(Timestamp::from_millisecond(text(thing, key).parse().ok()?).ok()?.to_string())

@@ -149,7 +149,7 @@ fn misspelt<T: DeserializeOwned>(file: &Table, variables: &[(String, String)]) -
             let is_key = match fitted::<T>(file, [&variable]) {
                 Ok(_) => true,
                 Err(told) => {
-                    has_place && Some(&told) != missing.as_ref() && !serde_text::is_no_key(&told)
+                    has_place && Some(&told) != missing.as_ref() && !serde_text::is_unknown_key(&told)
                 }
             };
             is_key.then(|| {
@@ -166,7 +166,7 @@ fn all_problems<T: DeserializeOwned>(text: &str, first: toml::de::Error) -> Stri
     let (mut told, mut left, mut error) = (Vec::new(), text.to_owned(), first);
     let is_toml = text.parse::<Table>().is_ok();
     loop {
-        told.push(serde_text::explained(&without_secrets(error.to_string().trim_end())));
+        told.push(serde_text::with_example(&without_secrets(error.to_string().trim_end())));
         let Some(span) = error.span().filter(|_| is_toml && told.len() < MOST) else { break };
         let begin = left.get(..span.start).and_then(|it| it.rfind('\n')).map_or(0, |at| at + 1);
         let rest = left.get(span.end..).and_then(|it| it.find('\n'));
@@ -236,7 +236,7 @@ fn fitted<'a, T: DeserializeOwned>(
     }
     let whole = Value::Table(table).try_into();
     whole.map_err(|error: toml::de::Error| {
-        serde_text::explained(error.to_string().trim_end()).replace('\n', " ")
+        serde_text::with_example(error.to_string().trim_end()).replace('\n', " ")
     })
 }
 

@@ -89,7 +89,7 @@ impl Health {
     /// Outside the runtime whose threads it looks at.
     pub fn hang(&self) -> Option<Hang> {
         let runtime = Handle::current().metrics();
-        self.liveness.lock().hang(Instant::now(), Progress::of(&runtime))
+        self.liveness.lock().detect_hang(Instant::now(), Progress::of(&runtime))
     }
 }
 

@@ -42,14 +42,14 @@ pub(crate) struct Progress {
 }
 
 /// Time without progress after which a thread counts as stuck. WCDN's tasks take milliseconds.
-const STUCK: Duration = Duration::from_secs(30);
+const STUCK_THRESHOLD: Duration = Duration::from_secs(30);
 
 /// Maximum time counted between two checks. A suspended process or paused host is not evidence of a hang.
-const LOOK: Duration = Duration::from_secs(15);
+const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
 impl Liveness {
     /// Returns the current hang, if any. Call it periodically: it compares progress between calls.
-    pub(crate) fn hang(
+    pub(crate) fn detect_hang(
         &mut self,
         now: Instant,
         threads: impl Iterator<Item = Progress>,
@@ -58,13 +58,13 @@ impl Liveness {
         let passed = last.map_or(Duration::ZERO, |last| now.saturating_duration_since(last));
         let before = mem::take(&mut self.threads);
         let for_how_long = |n: usize, progress: Progress| match before.get(n) {
-            Some((same, so_far)) if progress == *same && !progress.sleeps() => {
-                *so_far + passed.min(LOOK)
+            Some((same, so_far)) if progress == *same && !progress.is_parked() => {
+                *so_far + passed.min(MAX_CHECK_INTERVAL)
             }
             _ => Duration::ZERO,
         };
         self.threads = threads.enumerate().map(|(n, it)| (it, for_how_long(n, it))).collect();
-        let count = self.threads.iter().filter(|(_, stuck)| *stuck >= STUCK).count();
+        let count = self.threads.iter().filter(|(_, stuck)| *stuck >= STUCK_THRESHOLD).count();
         let hang = (count > 0).then_some(Hang::Threads { count, all: self.threads.len() });
         self.ended.map(Hang::Part).or(hang)
     }
@@ -79,7 +79,7 @@ impl Progress {
         })
     }
 
-    fn sleeps(self) -> bool {
+    fn is_parked(self) -> bool {
         self.turns % 2 == 1
     }
 }
@@ -93,7 +93,7 @@ mod tests {
         let (mut liveness, start) = (Liveness::default(), Instant::now());
         (0..looks).fold(None, |_, n| {
             let busy = Progress { turns: 4, busy: apart * n };
-            liveness.hang(start + apart * n, [busy, stuck].into_iter())
+            liveness.detect_hang(start + apart * n, [busy, stuck].into_iter())
         })
     }
 

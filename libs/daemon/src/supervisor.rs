@@ -36,18 +36,18 @@ struct Socket {
 }
 
 /// Number of heartbeats per watchdog timeout, which allows some to be late.
-const BEATS: u32 = 4;
+const HEARTBEATS_PER_TIMEOUT: u32 = 4;
 
 /// Maximum time that an unresponsive supervisor can delay shutdown.
-const LAST_WORD: Duration = Duration::from_secs(1);
+const STOP_NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Supervisor {
     /// Starts sending status notifications. The process is reported as stopping once `shutdown` is cancelled.
     pub fn tell(health: &Health, shutdown: &CancellationToken) -> Self {
-        Self::tell_by(|name| env::var_os(name), health, shutdown)
+        Self::start_with_env(|name| env::var_os(name), health, shutdown)
     }
 
-    fn tell_by(
+    fn start_with_env(
         variable: impl Fn(&str) -> Option<OsString>,
         health: &Health,
         shutdown: &CancellationToken,
@@ -58,11 +58,15 @@ impl Supervisor {
             Ok(None) => {}
             Ok(Some(address)) => {
                 let socket = Socket { address };
-                if let Some(patience) = patience(variable) {
+                if let Some(patience) = watchdog_timeout(variable) {
                     // This task is detached: it sends heartbeats until the runtime stops or hangs.
-                    TaskTracker::new().spawn(socket.clone().beat(health.clone(), patience / BEATS));
+                    TaskTracker::new().spawn(
+                        socket
+                            .clone()
+                            .run_watchdog(health.clone(), patience / HEARTBEATS_PER_TIMEOUT),
+                    );
                 }
-                telling.spawn(socket.tell_course(health.clone(), shutdown.clone()));
+                telling.spawn(socket.notify_lifecycle(health.clone(), shutdown.clone()));
             }
             Err(error) => {
                 tracing::warn!(?socket, %error, "cannot use NOTIFY_SOCKET; systemd will not receive status notifications")
@@ -73,31 +77,31 @@ impl Supervisor {
 
     /// Waits until the stopping notification has been sent.
     pub async fn told(self) {
-        drain::finish(&self.telling, LAST_WORD).await;
+        drain::finish(&self.telling, STOP_NOTIFY_TIMEOUT).await;
     }
 }
 
 impl Socket {
-    async fn tell_course(self, health: Health, shutdown: CancellationToken) {
+    async fn notify_lifecycle(self, health: Health, shutdown: CancellationToken) {
         if shutdown.run_until_cancelled(health.started()).await == Some(Readiness::Ready) {
-            self.tell("READY=1").await;
+            self.notify("READY=1").await;
         }
         shutdown.cancelled().await;
-        self.tell("STOPPING=1").await;
+        self.notify("STOPPING=1").await;
     }
 
     /// Sends watchdog heartbeats while the process is healthy. The supervisor kills the process once they stop.
-    async fn beat(self, health: Health, every: Duration) {
+    async fn run_watchdog(self, health: Health, every: Duration) {
         let (mut beats, mut known) = (interval(every), None);
         beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             beats.tick().await;
             let hang = health.hang();
             match hang {
-                None => self.tell("WATCHDOG=1").await,
+                None => self.notify("WATCHDOG=1").await,
                 Some(hang) if known != Some(hang) => {
                     tracing::error!(%hang, "the process is unresponsive and must be restarted");
-                    self.tell(&format!("STATUS=Unresponsive: {hang}")).await;
+                    self.notify(&format!("STATUS=Unresponsive: {hang}")).await;
                 }
                 Some(_) => {}
             }
@@ -105,7 +109,7 @@ impl Socket {
         }
     }
 
-    async fn tell(&self, words: &str) {
+    async fn notify(&self, words: &str) {
         if let Err(error) = self.send(words).await {
             tracing::warn!(words, %error, "cannot send a status notification to systemd");
         }
@@ -133,7 +137,7 @@ fn address(socket: &OsStr) -> io::Result<SocketAddr> {
 }
 
 /// Returns the supervisor's watchdog timeout, if it is enabled for this process.
-fn patience(variable: impl Fn(&str) -> Option<OsString>) -> Option<Duration> {
+fn watchdog_timeout(variable: impl Fn(&str) -> Option<OsString>) -> Option<Duration> {
     let number = |name| variable(name)?.to_str()?.parse::<u64>().ok();
     // The variables may be meant for the parent process.
     let is_ours = number("WATCHDOG_PID").is_none_or(|id| id == u64::from(process::id()));
@@ -182,7 +186,8 @@ mod tests {
         let path = folder.path().join("notify");
         let socket = UnixDatagram::bind(&path).unwrap();
         let (health, shutdown) = (Health::new(), CancellationToken::new());
-        let supervisor = Supervisor::tell_by(variables(path.to_str().unwrap()), &health, &shutdown);
+        let supervisor =
+            Supervisor::start_with_env(variables(path.to_str().unwrap()), &health, &shutdown);
         assert_eq!(heard(&socket).await, "WATCHDOG=1", "it lives before it is ready");
         health.ready();
         assert_eq!(news(&socket).await, "READY=1");
@@ -197,7 +202,8 @@ mod tests {
         let path = folder.path().join("notify");
         let socket = UnixDatagram::bind(&path).unwrap();
         let (health, shutdown) = (Health::new(), CancellationToken::new());
-        let supervisor = Supervisor::tell_by(variables(path.to_str().unwrap()), &health, &shutdown);
+        let supervisor =
+            Supervisor::start_with_env(variables(path.to_str().unwrap()), &health, &shutdown);
         shutdown.cancel();
         health.draining();
         supervisor.told().await;
@@ -211,8 +217,8 @@ mod tests {
         let socket = UnixDatagram::bind(&path).unwrap();
         let (health, shutdown) = (Health::new(), CancellationToken::new());
         let _supervisor =
-            Supervisor::tell_by(variables(path.to_str().unwrap()), &health, &shutdown);
-        for _ in 0..2 * BEATS {
+            Supervisor::start_with_env(variables(path.to_str().unwrap()), &health, &shutdown);
+        for _ in 0..2 * HEARTBEATS_PER_TIMEOUT {
             assert_eq!(heard(&socket).await, "WATCHDOG=1");
         }
         health.needs("the port", ready(())).await;
@@ -241,8 +247,8 @@ mod tests {
                 _ => None,
             }
         };
-        assert_eq!(patience(of(process::id())), Some(MINUTE));
-        assert_eq!(patience(of(process::id() + 1)), None);
-        assert_eq!(patience(|_| None), None);
+        assert_eq!(watchdog_timeout(of(process::id())), Some(MINUTE));
+        assert_eq!(watchdog_timeout(of(process::id() + 1)), None);
+        assert_eq!(watchdog_timeout(|_| None), None);
     }
 }

@@ -27,9 +27,9 @@ pub(crate) fn decode(prefix: u8, digits: &[u8]) -> Option<Vec<u8>> {
         b'F' => HEXUPPER.decode(digits).ok(),
         b'u' => BASE64URL_NOPAD.decode(digits).ok(),
         b'm' => BASE64_NOPAD.decode(digits).ok(),
-        b'z' => convert(BASE58, digits),
-        b'k' => convert(BASE36_LOWER, digits),
-        b'K' => convert(BASE36_UPPER, digits),
+        b'z' => decode_radix(BASE58, digits),
+        b'k' => decode_radix(BASE36_LOWER, digits),
+        b'K' => decode_radix(BASE36_UPPER, digits),
         _ => None,
     }
 }
@@ -46,7 +46,7 @@ fn lowercase(upper: &Encoding) -> Encoding {
 }
 
 /// Decodes digits as one large number. Rejects leading zeros: they would encode zero bytes, and no CID starts with one.
-fn convert(alphabet: &[u8], digits: &[u8]) -> Option<Vec<u8>> {
+fn decode_radix(alphabet: &[u8], digits: &[u8]) -> Option<Vec<u8>> {
     let mut bytes: Vec<u8> = Vec::with_capacity(digits.len());
     for digit in digits {
         let mut carry = alphabet.iter().position(|symbol| symbol == digit)?;

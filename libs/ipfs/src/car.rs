@@ -111,7 +111,7 @@ impl Reader {
             }
             let Some(Section { length, bytes }) = &mut self.section else {
                 self.length.push(piece.get_u8());
-                self.section = self.announced()?;
+                self.section = self.begin_section()?;
                 continue;
             };
             let taken = piece.split_to(piece.len().min(*length - bytes.len()));
@@ -124,7 +124,7 @@ impl Reader {
     }
 
     /// Allocates a section once its length prefix is complete. Rejects an invalid length before buffering any data.
-    fn announced(&mut self) -> Result<Option<Section>, InvalidCar> {
+    fn begin_section(&mut self) -> Result<Option<Section>, InvalidCar> {
         let is_whole = self.length.last().is_some_and(|byte| *byte < 0x80);
         if !is_whole && self.length.len() < varint::MAX_BYTES {
             return Ok(None);
@@ -161,16 +161,16 @@ pub fn header(root: &Cid) -> Vec<u8> {
     let length = u8::try_from(cid.len() + 1).expect("a CID is shorter than 256 bytes");
     let (short, long) = ([0x40 | length], [0x58, length]);
     let string = if length < 24 { &short[..] } else { &long[..] };
-    behind_length(&[ROOT, string, &[0], &cid, VERSION])
+    length_prefixed(&[ROOT, string, &[0], &cid, VERSION])
 }
 
 /// Encodes one block of a stream. Pass the CID from the link to the block, because readers expect exactly that CID. It
 /// is written in the version in which it was parsed.
 pub fn section(cid: &Cid, block: &[u8]) -> Vec<u8> {
-    behind_length(&[&cid.as_written(), block])
+    length_prefixed(&[&cid.as_written(), block])
 }
 
-fn behind_length(parts: &[&[u8]]) -> Vec<u8> {
+fn length_prefixed(parts: &[&[u8]]) -> Vec<u8> {
     let length: usize = parts.iter().map(|part| part.len()).sum();
     let mut bytes = Vec::with_capacity(varint::MAX_BYTES + length);
     varint::put(&mut bytes, length as u64);

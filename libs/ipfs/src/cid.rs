@@ -87,7 +87,7 @@ const MAX_INLINE: usize = 128;
 const MAX_TEXT: usize = 1 + 2 * (4 * varint::MAX_BYTES + MAX_INLINE);
 
 /// Text lengths of a blob ID and a quilt patch ID.
-const WALRUS_TEXTS: [usize; 2] = [43, 50];
+const WALRUS_ID_LENGTHS: [usize; 2] = [43, 50];
 
 /// Multicodec codes of the hash functions.
 const IDENTITY: u64 = 0;
@@ -156,7 +156,7 @@ impl Cid {
     /// Some blob IDs parse as CIDs with inline content. No hashed CID has the length of a Walrus ID, so text of that
     /// length is rejected. Where only CIDs are allowed, parse the text instead.
     pub fn is_text(text: &str) -> bool {
-        !WALRUS_TEXTS.contains(&text.len()) && text.parse::<Self>().is_ok()
+        !WALRUS_ID_LENGTHS.contains(&text.len()) && text.parse::<Self>().is_ok()
     }
 
     /// Computes the SHA2-256 CID of a block.
@@ -177,7 +177,7 @@ impl Cid {
     }
 
     /// Reads the CID of a link. An unsupported hash is an error only when the link is followed.
-    pub(crate) fn of_link(mut bytes: &[u8]) -> Result<Self, InvalidCid> {
+    pub(crate) fn from_link(mut bytes: &[u8]) -> Result<Self, InvalidCid> {
         let cid = Self::take_any(&mut bytes)?;
         if bytes.is_empty() { Ok(cid) } else { Err(InvalidCid::Length) }
     }

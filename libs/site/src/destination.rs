@@ -5,7 +5,7 @@ use percent_encoding::{
 };
 use wcdn_proto::composed;
 
-use super::pattern::is_of_name;
+use super::pattern::is_placeholder_char;
 
 /// A target URL with placeholders, such as `/blog/:splat` or `https://example.com/:year`. It is either a local path
 /// with one leading slash, or has a scheme and host that no request path can change.
@@ -13,7 +13,7 @@ use super::pattern::is_of_name;
 pub(super) struct Destination(Box<str>);
 
 /// Maximum length of a target URL in bytes.
-const MAX_ADDRESS: usize = 8 << 10;
+const MAX_URL_BYTES: usize = 8 << 10;
 
 /// Characters to percent-encode in a target. `%` is excluded, because users write both encoded and unencoded URLs.
 const TEXT: &AsciiSet = &CONTROLS
@@ -47,26 +47,26 @@ impl Destination {
     pub(super) fn parse(text: &str) -> Option<Self> {
         let address = utf8_percent_encode(text, TEXT).to_string();
         let is_here = address.starts_with('/') && !address.starts_with("//");
-        (is_here || is_elsewhere(&address)).then(|| Self(address.into()))
+        (is_here || is_external_url(&address)).then(|| Self(address.into()))
     }
 
     /// Returns whether the target is a path on this site.
-    pub(super) fn is_here(&self) -> bool {
+    pub(super) fn is_local(&self) -> bool {
         self.0.starts_with('/')
     }
 
     /// Substitutes `values` for the placeholders. Returns `None` if the URL becomes too long.
-    pub(super) fn address(&self, values: &[(&str, &str)]) -> Option<String> {
+    pub(super) fn expand(&self, values: &[(&str, &str)]) -> Option<String> {
         let (mut address, mut rest) = (String::new(), &*self.0);
         while let Some((before, behind)) = rest.split_once(':') {
-            let end = behind.find(|c: char| !is_of_name(c)).unwrap_or(behind.len());
+            let end = behind.find(|c: char| !is_placeholder_char(c)).unwrap_or(behind.len());
             let (name, behind) = behind.split_at(end);
             address.push_str(before);
             match values.iter().find(|(known, _)| *known == name) {
                 Some((_, value)) => address.extend(utf8_percent_encode(value, VALUE)),
                 None => address.extend([":", name]),
             }
-            if address.len() > MAX_ADDRESS {
+            if address.len() > MAX_URL_BYTES {
                 return None;
             }
             rest = behind;
@@ -81,12 +81,12 @@ impl Destination {
 }
 
 /// Encodes a site path as a URL path.
-pub(super) fn address_of(path: &str) -> String {
+pub(super) fn encode_path(path: &str) -> String {
     format!("/{}", utf8_percent_encode(path.trim_start_matches('/'), VALUE))
 }
 
 /// Decodes the site path from a local URL.
-pub(super) fn path_at(address: &str) -> Option<String> {
+pub(super) fn decode_path(address: &str) -> Option<String> {
     let path = address.strip_prefix('/')?.split(['?', '#']).next()?;
     let path = percent_decode_str(path).decode_utf8().ok()?;
     Some(composed(&path).into_owned())
@@ -104,7 +104,7 @@ pub(super) fn with_query(address: String, query: Option<&str>) -> String {
 }
 
 /// Returns whether a URL has an HTTP(S) scheme and a complete host, without credentials.
-fn is_elsewhere(address: &str) -> bool {
+fn is_external_url(address: &str) -> bool {
     let behind = ["https://", "http://"].into_iter().find_map(|it| address.strip_prefix(it));
     let Some(authority) = behind.and_then(|rest| rest.split(['/', '?', '#']).next()) else {
         return false;
@@ -134,7 +134,7 @@ mod tests {
             ("https://example.com:8080/:year", "https://example.com:8080/2026"),
             ("http://example.com", "http://example.com"),
         ] {
-            let address = Destination::parse(text).unwrap().address(&VALUES);
+            let address = Destination::parse(text).unwrap().expand(&VALUES);
             assert_eq!(address.as_deref(), Some(expected), "{text}");
         }
     }
@@ -163,8 +163,8 @@ mod tests {
     fn an_address_does_not_grow_without_end() {
         let many = Destination::parse(&format!("/{}", ":splat".repeat(100))).unwrap();
         let long = "x".repeat(100);
-        assert!(many.address(&[("splat", "x")]).is_some());
-        assert!(many.address(&[("splat", long.as_str())]).is_none());
+        assert!(many.expand(&[("splat", "x")]).is_some());
+        assert!(many.expand(&[("splat", long.as_str())]).is_none());
     }
 
     #[test]

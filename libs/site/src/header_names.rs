@@ -3,7 +3,7 @@
 use http::HeaderName;
 
 /// Headers that control transfer or validation.
-const OF_TRANSFER: [&str; 18] = [
+const TRANSFER_HEADERS: [&str; 18] = [
     "accept-ranges",
     "age",
     "allow",
@@ -25,7 +25,7 @@ const OF_TRANSFER: [&str; 18] = [
 ];
 
 /// Headers that browsers apply to the whole host, and so to all other sites on it.
-const OF_HOST: [&str; 13] = [
+const HOST_WIDE_HEADERS: [&str; 13] = [
     "accept-ch",
     "alt-svc",
     "clear-site-data",
@@ -42,7 +42,7 @@ const OF_HOST: [&str; 13] = [
 ];
 
 /// Headers that the edge sets to describe itself or enforce its guarantees.
-const OF_EDGE: [&str; 9] = [
+const EDGE_HEADERS: [&str; 9] = [
     "cache-status",
     "server",
     "server-timing",
@@ -56,16 +56,18 @@ const OF_EDGE: [&str; 9] = [
 
 /// Reserved header prefixes. CORS is the operator's decision. The others make a proxy in front of the edge serve its
 /// own files, or cache private content regardless of `Cache-Control`.
-const OF_OTHERS: [&str; 6] =
+const RESERVED_PREFIXES: [&str; 6] =
     ["access-control-", "edge-control", "surrogate-", "x-accel-", "x-lighttpd-", "x-sendfile"];
 
 /// Suffix of targeted cache control headers (RFC 9213).
-const OF_CACHES: &str = "-cache-control";
+const TARGETED_CACHE_CONTROL_SUFFIX: &str = "-cache-control";
 
 /// Returns whether a site may set this header on its files.
-pub(super) fn is_of_site(name: &HeaderName) -> bool {
+pub(super) fn is_allowed_header(name: &HeaderName) -> bool {
     let name = name.as_str();
-    let is_listed = [&OF_TRANSFER[..], &OF_HOST, &OF_EDGE].iter().any(|it| it.contains(&name));
-    let is_of_others = OF_OTHERS.iter().any(|beginning| name.starts_with(beginning));
-    !is_listed && !is_of_others && !name.ends_with(OF_CACHES)
+    let is_listed = [&TRANSFER_HEADERS[..], &HOST_WIDE_HEADERS, &EDGE_HEADERS]
+        .iter()
+        .any(|it| it.contains(&name));
+    let is_of_others = RESERVED_PREFIXES.iter().any(|beginning| name.starts_with(beginning));
+    !is_listed && !is_of_others && !name.ends_with(TARGETED_CACHE_CONTROL_SUFFIX)
 }

@@ -9,9 +9,9 @@ use http::{
 };
 
 use super::{
-    header_names::is_of_site,
+    header_names::is_allowed_header,
     ignored::{Ignored, Reason, excerpt},
-    lines::{below, lines, text},
+    lines::{check_limit, lines, text},
     media_type::{MediaType, content_coding},
     pattern::Pattern,
     table::Table,
@@ -51,7 +51,7 @@ const MAX_BYTES: usize = 16 << 10;
 const TOO_LARGE: Reason = Reason::HeadersTooLarge { limit: MAX_BYTES };
 
 /// Headers whose values accumulate across blocks.
-const JOINED: [HeaderName; 5] = [
+const MULTI_VALUE_HEADERS: [HeaderName; 5] = [
     CONTENT_SECURITY_POLICY,
     CONTENT_SECURITY_POLICY_REPORT_ONLY,
     LINK,
@@ -66,7 +66,8 @@ impl Headers {
         // Headers after an ignored path line must not join the block before it.
         let mut has_path = false;
         for (number, line) in lines(file) {
-            let text = below(headers.lines, MAX_LINES, "lines").and_then(|()| text(line, MAX_LINE));
+            let text =
+                check_limit(headers.lines, MAX_LINES, "lines").and_then(|()| text(line, MAX_LINE));
             let result = if is_path(line) {
                 let result = text.and_then(|text| headers.begin_block(number, text));
                 has_path = result.is_ok();
@@ -86,14 +87,14 @@ impl Headers {
     }
 
     fn begin_block(&mut self, line: usize, path: &str) -> Result<(), Reason> {
-        below(self.blocks.len(), MAX_BLOCKS, "paths")?;
+        check_limit(self.blocks.len(), MAX_BLOCKS, "paths")?;
         let pattern = Pattern::parse(path).ok_or_else(|| Reason::Path(excerpt(path)))?;
         self.blocks.add(pattern, Block { line, ..Block::default() });
         Ok(())
     }
 
     /// Lists the blocks that exceed the size limit together with earlier blocks for the same path.
-    pub(super) fn crowded_out(&self) -> impl Iterator<Item = Ignored> {
+    pub(super) fn oversized_blocks(&self) -> impl Iterator<Item = Ignored> {
         let crowded = self.blocks.iter().filter(|(pattern, block)| {
             let path = pattern.example();
             let so_far = self.blocks.matching(&path).take_while(|(_, it)| it.line <= block.line);
@@ -108,7 +109,7 @@ impl Headers {
     }
 
     /// Merges the headers of all blocks that match a path. The last block wins, except for multi-value headers.
-    pub(super) fn of(&self, path: &str) -> HeaderMap {
+    pub(super) fn for_path(&self, path: &str) -> HeaderMap {
         let (mut headers, mut room) = (HeaderMap::new(), MAX_BYTES);
         for (_, block) in self.blocks.matching(path) {
             let Some(left) = room.checked_sub(block.bytes) else { break };
@@ -143,7 +144,7 @@ impl Block {
         }
         let (name, value) = line.split_once(':').ok_or_else(|| Reason::NoColon(excerpt(line)))?;
         let (name, value) = (header_name(name)?, value.trim());
-        if !is_of_site(&name) {
+        if !is_allowed_header(&name) {
             return Err(Reason::ReservedHeader(excerpt(name.as_str())));
         }
         if value.is_empty() {
@@ -165,7 +166,7 @@ impl Block {
         } else {
             HeaderValue::from_str(value).expect("it is printable ASCII")
         };
-        if !JOINED.contains(&name) {
+        if !MULTI_VALUE_HEADERS.contains(&name) {
             self.replaced.push(name.clone());
         }
         self.added.push((name, value));
@@ -192,7 +193,7 @@ mod tests {
 
     /// What a file says of a path, in the order of names.
     fn said(file: &str, path: &str) -> Vec<String> {
-        let headers = Headers::parse(file.as_bytes()).0.of(path);
+        let headers = Headers::parse(file.as_bytes()).0.for_path(path);
         let line = |(name, value): (&HeaderName, &HeaderValue)| {
             format!("{name}: {}", value.to_str().unwrap())
         };
@@ -279,7 +280,7 @@ mod tests {
         let media = |path| headers.media_type(path).map(|it| (it.as_str(), it.is_active()));
         assert_eq!(media("a"), Some(("text/html", true)));
         assert_eq!(media("feed"), Some(("text/plain", false)));
-        assert!(headers.of("a").is_empty());
+        assert!(headers.for_path("a").is_empty());
         assert_eq!(passed_over.len(), 1);
     }
 
@@ -295,7 +296,7 @@ mod tests {
                 .collect()
         };
         let (full, passed_over) = Headers::parse(block("x", 10_000).as_bytes());
-        assert_eq!(full.of("a").len() + passed_over.len(), 10_000);
+        assert_eq!(full.for_path("a").len() + passed_over.len(), 10_000);
         assert!(passed_over.len() > 5_000);
         let two = block("x", 2_000) + &block("y", 2_000);
         assert_eq!(said(&two, "a").len(), 2_000, "the second one has no room");
@@ -307,9 +308,9 @@ mod tests {
             lines in prop::collection::vec("(/\\*|/a| |!|(?i:set-cookie|age|link|x-a)|: ?|\\PC){0,6}", 0..12),
         ) {
             let file = format!("/*\n{}", lines.join("\n"));
-            for (name, value) in &Headers::parse(file.as_bytes()).0.of("a") {
+            for (name, value) in &Headers::parse(file.as_bytes()).0.for_path("a") {
                 let is_visible = value.as_bytes().iter().all(|byte| (32..127).contains(byte));
-                prop_assert!(is_visible && is_of_site(name), "{name}: {value:?}");
+                prop_assert!(is_visible && is_allowed_header(name), "{name}: {value:?}");
             }
         }
     }

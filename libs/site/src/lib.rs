@@ -37,7 +37,7 @@ pub const HEADERS: &str = "_headers";
 pub const MAX_FILE: usize = 256 << 10;
 
 /// Memory used by a parsed line in addition to its text, in bytes.
-const A_LINE: usize = 500;
+const LINE_OVERHEAD_BYTES: usize = 500;
 
 /// The parsed rules of both files. An unsupported line is ignored entirely, never partly applied.
 #[derive(Debug, Default)]
@@ -53,7 +53,7 @@ impl Rules {
     /// Parses both files. Pass an empty slice for a missing file.
     pub fn parse(redirects: &[u8], headers: &[u8]) -> Self {
         let too_large = [redirects, headers].iter().filter(|file| file.len() > MAX_FILE).count();
-        let (redirects, headers) = (readable(redirects), readable(headers));
+        let (redirects, headers) = (to_utf8(redirects), to_utf8(headers));
         let text = redirects.len() + headers.len();
         let (redirects, no_redirects) = Redirects::parse(&redirects);
         let (headers, no_headers) = Headers::parse(&headers);
@@ -63,7 +63,9 @@ impl Rules {
 
     /// Estimates the memory usage in bytes. With short lines, it is many times the size of the files.
     pub fn size(&self) -> usize {
-        size_of::<Self>() + 2 * self.text + A_LINE * (self.redirects.len() + self.headers.len())
+        size_of::<Self>()
+            + 2 * self.text
+            + LINE_OVERHEAD_BYTES * (self.redirects.len() + self.headers.len())
     }
 
     /// Returns the number of lines ignored as unsupported or over a limit. An oversized file counts as one.
@@ -76,7 +78,7 @@ impl Rules {
     /// None of them can harm other sites on the same origin. Append a `Content-Security-Policy` to the edge's policy
     /// instead of replacing it: each additional policy restricts further.
     pub fn headers(&self, path: &str) -> HeaderMap {
-        self.headers.of(path)
+        self.headers.for_path(path)
     }
 
     /// Whether any path has a `Content-Encoding`.
@@ -94,12 +96,12 @@ impl Rules {
 /// Lists what an edge ignores in the vault file called `name`, in line order. Empty unless `name` is [`REDIRECTS`] or
 /// [`HEADERS`].
 pub fn ignored(name: &str, file: &[u8]) -> Vec<Ignored> {
-    let text = readable(file);
+    let text = to_utf8(file);
     let mut ignored = match name {
         REDIRECTS => Redirects::parse(&text).1,
         HEADERS => {
             let (headers, mut ignored) = Headers::parse(&text);
-            ignored.extend(headers.crowded_out());
+            ignored.extend(headers.oversized_blocks());
             ignored
         }
         _ => return Vec::new(),
@@ -113,7 +115,7 @@ pub fn ignored(name: &str, file: &[u8]) -> Vec<Ignored> {
 
 /// Converts a file to UTF-8, or returns it unchanged if it is not valid text. An oversized file becomes empty rather
 /// than truncated, because its end may matter.
-fn readable(file: &[u8]) -> Cow<'_, [u8]> {
+fn to_utf8(file: &[u8]) -> Cow<'_, [u8]> {
     if file.len() > MAX_FILE {
         return Cow::default();
     }

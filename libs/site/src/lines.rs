@@ -20,7 +20,7 @@ pub(super) fn text(line: &[u8], limit: usize) -> Result<&str, Reason> {
 }
 
 /// Checks that there is space for another item after `count` of them.
-pub(super) fn below(count: usize, limit: usize, unit: &'static str) -> Result<(), Reason> {
+pub(super) fn check_limit(count: usize, limit: usize, unit: &'static str) -> Result<(), Reason> {
     if count < limit { Ok(()) } else { Err(Reason::TooMany { limit, unit }) }
 }
 

@@ -125,11 +125,11 @@ fn decoded(text: &str) -> Option<String> {
 }
 
 fn is_name(text: &str) -> bool {
-    text.starts_with(|c: char| c.is_ascii_alphabetic()) && text.chars().all(is_of_name)
+    text.starts_with(|c: char| c.is_ascii_alphabetic()) && text.chars().all(is_placeholder_char)
 }
 
 /// Returns whether a character is valid in a placeholder name.
-pub(super) fn is_of_name(c: char) -> bool {
+pub(super) fn is_placeholder_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }
 

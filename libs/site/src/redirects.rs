@@ -3,9 +3,9 @@
 use http::StatusCode;
 
 use super::{
-    destination::{Destination, path_at, with_query},
+    destination::{Destination, decode_path, with_query},
     ignored::{Ignored, Reason, excerpt},
-    lines::{below, lines, text},
+    lines::{check_limit, lines, text},
     pattern::Pattern,
     table::Table,
 };
@@ -25,7 +25,7 @@ struct Redirect {
 
 /// The action of a rule that matches a path.
 #[derive(Debug, Clone)]
-pub(super) enum Found {
+pub(super) enum RuleAction {
     /// Redirect the client.
     Elsewhere { to: String, status: StatusCode },
     /// Serve the file at this path.
@@ -44,7 +44,7 @@ impl Redirects {
     pub(super) fn parse(file: &[u8]) -> (Self, Vec<Ignored>) {
         let (mut rules, mut ignored) = (Table::default(), Vec::new());
         for (number, line) in lines(file) {
-            let parsed = below(rules.len(), MAX_RULES, "rules")
+            let parsed = check_limit(rules.len(), MAX_RULES, "rules")
                 .and_then(|()| text(line, MAX_LINE))
                 .and_then(rule);
             match parsed {
@@ -61,23 +61,28 @@ impl Redirects {
     }
 
     /// Returns the result of the first rule that matches a path, and whether that rule is forced.
-    pub(super) fn find(&self, path: &str, query: Option<&str>) -> Option<(Found, bool)> {
+    pub(super) fn find(&self, path: &str, query: Option<&str>) -> Option<(RuleAction, bool)> {
         self.0.matching(path).find_map(|(from, redirect)| {
-            Some((redirect.found(&from.values(path), path, query)?, redirect.is_forced))
+            Some((redirect.action_for(&from.values(path), path, query)?, redirect.is_forced))
         })
     }
 }
 
 impl Redirect {
-    fn found(&self, values: &[(&str, &str)], path: &str, query: Option<&str>) -> Option<Found> {
-        let (address, status) = (self.to.address(values)?, self.status);
-        let page = path_at(&address);
+    fn action_for(
+        &self,
+        values: &[(&str, &str)],
+        path: &str,
+        query: Option<&str>,
+    ) -> Option<RuleAction> {
+        let (address, status) = (self.to.expand(values)?, self.status);
+        let page = decode_path(&address);
         if !status.is_redirection() {
-            return Some(Found::Page { path: page?, status });
+            return Some(RuleAction::Page { path: page?, status });
         }
         // A redirect to the requested path would loop forever.
         let is_elsewhere = page.as_deref() != Some(path);
-        is_elsewhere.then(|| Found::Elsewhere { to: with_query(address, query), status })
+        is_elsewhere.then(|| RuleAction::Elsewhere { to: with_query(address, query), status })
     }
 }
 
@@ -99,7 +104,7 @@ fn rule(line: &str) -> Result<(Pattern, Redirect), Reason> {
     if let Some(word) = words.next() {
         return Err(Reason::Condition(excerpt(word)));
     }
-    if !to.is_here() && !status.is_redirection() {
+    if !to.is_local() && !status.is_redirection() {
         return Err(Reason::Proxy);
     }
     Ok((from, Redirect { to, status, is_forced }))
@@ -120,8 +125,8 @@ mod tests {
     fn found(file: &str, path: &str) -> String {
         let (redirects, _) = Redirects::parse(file.as_bytes());
         match redirects.find(path, Some("q=1")).map(|(found, _)| found) {
-            Some(Found::Elsewhere { to, status }) => format!("{} {to}", status.as_u16()),
-            Some(Found::Page { path, status }) => format!("{} [{path}]", status.as_u16()),
+            Some(RuleAction::Elsewhere { to, status }) => format!("{} {to}", status.as_u16()),
+            Some(RuleAction::Page { path, status }) => format!("{} [{path}]", status.as_u16()),
             None => "nothing".into(),
         }
     }

@@ -6,8 +6,8 @@ use http::StatusCode;
 
 use super::{
     Rules,
-    destination::{address_of, with_query},
-    redirects::Found,
+    destination::{encode_path, with_query},
+    redirects::RuleAction,
 };
 
 /// A state machine that resolves a path, using the result of each lookup to choose the next step.
@@ -21,13 +21,13 @@ pub struct Search<'r> {
     path: String,
     query: Option<String>,
     /// The result of the first matching rule, until it is applied.
-    rule: Option<Found>,
+    rule: Option<RuleAction>,
     /// The stage to enter once `tries` is exhausted.
     stage: Stage,
     /// Candidate file names, each with the action to take if the file exists.
-    tries: vec::IntoIter<(String, Then)>,
+    tries: vec::IntoIter<(String, OnMatch)>,
     /// The action to take if the last candidate exists.
-    then: Option<Then>,
+    then: Option<OnMatch>,
     /// Whether the candidates are fallbacks or rewrite targets, rather than the path's own files.
     stands_in: bool,
 }
@@ -53,7 +53,7 @@ pub enum Step {
 
 /// The action to take if a candidate file exists.
 #[derive(Debug, Clone, Copy)]
-enum Then {
+enum OnMatch {
     /// Serve the file.
     Serve(StatusCode),
     /// Redirect to the same path with the trailing slash added or removed.
@@ -94,8 +94,8 @@ impl<'r> Search<'r> {
         if let Some(then) = self.then.take().filter(|_| is_there) {
             (self.stage, self.tries) = (Stage::End, Vec::new().into_iter());
             return match then {
-                Then::Serve(status) => Step::Serve(status),
-                Then::Move => self.moved(),
+                OnMatch::Serve(status) => Step::Serve(status),
+                OnMatch::Move => self.trailing_slash_redirect(),
             };
         }
         loop {
@@ -109,7 +109,7 @@ impl<'r> Search<'r> {
                     let rule = self.rules.redirects.find(&self.path, self.query.as_deref());
                     let is_forced = rule.as_ref().is_some_and(|(_, is_forced)| *is_forced);
                     self.rule = rule.map(|(found, _)| found);
-                    if is_forced && let Some(step) = self.obey() {
+                    if is_forced && let Some(step) = self.apply_rule() {
                         return step;
                     }
                 }
@@ -119,13 +119,14 @@ impl<'r> Search<'r> {
                 }
                 Stage::OtherRules => {
                     self.stage = Stage::NotFound;
-                    if let Some(step) = self.obey() {
+                    if let Some(step) = self.apply_rule() {
                         return step;
                     }
                 }
                 Stage::NotFound => {
                     (self.stage, self.stands_in) = (Stage::End, true);
-                    self.tries = served(self.pages_above(), StatusCode::NOT_FOUND).into_iter();
+                    self.tries =
+                        serve_candidates(self.not_found_pages(), StatusCode::NOT_FOUND).into_iter();
                 }
                 Stage::End => return Step::Nothing,
             }
@@ -148,42 +149,42 @@ impl<'r> Search<'r> {
     }
 
     /// Applies the first matching rule, if there is one.
-    fn obey(&mut self) -> Option<Step> {
+    fn apply_rule(&mut self) -> Option<Step> {
         match self.rule.take()? {
-            Found::Elsewhere { to, status } => {
+            RuleAction::Elsewhere { to, status } => {
                 self.stage = Stage::End;
                 Some(Step::Redirect { to, status })
             }
-            Found::Page { path, status } => {
+            RuleAction::Page { path, status } => {
                 (self.stage, self.stands_in) = (Stage::NotFound, true);
-                self.tries = served(names_of(&path), status).into_iter();
+                self.tries = serve_candidates(candidate_names(&path), status).into_iter();
                 None
             }
         }
     }
 
     /// Returns the candidate files for the path itself.
-    fn files(&self) -> Vec<(String, Then)> {
-        let mut files = served(names_of(&self.path), StatusCode::OK);
+    fn files(&self) -> Vec<(String, OnMatch)> {
+        let mut files = serve_candidates(candidate_names(&self.path), StatusCode::OK);
         if let [_, .., (_, then)] = files.as_mut_slice() {
-            *then = Then::Move;
+            *then = OnMatch::Move;
         }
         files
     }
 
     /// Redirects to add or remove the trailing slash, so that relative links resolve correctly. The redirect is
     /// temporary, because the next upload may reverse it.
-    fn moved(&self) -> Step {
+    fn trailing_slash_redirect(&self) -> Step {
         let to = match self.path.strip_suffix('/') {
-            Some(file) => address_of(file),
-            None => format!("{}/", address_of(&self.path)),
+            Some(file) => encode_path(file),
+            None => format!("{}/", encode_path(&self.path)),
         };
         let to = with_query(to, self.query.as_deref());
         Step::Redirect { to, status: StatusCode::TEMPORARY_REDIRECT }
     }
 
     /// Returns the `404.html` names of the ancestor folders, nearest first.
-    fn pages_above(&self) -> Vec<String> {
+    fn not_found_pages(&self) -> Vec<String> {
         let folders = self.path.match_indices('/').filter_map(|(at, _)| self.path.get(..=at));
         let folders = iter::once("").chain(folders).take(MAX_FOLDERS);
         let mut pages: Vec<_> = folders.map(|folder| format!("{folder}404.html")).collect();
@@ -194,7 +195,7 @@ impl<'r> Search<'r> {
 
 /// Returns the candidate file names for a path. If there are several, the last one belongs to the path with its
 /// trailing slash added or removed.
-fn names_of(path: &str) -> Vec<String> {
+fn candidate_names(path: &str) -> Vec<String> {
     match path.strip_suffix('/') {
         Some(folder) => vec![format!("{path}index.html"), format!("{folder}.html")],
         None if path.is_empty() => vec!["index.html".to_owned()],
@@ -202,6 +203,6 @@ fn names_of(path: &str) -> Vec<String> {
     }
 }
 
-fn served(names: Vec<String>, status: StatusCode) -> Vec<(String, Then)> {
-    names.into_iter().map(|name| (name, Then::Serve(status))).collect()
+fn serve_candidates(names: Vec<String>, status: StatusCode) -> Vec<(String, OnMatch)> {
+    names.into_iter().map(|name| (name, OnMatch::Serve(status))).collect()
 }

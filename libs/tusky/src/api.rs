@@ -5,7 +5,7 @@ use http::{Method, Request, Response};
 use http_body_util::{BodyExt as _, Full, Limited};
 use wcdn_walrus::{Body, HttpClient, Payload};
 
-use crate::{Endpoint, RemoteFile, RemoteId, TuskyError, answer};
+use crate::{Endpoint, RemoteFile, RemoteId, TuskyError, response};
 
 /// An HTTP client for one account. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -15,7 +15,7 @@ pub(crate) struct Api {
 }
 
 /// Maximum response size in bytes. A page has 1,000 files, and each encrypted name takes several kB.
-const MAX_ANSWER: usize = 16 << 20;
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 /// Maximum size of an error body in bytes.
 const MAX_ERROR: usize = 16 << 10;
@@ -53,22 +53,22 @@ impl Api {
     }
 
     pub(crate) async fn get(&self, path: &str) -> Result<Bytes, TuskyError> {
-        whole(self.send(self.request(Method::GET, path, nothing())).await?).await
+        read_body(self.send(self.request(Method::GET, path, empty_body())).await?).await
     }
 
     pub(crate) async fn file(&self, id: &RemoteId) -> Result<RemoteFile, TuskyError> {
-        answer::one(&self.get(&format!("/files/{id}")).await?, self.endpoint.dialect)
+        response::parse_one(&self.get(&format!("/files/{id}")).await?, self.endpoint.dialect)
     }
 }
 
 /// Returns an empty request body.
-pub(crate) fn nothing() -> Payload {
+pub(crate) fn empty_body() -> Payload {
     Full::<Bytes>::default().into()
 }
 
 /// Reads a whole response body.
-pub(crate) async fn whole(response: Response<Body>) -> Result<Bytes, TuskyError> {
-    let body = Limited::new(response.into_body(), MAX_ANSWER).collect().await;
+pub(crate) async fn read_body(response: Response<Body>) -> Result<Bytes, TuskyError> {
+    let body = Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await;
     let body =
         body.map_err(|_| TuskyError::Answer { why: "the body is truncated or too large" })?;
     Ok(body.to_bytes())

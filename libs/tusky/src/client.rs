@@ -13,8 +13,8 @@ use wcdn_walrus::HttpClient;
 use crate::{
     Content, Dialect, Endpoint, NewFile, Page, RemoteFile, RemoteFolder, RemoteId, RemoteVault,
     TuskyError, Upload,
-    answer::{self, Told},
-    api::{Api, nothing, whole},
+    api::{Api, empty_body, read_body},
+    response::{self, FromResponse},
 };
 
 /// A client for one Tusky account. Cheap to clone.
@@ -65,7 +65,10 @@ impl Tusky {
         let mut request = self.api.request(Method::POST, self.vaults_path(), body);
         let media = HeaderValue::from_static("application/json");
         request.headers_mut().insert(header::CONTENT_TYPE, media);
-        answer::one(&whole(self.api.send(request).await?).await?, self.api.endpoint.dialect)
+        response::parse_one(
+            &read_body(self.api.send(request).await?).await?,
+            self.api.endpoint.dialect,
+        )
     }
 
     /// Lists a vault's folders at any depth, excluding those in the trash.
@@ -106,11 +109,11 @@ impl Tusky {
     /// [`TuskyError`].
     pub async fn content(&self, id: &RemoteId) -> Result<Content, TuskyError> {
         let mut request =
-            self.api.request(Method::GET, &format!("/files/{id}/download"), nothing());
+            self.api.request(Method::GET, &format!("/files/{id}/download"), empty_body());
         if self.api.endpoint.dialect == Dialect::V1 {
             *request.uri_mut() = self.api.endpoint.cdn.join(&format!("/{id}"));
         }
-        Ok(Content::of(self.api.send(request).await?))
+        Ok(Content::from_response(self.api.send(request).await?))
     }
 
     /// Starts an upload.
@@ -136,7 +139,7 @@ impl Tusky {
         }
     }
 
-    async fn list_within<T: Told>(
+    async fn list_within<T: FromResponse>(
         &self,
         things: &str,
         vault: &RemoteId,
@@ -151,7 +154,7 @@ impl Tusky {
     }
 
     /// Fetches one page of the maximum size.
-    async fn list<T: Told>(
+    async fn list<T: FromResponse>(
         &self,
         path: &str,
         which: &str,
@@ -165,6 +168,6 @@ impl Tusky {
             after.map(|it| format!("&{token}={}", utf8_percent_encode(it, NON_ALPHANUMERIC)));
         let after = after.unwrap_or_default();
         let answer = self.api.get(&format!("{path}?{which}{limits}{after}")).await?;
-        answer::page(&answer, self.api.endpoint.dialect)
+        response::parse_page(&answer, self.api.endpoint.dialect)
     }
 }

@@ -19,18 +19,18 @@ pub struct Content {
 }
 
 /// Response headers of files that Tusky's clients encrypted.
-const SEALING: [HeaderName; 3] = [
+const ENCRYPTION_HEADERS: [HeaderName; 3] = [
     HeaderName::from_static("encrypted-aes-key"),
     HeaderName::from_static("encrypted-vault-keys"),
     HeaderName::from_static("chunk-size"),
 ];
 
 impl Content {
-    pub(crate) fn of(response: Response<Body>) -> Self {
+    pub(crate) fn from_response(response: Response<Body>) -> Self {
         let (head, body) = response.into_parts();
         let text = |name: HeaderName| head.headers.get(name)?.to_str().ok();
         let length = text(header::CONTENT_LENGTH).and_then(|length| length.parse().ok());
-        let sealing = SEALING.into_iter().filter_map(|name| {
+        let sealing = ENCRYPTION_HEADERS.into_iter().filter_map(|name| {
             let value = head.headers.get(&name)?.clone();
             Some((name, value))
         });

@@ -117,7 +117,7 @@ impl TuskyError {
     }
 
     /// Returns whether an upload can resume after this error, from the offset that Tusky reports.
-    pub(crate) fn leaves_uploads(&self) -> bool {
+    pub(crate) fn is_resumable(&self) -> bool {
         matches!(
             self,
             Self::Connect { .. }

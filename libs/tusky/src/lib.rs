@@ -8,13 +8,13 @@
 //!
 //! Tusky IDs are not Walrus IDs. [`RemoteFile::content_id`] returns a file's Walrus ID once it is stored.
 
-mod answer;
 mod api;
 mod client;
 mod content;
 mod endpoint;
 mod error;
 mod remote;
+mod response;
 mod upload;
 
 pub use client::{Tusky, in_time};

@@ -12,7 +12,7 @@ use wcdn_walrus::{Payload, Pieces};
 
 use crate::{
     RemoteId, TuskyError,
-    api::{Api, nothing},
+    api::{Api, empty_body},
 };
 
 /// Maximum file size in bytes (2,500 MiB).
@@ -23,7 +23,7 @@ const CHUNK: u64 = 5_000_000;
 
 /// Delays before querying the offset after successive failures, as in Tusky's own clients. The upload fails after the
 /// last one.
-const PAUSES: [Duration; 4] =
+const RETRY_DELAYS: [Duration; 4] =
     [Duration::ZERO, Duration::from_millis(500), Duration::from_secs(2), Duration::from_secs(5)];
 
 /// A file to create at the root of an unencrypted vault.
@@ -66,7 +66,7 @@ impl Upload {
             1..=MAX_FILE => {}
             _ => return Err(TuskyError::TooLarge),
         }
-        let mut request = with_version(api.request(Method::POST, "/uploads", nothing()));
+        let mut request = with_version(api.request(Method::POST, "/uploads", empty_body()));
         request.headers_mut().insert(UPLOAD_LENGTH, file.length.into());
         request.headers_mut().insert(UPLOAD_METADATA, metadata(file));
         let response = api.send(request).await?;
@@ -74,18 +74,18 @@ impl Upload {
         let id = location
             .and_then(id_of)
             .ok_or(TuskyError::Answer { why: "the Location header has no upload ID" })?;
-        let mut upload = Self::at_its_start(api, id, file.length);
+        let mut upload = Self::new(api, id, file.length);
         upload.keep_cookies(response.headers());
         Ok(upload)
     }
 
     pub(crate) async fn resume(api: Api, id: RemoteId, length: u64) -> Result<Self, TuskyError> {
-        let mut upload = Self::at_its_start(api, id, length);
-        upload.ask().await?;
+        let mut upload = Self::new(api, id, length);
+        upload.query_offset().await?;
         Ok(upload)
     }
 
-    fn at_its_start(api: Api, id: RemoteId, length: u64) -> Self {
+    fn new(api: Api, id: RemoteId, length: u64) -> Self {
         let cookies = BTreeMap::from([(SESSION.to_owned(), id.to_string())]);
         Self { api, id, length, offset: 0, cookies, setbacks: 0 }
     }
@@ -121,20 +121,20 @@ impl Upload {
             Ok(()) => {
                 TuskyError::Answer { why: "the upload offset did not advance after data was sent" }
             }
-            Err(error) if error.leaves_uploads() => error,
+            Err(error) if error.is_resumable() => error,
             Err(error) => return Err(error),
         };
-        while let Some(pause) = PAUSES.get(self.setbacks) {
+        while let Some(pause) = RETRY_DELAYS.get(self.setbacks) {
             self.setbacks += 1;
             sleep(*pause).await;
-            match self.ask().await {
+            match self.query_offset().await {
                 Ok(()) => {
                     if self.offset > before {
                         self.setbacks = 0;
                     }
                     return Ok(());
                 }
-                Err(error) if error.leaves_uploads() => problem = error,
+                Err(error) if error.is_resumable() => problem = error,
                 Err(error) => return Err(error),
             }
         }
@@ -149,14 +149,14 @@ impl Upload {
         let media = HeaderValue::from_static("application/offset+octet-stream");
         headers.insert(header::CONTENT_TYPE, media);
         let response = self.api.send(request).await?;
-        self.believe(response.headers())
+        self.update_offset(response.headers())
     }
 
     /// Queries the server for the current offset.
-    async fn ask(&mut self) -> Result<(), TuskyError> {
-        let asked = self.api.send(self.request(Method::HEAD, nothing())).await;
+    async fn query_offset(&mut self) -> Result<(), TuskyError> {
+        let asked = self.api.send(self.request(Method::HEAD, empty_body())).await;
         match asked {
-            Ok(response) => self.believe(response.headers()),
+            Ok(response) => self.update_offset(response.headers()),
             // A completed upload may no longer exist. Check for the file, to avoid sending everything again.
             Err(TuskyError::NotFound) => match self.api.file(&self.id).await {
                 Ok(_) => {
@@ -182,7 +182,7 @@ impl Upload {
         request
     }
 
-    fn believe(&mut self, headers: &HeaderMap) -> Result<(), TuskyError> {
+    fn update_offset(&mut self, headers: &HeaderMap) -> Result<(), TuskyError> {
         self.keep_cookies(headers);
         let said = headers.get(UPLOAD_OFFSET).and_then(|offset| offset.to_str().ok()?.parse().ok());
         let is_within = |offset: &u64| *offset <= self.length;

@@ -138,7 +138,7 @@ impl Member {
         shards: Vec<u16>,
     ) -> Option<Self> {
         let name = name.chars().take(MAX_NAME).collect();
-        Some(Self { name, url: place(address)?, key, shards })
+        Some(Self { name, url: parse_address(address)?, key, shards })
     }
 
     fn may_be_public(&self) -> bool {
@@ -148,7 +148,7 @@ impl Member {
 }
 
 /// Converts `host:port` to an HTTPS URL. Rejects any other form.
-fn place(address: &str) -> Option<BaseUrl> {
+fn parse_address(address: &str) -> Option<BaseUrl> {
     let (host, port) = address.rsplit_once(':')?;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.' | '_');
     let is_host = match host.strip_prefix('[') {

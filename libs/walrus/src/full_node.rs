@@ -42,7 +42,7 @@ pub struct FullNode {
 
 /// A connection used for one committee read. Reads are an hour apart.
 #[derive(Debug)]
-struct Line<'a> {
+struct FullNodeConnection<'a> {
     channel: Channel,
     headers: &'a Headers,
 }
@@ -95,7 +95,7 @@ const DEADLINE: Duration = Duration::from_secs(10);
 const BATCH: usize = 200;
 
 /// Maximum response size in bytes. One node's object is about 1,500 bytes.
-const MAX_ANSWER: usize = 16 << 20;
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 const GET: &str = "/sui.rpc.v2.LedgerService/GetObject";
 const GET_BATCH: &str = "/sui.rpc.v2.LedgerService/BatchGetObjects";
@@ -111,7 +111,10 @@ impl FullNode {
     /// # Errors
     /// [`FullNodeError`].
     pub async fn committee(&self, staking: &ObjectId) -> Result<OnChain, FullNodeError> {
-        let line = Line { channel: channel::to(&self.http, &self.url), headers: &self.headers };
+        let line = FullNodeConnection {
+            channel: channel::connect_lazy(&self.http, &self.url),
+            headers: &self.headers,
+        };
         let (contents, _) = line.object(staking).await?;
         let version = layout::version(&contents).ok_or(FullNodeError::Layout { id: *staking })?;
         let id = field_id(staking, version);
@@ -128,10 +131,10 @@ impl FullNode {
     }
 }
 
-impl Line<'_> {
+impl FullNodeConnection<'_> {
     /// Fetches an object's contents and version.
     async fn object(&self, id: &ObjectId) -> Result<(Bytes, u64), FullNodeError> {
-        let asked = GetObjectRequest { read_mask: Some(mask()), ..named(id) };
+        let asked = GetObjectRequest { read_mask: Some(mask()), ..object_request(id) };
         let answer = self.call::<_, GetObjectResponse>(GET, asked).await;
         let answer = answer.map_err(|status| match status.code() {
             Code::NotFound => FullNodeError::Missing { id: *id },
@@ -142,7 +145,7 @@ impl Line<'_> {
 
     /// Fetches the member for each seat, or `None` for an invalid entry.
     async fn members(&self, seats: &[Seat]) -> Result<Vec<Option<Member>>, FullNodeError> {
-        let requests = seats.iter().map(|seat| named(&seat.node)).collect();
+        let requests = seats.iter().map(|seat| object_request(&seat.node)).collect();
         let asked = BatchGetObjectsRequest { requests, read_mask: Some(mask()) };
         let answer = self.call::<_, BatchGetObjectsResponse>(GET_BATCH, asked).await;
         let answer = answer.map_err(FullNodeError::Refused)?;
@@ -155,7 +158,8 @@ impl Line<'_> {
         Q: prost::Message + 'static,
         A: prost::Message + Default + 'static,
     {
-        let mut grpc = Grpc::new(self.channel.clone()).max_decoding_message_size(MAX_ANSWER);
+        let mut grpc =
+            Grpc::new(self.channel.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES);
         grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
         let mut request = Request::new(asked);
         request.set_timeout(DEADLINE);
@@ -197,7 +201,7 @@ impl Seat {
     }
 }
 
-fn named(id: &ObjectId) -> GetObjectRequest {
+fn object_request(id: &ObjectId) -> GetObjectRequest {
     GetObjectRequest { object_id: Some(id.to_string()), ..GetObjectRequest::default() }
 }
 

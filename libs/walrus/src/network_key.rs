@@ -17,7 +17,7 @@ pub struct NetworkKey([u8; Self::LEN]);
 pub struct InvalidNetworkKey;
 
 /// DER prefix of an uncompressed P-256 `SubjectPublicKeyInfo` (RFC 5480 §2), up to X and Y.
-const INFO: [u8; 27] = [
+const SPKI_PREFIX: [u8; 27] = [
     0x30, 0x59, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01, 0x06, 0x08, 0x2a,
     0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07, 0x03, 0x42, 0x00, 0x04,
 ];
@@ -32,8 +32,9 @@ impl NetworkKey {
     }
 
     /// Returns whether a certificate's DER-encoded `SubjectPublicKeyInfo` contains this key.
-    pub(crate) fn is(&self, info: &[u8]) -> bool {
-        let Some((x, y)) = info.strip_prefix(&INFO).and_then(|point| point.split_at_checked(32))
+    pub(crate) fn matches_spki(&self, info: &[u8]) -> bool {
+        let Some((x, y)) =
+            info.strip_prefix(&SPKI_PREFIX).and_then(|point| point.split_at_checked(32))
         else {
             return false;
         };
@@ -93,13 +94,16 @@ mod tests {
         let text = "Ant1DDlh4WuwfvKdx9lzqoL0NeeUdThbN9F64EnA7oL6";
         let key: NetworkKey = text.parse().unwrap();
         assert_eq!((key.to_string().as_str(), key.as_bytes()[0]), (text, 2));
-        let info = |x: &[u8], y_ends: u8| [&INFO[..], x, &[7; 31], &[y_ends]].concat();
+        let info = |x: &[u8], y_ends: u8| [&SPKI_PREFIX[..], x, &[7; 31], &[y_ends]].concat();
         let x = &key.as_bytes()[1..];
-        assert!(key.is(&info(x, 8)));
-        assert!(!key.is(&info(x, 9)), "that is the other point with this X");
-        assert!(!key.is(&info(&[1; 32], 8)));
-        assert!(!key.is(&info(x, 8)[..90]) && !key.is(&[info(x, 8), vec![0]].concat()));
-        assert!(!key.is(&[]));
+        assert!(key.matches_spki(&info(x, 8)));
+        assert!(!key.matches_spki(&info(x, 9)), "that is the other point with this X");
+        assert!(!key.matches_spki(&info(&[1; 32], 8)));
+        assert!(
+            !key.matches_spki(&info(x, 8)[..90])
+                && !key.matches_spki(&[info(x, 8), vec![0]].concat())
+        );
+        assert!(!key.matches_spki(&[]));
     }
 
     #[test]

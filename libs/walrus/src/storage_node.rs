@@ -112,7 +112,7 @@ impl StorageNode {
     ) -> Result<SliverHashes, StorageNodeError> {
         let body = self.open(&format!("/v1/blobs/{id}/metadata")).await?;
         let expected = SliverHashes::bcs_len(encoding);
-        let metadata = read(body, expected).await;
+        let metadata = read_exact_body(body, expected).await;
         let metadata = metadata.ok_or(StorageNodeError::Length { expected })?;
         Ok(SliverHashes::from_bcs(encoding, id, &metadata)?)
     }
@@ -148,18 +148,19 @@ impl StorageNode {
         let length = hashes.column_len();
         let front = length.max(1).ilog2() as usize / 7 + 1;
         let expected = front + length + 4;
-        let sliver = read(body, expected).await.ok_or(StorageNodeError::Length { expected })?;
+        let sliver =
+            read_exact_body(body, expected).await.ok_or(StorageNodeError::Length { expected })?;
         Ok(Bytes::from(sliver).slice(front..front + length))
     }
 }
 
 /// Reads a body of exactly `length` bytes.
-async fn read(body: Body, length: usize) -> Option<Vec<u8>> {
-    read_most(body, length).await.filter(|bytes| bytes.len() == length)
+async fn read_exact_body(body: Body, length: usize) -> Option<Vec<u8>> {
+    read_limited_body(body, length).await.filter(|bytes| bytes.len() == length)
 }
 
 /// Reads a body of at most `most` bytes.
-async fn read_most(mut body: Body, most: usize) -> Option<Vec<u8>> {
+async fn read_limited_body(mut body: Body, most: usize) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(most);
     while let Some(frame) = body.frame().await {
         if let Ok(data) = frame.ok()?.into_data() {

@@ -17,15 +17,15 @@ pub struct Orders {
 
 /// Metric label for the result of an order.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Ended {
+struct OrderResultLabel {
     result: &'static str,
 }
 
 impl Orders {
     /// Creates the counters and registers them.
     pub fn register(to: &mut Registry) -> Self {
-        let orders = Family::<Ended, Counter>::default();
-        let of = |result| orders.get_or_create_owned(&Ended { result });
+        let orders = Family::<OrderResultLabel, Counter>::default();
+        let of = |result| orders.get_or_create_owned(&OrderResultLabel { result });
         let counters = Self { issued: of("issued"), failed: of("failed") };
         to.register("acme_orders", "ACME certificate orders, by result", orders);
         counters

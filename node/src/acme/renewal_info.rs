@@ -18,11 +18,11 @@ pub(super) struct RenewalInfo {
 }
 
 /// Poll interval when the CA gave no advice.
-const PAUSE: Duration = Duration::from_secs(6 * 60 * 60);
+const DEFAULT_POLL_INTERVAL: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// Limits on the poll interval that the CA may request.
-const SHORTEST: Duration = Duration::from_secs(60);
-const LONGEST: Duration = Duration::from_secs(24 * 60 * 60);
+const MIN_POLL_INTERVAL: Duration = Duration::from_secs(60);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 
 impl Default for RenewalInfo {
     /// Returns the state before the first poll, which is due immediately.
@@ -33,25 +33,28 @@ impl Default for RenewalInfo {
 
 impl RenewalInfo {
     /// Keeps the current advice and schedules the next poll.
-    pub(super) fn later(self, now: SystemTime) -> Self {
-        Self { again: now + PAUSE, ..self }
+    pub(super) fn postpone_poll(self, now: SystemTime) -> Self {
+        Self { again: now + DEFAULT_POLL_INTERVAL, ..self }
     }
 }
 
 /// Returns the ID by which the CA identifies a certificate; `None` if the certificate does not identify its issuer.
-pub(super) fn name(certificate: &CertificateDer<'_>) -> Option<CertificateIdentifier<'static>> {
+pub(super) fn certificate_id(
+    certificate: &CertificateDer<'_>,
+) -> Option<CertificateIdentifier<'static>> {
     CertificateIdentifier::try_from(certificate).ok().map(CertificateIdentifier::into_owned)
 }
 
 /// Fetches the renewal window of a certificate. `spread` selects a time within the window.
-pub(super) async fn ask(
+pub(super) async fn fetch(
     account: &Account,
     name: &CertificateIdentifier<'_>,
     spread: f64,
 ) -> Result<RenewalInfo, AcmeError> {
     let reason =
         account.renewal_info(name).await.map_err(AcmeError::answered("renewal information"))?;
-    let (window, again) = (reason.0.suggested_window, reason.1.clamp(SHORTEST, LONGEST));
+    let (window, again) =
+        (reason.0.suggested_window, reason.1.clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL));
     let renewal = schedule::within(window.start.into()..window.end.into(), spread);
     Ok(RenewalInfo { renewal, again: SystemTime::now() + again })
 }

@@ -167,7 +167,7 @@ impl Renewer {
         self.renewal_info = advised.unwrap_or_else(|error| {
             let error: &dyn Error = &error;
             tracing::debug!(error, "cannot get renewal information from the certificate authority");
-            self.renewal_info.later(now)
+            self.renewal_info.postpone_poll(now)
         });
     }
 
@@ -175,16 +175,16 @@ impl Renewer {
         let account = self.on_disk(|store| Ok(store.account())).await?;
         // Nobody gets an account for a question.
         let Some(name) = self.name().await?.filter(|_| account.is_some()) else {
-            return Ok(RenewalInfo::default().later(SystemTime::now()));
+            return Ok(RenewalInfo::default().postpone_poll(SystemTime::now()));
         };
         let account = self.account(Patience::default()).await?;
-        renewal_info::ask(&account, &name, self.spread).await
+        renewal_info::fetch(&account, &name, self.spread).await
     }
 
     /// What the authority knows the certificate by.
     async fn name(&self) -> Result<Option<CertificateIdentifier<'static>>, AcmeError> {
         let kept = self.on_disk(|store| Ok(CertificateDer::from_pem_file(store.certificate())));
-        Ok(kept.await?.ok().and_then(|certificate| renewal_info::name(&certificate)))
+        Ok(kept.await?.ok().and_then(|certificate| renewal_info::certificate_id(&certificate)))
     }
 
     fn due(&self, now: SystemTime) -> SystemTime {

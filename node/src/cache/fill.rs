@@ -8,6 +8,7 @@
 mod assemble;
 mod blame;
 mod coalesce;
+mod completion;
 mod cross_check;
 pub mod error;
 pub(crate) mod failover;
@@ -15,7 +16,6 @@ mod from_ipfs;
 mod from_peers;
 mod from_redis;
 mod hedge;
-mod leaving;
 mod limits;
 pub mod metrics;
 mod old_names;
@@ -51,7 +51,7 @@ use wcdn_walrus::Encoding;
 
 #[doc(hidden)]
 pub use self::old_names::*;
-pub(crate) use self::request::Way;
+pub(crate) use self::request::FillSource;
 #[doc(hidden)]
 pub use self::{Context as Means, Obtained as Had};
 pub use self::{
@@ -81,7 +81,7 @@ use crate::{
 pub struct Fills {
     shared: Arc<Shared>,
     /// Where those get their bytes that are begun by this.
-    way: Way,
+    way: FillSource,
 }
 
 /// What fills work with.
@@ -188,11 +188,11 @@ impl Fills {
             shutdown,
             metrics,
         };
-        Self { shared: Arc::new(shared), way: Way::Walrus }
+        Self { shared: Arc::new(shared), way: FillSource::Walrus }
     }
 
     /// The same fills; those that are begun by it get their bytes in this way.
-    pub(crate) fn by(&self, way: Way) -> Self {
+    pub(crate) fn by(&self, way: FillSource) -> Self {
         Self { shared: Arc::clone(&self.shared), way }
     }
 
@@ -208,7 +208,7 @@ impl Fills {
         total: Option<u64>,
         account: &Account,
     ) -> Result<Joined, FillError> {
-        self.join_for(&FillRequest::of_viewer(key, total, &self.way), account)
+        self.join_for(&FillRequest::for_viewer(key, total, &self.way), account)
     }
 
     fn join_for(&self, request: &FillRequest, account: &Account) -> Result<Joined, FillError> {
@@ -344,26 +344,26 @@ impl Fills {
     /// Whether a slice of any blob can be had by itself, and proved.
     pub(crate) fn proves_slices(&self) -> bool {
         match &self.way {
-            Way::Walrus => self.shared.limits.proves_rows,
-            Way::Ipfs(_) => true,
-            Way::Copy(_) => false,
+            FillSource::Walrus => self.shared.limits.proves_rows,
+            FillSource::Ipfs(_) => true,
+            FillSource::Copy(_) => false,
         }
     }
 
     /// Where the bytes come from that it has fetched, if the region has none.
     pub(crate) fn source(&self) -> Source {
         match &self.way {
-            Way::Walrus => Source::Walrus,
-            Way::Ipfs(_) | Way::Copy(_) => Source::Ipfs,
+            FillSource::Walrus => Source::Walrus,
+            FillSource::Ipfs(_) | FillSource::Copy(_) => Source::Ipfs,
         }
     }
 
     /// Whether a length may be asked for by itself: of a blob it is taken from an origin's word, as slices of large ones need it.
     pub fn probes(&self) -> bool {
         match &self.way {
-            Way::Walrus => !self.shared.limits.strict,
-            Way::Ipfs(body) => body.may_be_long(),
-            Way::Copy(_) => false,
+            FillSource::Walrus => !self.shared.limits.strict,
+            FillSource::Ipfs(body) => body.may_span_blocks(),
+            FillSource::Copy(_) => false,
         }
     }
 

@@ -17,7 +17,7 @@ use super::{Cache, fill::error::FillError};
 use crate::entry::Entry;
 
 /// Minimum size in bytes of a chunk sent with `sendfile`. Smaller chunks are cheaper to copy.
-const FILED: usize = 32 << 10;
+const MIN_SENDFILE_BYTES: usize = 32 << 10;
 
 /// Source of a response's bytes. Cache entries are sent without copying.
 pub(crate) enum Content {
@@ -44,12 +44,12 @@ pub(crate) type Contents =
 #[derive(Debug)]
 pub(crate) struct Piece {
     bytes: Bytes,
-    held: Held,
+    held: MemoryOwner,
 }
 
 /// Owner of a chunk's memory reservation.
 #[derive(Debug)]
-enum Held {
+enum MemoryOwner {
     /// No owner, or the buffer itself.
     Nothing,
     /// A cache entry, and the chunk's offset in it.
@@ -72,7 +72,7 @@ impl Piece {
     /// Returns a file with the same bytes and their offset in it, if the chunk is large and frequently sent.
     pub(crate) fn file(&self, cache: &Cache) -> Option<(&File, u64)> {
         match &self.held {
-            Held::Entry(entry, offset) if self.bytes.len() >= FILED => {
+            MemoryOwner::Entry(entry, offset) if self.bytes.len() >= MIN_SENDFILE_BYTES => {
                 Some((entry.file(cache, *offset)?, *offset))
             }
             _ => None,
@@ -91,7 +91,7 @@ impl Buf for Piece {
 
     fn advance(&mut self, count: usize) {
         self.bytes.advance(count);
-        if let Held::Entry(_, offset) = &mut self.held {
+        if let MemoryOwner::Entry(_, offset) = &mut self.held {
             *offset += count as u64;
         }
     }
@@ -99,7 +99,7 @@ impl Buf for Piece {
 
 impl Content {
     /// Creates a payload from a stream of bytes.
-    pub(crate) fn arriving(
+    pub(crate) fn from_byte_stream(
         bytes: impl Stream<Item = Result<Bytes, Arc<FillError>>> + Send + 'static,
     ) -> Self {
         Self::stream(bytes.map_ok(Self::Bytes))
@@ -119,16 +119,19 @@ impl Content {
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Piece, Arc<FillError>>>> {
         let (bytes, held) = match self {
-            Self::Bytes(bytes) => (take(bytes, most), Held::Nothing),
-            Self::Held(bytes, held) => (take(bytes, most), Held::Other { _held: Arc::clone(held) }),
+            Self::Bytes(bytes) => (take(bytes, most), MemoryOwner::Nothing),
+            Self::Held(bytes, held) => {
+                (take(bytes, most), MemoryOwner::Other { _held: Arc::clone(held) })
+            }
             Self::Entry(entry, range) => {
-                let held = Held::Entry(Arc::clone(entry), range.start);
-                (next_of(entry, range, most), held)
+                let held = MemoryOwner::Entry(Arc::clone(entry), range.start);
+                (next_entry_chunk(entry, range, most), held)
             }
-            Self::Parts(entry, parts) => {
-                (next_part(entry, parts, most), Held::Other { _held: Arc::clone(entry) as _ })
-            }
-            Self::Nothing => (None, Held::Nothing),
+            Self::Parts(entry, parts) => (
+                next_part(entry, parts, most),
+                MemoryOwner::Other { _held: Arc::clone(entry) as _ },
+            ),
+            Self::Nothing => (None, MemoryOwner::Nothing),
             Self::Stream(contents, content) => loop {
                 if let Some(piece) = ready!(content.poll(most, cx)) {
                     return Poll::Ready(Some(piece));
@@ -149,7 +152,7 @@ fn take(bytes: &mut Bytes, most: usize) -> Option<Bytes> {
     (!bytes.is_empty()).then(|| bytes.split_to(most.min(bytes.len())))
 }
 
-fn next_of(entry: &Entry, range: &mut Range<u64>, most: usize) -> Option<Bytes> {
+fn next_entry_chunk(entry: &Entry, range: &mut Range<u64>, most: usize) -> Option<Bytes> {
     let mut piece = entry.piece(range)?;
     piece.truncate(most);
     range.start += piece.len() as u64;
@@ -164,7 +167,7 @@ fn next_part(entry: &Entry, parts: &mut VecDeque<Part>, most: usize) -> Option<B
                 parts.pop_front();
                 return Some(bytes);
             }
-            Part::Range(range) => match next_of(entry, range, most) {
+            Part::Range(range) => match next_entry_chunk(entry, range, most) {
                 Some(piece) => return Some(piece),
                 None => parts.pop_front(),
             },

@@ -27,7 +27,7 @@ pub struct Ipfs {
 }
 
 /// Trustless gateways on the public gateway checker's list of 2026-08-21. They offer no service guarantee.
-const PUBLIC: [&str; 3] =
+const PUBLIC_GATEWAYS: [&str; 3] =
     ["https://ipfs.filebase.io", "https://ipfs.orbitor.dev", "https://dget.top"];
 
 /// Default requests per second to a gateway that the operator lists.
@@ -40,7 +40,7 @@ const PUBLIC_RATE: u32 = 20;
 const MAX_GATEWAYS: usize = 16;
 
 /// Minimum memory: enough for several blocks of up to 2 MiB.
-const LEAST_MEMORY: ByteSize = ByteSize::mib(16);
+const MIN_MEMORY: ByteSize = ByteSize::mib(16);
 
 impl Default for Ipfs {
     fn default() -> Self {
@@ -64,7 +64,7 @@ impl Ipfs {
                 format!("has {count} entries; the maximum is {MAX_GATEWAYS}"),
             );
         }
-        let mut names: Vec<_> = gateways.iter().map(name).collect();
+        let mut names: Vec<_> = gateways.iter().map(gateway_name).collect();
         names.sort();
         for pair in names.windows(2).filter(|pair| pair[0] == pair[1]) {
             problems
@@ -79,7 +79,7 @@ impl Ipfs {
         ];
         not_zero(problems, counts);
         takes_time(problems, [("ipfs.head_timeout", self.head_timeout)]);
-        at_least(problems, "ipfs.memory", self.memory, LEAST_MEMORY);
+        at_least(problems, "ipfs.memory", self.memory, MIN_MEMORY);
     }
 
     /// Returns `fetch` with the gateway-specific overrides applied.
@@ -103,16 +103,16 @@ impl Config {
         let urls = match &self.ipfs.gateways {
             Some(given) => given.clone(),
             None if self.origins.is_empty() => {
-                PUBLIC.map(|url| url.parse().expect("it is a URL")).to_vec()
+                PUBLIC_GATEWAYS.map(|url| url.parse().expect("it is a URL")).to_vec()
             }
             None => Vec::new(),
         };
-        urls.into_iter().map(|url| OriginSpec::new(name(&url), url)).collect()
+        urls.into_iter().map(|url| OriginSpec::new(gateway_name(&url), url)).collect()
     }
 }
 
 /// A name for logs and metrics, made from the host and the port.
-fn name(url: &BaseUrl) -> OriginName {
+fn gateway_name(url: &BaseUrl) -> OriginName {
     let is_plain = |c: &char| c.is_ascii_lowercase() || c.is_ascii_digit() || *c == '.';
     let place = url.authority().to_lowercase();
     let place: String = place.chars().map(|c| if is_plain(&c) { c } else { '-' }).collect();
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn public_gateways_are_asked_where_public_aggregators_are() {
-        assert_eq!(Config::default().gateways().len(), PUBLIC.len());
+        assert_eq!(Config::default().gateways().len(), PUBLIC_GATEWAYS.len());
         let own = "[[origin]]\nname = \"mine\"\nurl = \"http://127.0.0.1:9\"\n";
         assert!(config(own).gateways().is_empty());
         assert!(config("[ipfs]\ngateways = []\n").gateways().is_empty());

@@ -16,7 +16,7 @@ pub struct Names {
 }
 
 /// Minimum memory: enough for a few thousand names.
-const LEAST_MEMORY: ByteSize = ByteSize::mib(4);
+const MIN_MEMORY: ByteSize = ByteSize::mib(4);
 
 impl Default for Names {
     fn default() -> Self {
@@ -26,11 +26,11 @@ impl Default for Names {
 
 impl Names {
     /// Returns the bytes of `memory` reserved for website rules.
-    pub(crate) fn for_rules(&self) -> u64 {
+    pub(crate) fn site_rules_bytes(&self) -> u64 {
         self.memory.bytes() / 8
     }
 
     pub(super) fn check(&self, problems: &mut Problems) {
-        at_least(problems, "names.memory", self.memory, LEAST_MEMORY);
+        at_least(problems, "names.memory", self.memory, MIN_MEMORY);
     }
 }

@@ -78,23 +78,23 @@ impl OwnerHeaders {
 }
 
 /// Representation headers, which a 304 response omits.
-pub(crate) const OF_BODY: [HeaderName; 3] =
+pub(crate) const REPRESENTATION_HEADERS: [HeaderName; 3] =
     [CONTENT_ENCODING, CONTENT_DISPOSITION, CONTENT_LANGUAGE];
 
 /// Validates a disposition: `inline` or `attachment`, with any parameters (RFC 6266).
 fn disposition(text: &str) -> Option<HeaderValue> {
     let kind = text.split(';').next()?.trim();
     let is_known = ["inline", "attachment"].iter().any(|known| kind.eq_ignore_ascii_case(known));
-    visible(text, MAX_DISPOSITION).filter(|_| is_known)
+    printable_value(text, MAX_DISPOSITION).filter(|_| is_known)
 }
 
 fn languages(text: &str) -> Option<HeaderValue> {
     let is_one = |c: char| c.is_ascii_alphanumeric() || "-, ".contains(c);
-    visible(text, MAX_LANGUAGE).filter(|_| text.chars().all(is_one))
+    printable_value(text, MAX_LANGUAGE).filter(|_| text.chars().all(is_one))
 }
 
 /// Converts `text` to a header value if it has 1 to `most` printable ASCII characters.
-fn visible(text: &str, most: usize) -> Option<HeaderValue> {
+fn printable_value(text: &str, most: usize) -> Option<HeaderValue> {
     let text = text.trim();
     let fits = !text.is_empty() && text.len() <= most;
     let is_visible = text.bytes().all(|byte| (b' '..=b'~').contains(&byte));

@@ -31,14 +31,14 @@ impl Committees {
         let kept = disk.as_ref().and_then(|disk| Committee::decode(&disk.committee()?[..]).ok());
         let this = Self { members, disk, present: Mutex::default() };
         if let Some(kept) = kept {
-            this.follow(&kept);
+            this.apply_membership(&kept);
             *this.present.lock() = kept;
         }
         this
     }
 
     /// Applies a committee from a control plane, unless the current one is newer.
-    pub(super) fn take(&self, mut given: Committee) {
+    pub(super) fn update(&self, mut given: Committee) {
         // Clamp the timestamp, so that a control plane with a fast clock cannot block later updates.
         given.read_at_ms = given.read_at_ms.min(now_ms());
         let mut present = self.present.lock();
@@ -50,14 +50,14 @@ impl Committees {
         if is_same {
             return;
         }
-        self.follow(&present);
+        self.apply_membership(&present);
         if let Some(disk) = &self.disk {
             disk.keep_committee(present.encode_to_vec());
         }
     }
 
-    fn follow(&self, committee: &Committee) {
-        let members: Vec<_> = committee.nodes.iter().filter_map(member).collect();
+    fn apply_membership(&self, committee: &Committee) {
+        let members: Vec<_> = committee.nodes.iter().filter_map(parse_member).collect();
         let (epoch, nodes) = (committee.epoch, members.len());
         let left_out = committee.nodes.len() - nodes;
         tracing::info!(
@@ -86,7 +86,7 @@ fn now_ms() -> u64 {
 }
 
 /// Validates a storage node. The control plane has already done so, but may run another version.
-fn member(node: &StorageNode) -> Option<Member> {
+fn parse_member(node: &StorageNode) -> Option<Member> {
     let key = match &node.network_key[..] {
         [] => None,
         key => Some(key.try_into().ok()?),
@@ -154,10 +154,10 @@ mod tests {
             (4, "old.example:1", "a.example:1"),
             (u64::MAX, "b.example:1", "b.example:1"),
         ] {
-            edge_before.committees.take(committee(read_at_ms, address));
+            edge_before.committees.update(committee(read_at_ms, address));
             assert_eq!(edge_before.asks().as_deref(), Some(in_force));
         }
-        edge_before.committees.take(committee(now_ms() + 1_000, "c.example:1"));
+        edge_before.committees.update(committee(now_ms() + 1_000, "c.example:1"));
         assert_eq!(
             edge_before.asks().as_deref(),
             Some("c.example:1"),
@@ -169,7 +169,7 @@ mod tests {
             Some("c.example:1")
         );
         // None at all is a word, too.
-        edge_before.committees.take(Committee { read_at_ms: u64::MAX, ..Committee::default() });
+        edge_before.committees.update(Committee { read_at_ms: u64::MAX, ..Committee::default() });
         assert_eq!(edge_before.asks(), None);
     }
 
@@ -182,7 +182,7 @@ mod tests {
         for (read_at_ms, allow_private) in [(5, false), (6, true), (7, false)] {
             let mut given = Committee { allow_private, ..committee(read_at_ms, &address) };
             given.nodes[2].network_key = vec![2; 33].into();
-            edge.committees.take(given);
+            edge.committees.update(given);
             let node = edge.proofs.nodes().of_shard(0).unwrap();
             let id = BlobId::from_bytes([7; 32]);
             tokio::select! {
@@ -200,7 +200,7 @@ mod tests {
         let storage_nodes = vec!["http://own.example".parse().unwrap()];
         let own =
             edge(folder.path(), &config::Walrus { storage_nodes, ..config::Walrus::default() });
-        own.committees.take(committee(5, "a.example:1"));
+        own.committees.update(committee(5, "a.example:1"));
         assert_eq!(own.asks(), None);
         own.disk.save(&Log::none()).unwrap();
         assert!(

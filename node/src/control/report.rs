@@ -24,7 +24,7 @@ use crate::{
     content::Source,
     event_log::Log,
     events::outcome::Outcomes,
-    machine::{Load, Machine},
+    machine::{Machine, ResourceUsage},
     origin::Pool,
     pins::reports::{Mark, Reports},
     storage_nodes::metrics::ProofMetrics,
@@ -57,8 +57,13 @@ impl Sources {
     fn live(&self) -> Live {
         let Self { meters, cache, machine, .. } = self;
         let totals = meters.read();
-        let Load { processors, memory_bytes, memory_limit_bytes, disk_bytes, disk_free_bytes } =
-            machine.load();
+        let ResourceUsage {
+            processors,
+            memory_bytes,
+            memory_limit_bytes,
+            disk_bytes,
+            disk_free_bytes,
+        } = machine.load();
         let (head_classes, heads) = heads_to_wire(&totals.heads);
         Live {
             requests: totals.by_source(&Source::ALL),
@@ -266,7 +271,7 @@ mod tests {
         let mut reporter = Reporter::new(sources.clone(), &welcome, Marks::default());
         assert_eq!(reporter.report().0.checks, Some(Checks::default()));
         assert_eq!(reporter.report().0.checks, None);
-        sources.proofs.checked("proof");
+        sources.proofs.record_check("proof");
         assert_eq!(reporter.report().0.checks, Some(Checks { by_proof: 1, by_id: 0 }));
     }
 

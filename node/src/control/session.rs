@@ -229,7 +229,7 @@ impl Session {
         };
         let Context { open_sessions, sources, names, issuer_keys, .. } = &*self.context;
         let (began, welcome) = (Instant::now(), &opened.welcome);
-        names.greet(welcome.now_ms);
+        names.on_session_start(welcome.now_ms);
         let count = sources.log.metrics.sessions(self.endpoint.url());
         let _place = open_sessions.open(opened.client.clone(), welcome.instance, count);
         self.instance = welcome.instance;
@@ -288,7 +288,7 @@ impl Session {
                     match message {
                         Ok(Some(SessionResponse { kind })) => match kind {
                             Some(Down::Origins(pool)) => origins.take(head.epoch, pool),
-                            Some(Down::Committee(committee)) => committees.take(committee),
+                            Some(Down::Committee(committee)) => committees.update(committee),
                             Some(Down::Head(at)) => {
                                 head = head.max(at.into());
                                 sources.log.positions.head(head);
@@ -296,7 +296,7 @@ impl Session {
                             Some(Down::Ask(ask)) => asks.push(inspector.answer(ask)),
                             Some(Down::Preload(piece)) => preloads.take(piece),
                             Some(Down::Keys(part)) => keys.take(part, &sources.log.keys),
-                            Some(Down::Cordon(word)) => cordon.hear(word),
+                            Some(Down::Cordon(word)) => cordon.apply(word),
                             Some(Down::Welcome(_)) | None => {}
                         },
                         Ok(None) => return Ended::Closed,

@@ -58,7 +58,7 @@ pub(crate) struct Context {
 #[derive(Debug)]
 pub(crate) struct Recorder {
     context: Context,
-    counted: Mutex<Counted>,
+    counted: Mutex<Checkpoint>,
     /// Clients of the last open sessions, kept for the final report because sessions close earlier in shutdown.
     clients: Mutex<Vec<(u64, Client)>>,
     cannot_save: AtomicBool,
@@ -66,14 +66,14 @@ pub(crate) struct Recorder {
 
 /// Time and totals of the last aggregation.
 #[derive(Debug)]
-struct Counted {
+struct Checkpoint {
     until_ms: u64,
     totals: Totals,
 }
 
 /// Error from sending traffic records.
 #[derive(Debug, thiserror::Error)]
-enum Untold {
+enum ReportError {
     #[error("timed out sending traffic records to a control plane")]
     Silent,
     #[error("the control plane rejected the traffic records")]
@@ -89,15 +89,15 @@ const RECORD_MS: u64 = 10_000;
 
 /// Timeouts for one report: normally, when the control plane's database may be busy, and at shutdown, which has one
 /// second in total.
-const PATIENCE: Duration = Duration::from_secs(10);
-const LAST_PATIENCE: Duration = Duration::from_millis(500);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
+const SHUTDOWN_REPORT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Maximum jitter before reporting, since all nodes close their records at the same time.
-const SPREAD: Duration = Duration::from_secs(2);
+const REPORT_JITTER: Duration = Duration::from_secs(2);
 
 /// Backoff after a failed report, which doubles up to the maximum.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
-const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
 impl Meters {
     /// Returns the totals since the node started.
@@ -113,7 +113,7 @@ impl Recorder {
         let until_ms = context.names.clock().now_ms();
         Self {
             context,
-            counted: Mutex::new(Counted { until_ms, totals: Totals::default() }),
+            counted: Mutex::new(Checkpoint { until_ms, totals: Totals::default() }),
             clients: Mutex::default(),
             cannot_save: AtomicBool::new(false),
         }
@@ -123,17 +123,18 @@ impl Recorder {
     pub(crate) async fn run(self: Arc<Self>, shutdown: CancellationToken) {
         tokio::join!(
             shutdown.run_until_cancelled(self.count_each_second()),
-            shutdown.run_until_cancelled(self.keep()),
-            shutdown.run_until_cancelled(self.tell()),
+            shutdown.run_until_cancelled(self.save_loop()),
+            shutdown.run_until_cancelled(self.report_loop()),
         );
         self.count(true).await;
         self.save().await;
-        self.context.spool.leave();
+        self.context.spool.prepare_shutdown();
         let clients = std::mem::take(&mut *self.clients.lock());
         // Records not sent by the timeout are sent after the next start.
-        let telling =
-            async { while let Ok(true) = self.tell_next(clients.clone(), LAST_PATIENCE).await {} };
-        drop(timeout(LAST_PATIENCE, telling).await);
+        let telling = async {
+            while let Ok(true) = self.report_next(clients.clone(), SHUTDOWN_REPORT_TIMEOUT).await {}
+        };
+        drop(timeout(SHUTDOWN_REPORT_TIMEOUT, telling).await);
         self.save().await;
     }
 
@@ -160,25 +161,25 @@ impl Recorder {
         let (now_ms, totals) = (names.clock().now_ms(), meters.read());
         let mut part = totals.since(&counted.totals);
         if let Some(counters) = meters.edge.counters() {
-            counters.take(&mut part);
+            counters.drain_into(&mut part);
         }
-        let (until_ms, next_ms) = end(counted.until_ms, now_ms);
+        let (until_ms, next_ms) = interval_end(counted.until_ms, now_ms);
         let closes = is_last || next_ms.is_some();
         // A record covers its whole interval even if idle, but an idle second need not be saved.
         if closes || part != Traffic::default() {
             (part.from_ms, part.until_ms) = (counted.until_ms, until_ms);
             spool.add(&part, closes);
-            *counted = Counted { until_ms: next_ms.unwrap_or(until_ms), totals };
+            *counted = Checkpoint { until_ms: next_ms.unwrap_or(until_ms), totals };
         }
     }
 
-    async fn keep(&self) {
+    async fn save_loop(&self) {
         loop {
             // Wake at least every second, so that an idle host is sampled too.
             drop(timeout(Duration::from_secs(1), self.context.spool.changed()).await);
             self.save().await;
             let machine = Arc::clone(&self.context.machine);
-            drop(spawn_blocking(move || machine.look()).await);
+            drop(spawn_blocking(move || machine.sample()).await);
         }
     }
 
@@ -192,19 +193,19 @@ impl Recorder {
         }
     }
 
-    async fn tell(&self) {
-        let (mut pause, mut was_told) = (FIRST_PAUSE, false);
+    async fn report_loop(&self) {
+        let (mut pause, mut was_told) = (INITIAL_BACKOFF, false);
         loop {
             let clients = self.context.open_sessions.clients().await;
             if clients.is_empty() {
                 continue;
             }
             self.clients.lock().clone_from(&clients);
-            match self.tell_next(clients, PATIENCE).await {
-                Ok(true) => (pause, was_told) = (FIRST_PAUSE, false),
+            match self.report_next(clients, REPORT_TIMEOUT).await {
+                Ok(true) => (pause, was_told) = (INITIAL_BACKOFF, false),
                 Ok(false) => {
                     self.context.spool.closed().await;
-                    sleep(SPREAD.mul_f64(rand::random())).await;
+                    sleep(REPORT_JITTER.mul_f64(rand::random())).await;
                 }
                 Err(untold) => {
                     if !std::mem::replace(&mut was_told, true) {
@@ -215,37 +216,37 @@ impl Recorder {
                         );
                     }
                     sleep(pause.mul_f64(rand::random_range(0.5..1.0))).await;
-                    pause = (pause * 2).min(LONGEST_PAUSE);
+                    pause = (pause * 2).min(MAX_BACKOFF);
                 }
             }
         }
     }
 
     /// Sends the next records to one of `clients`. Returns `false` if none are pending.
-    async fn tell_next(
+    async fn report_next(
         &self,
         clients: Vec<(u64, Client)>,
         patience: Duration,
-    ) -> Result<bool, Untold> {
+    ) -> Result<bool, ReportError> {
         let Context { node, region, open_sessions, spool, .. } = &self.context;
-        let Some(Report { series, records }) = spool.tell() else { return Ok(false) };
+        let Some(Report { series, records }) = spool.next_report() else { return Ok(false) };
         // Save first: a control plane may store the records, so their sequence numbers must survive a crash.
         self.save().await;
         let (node, region) = (node.clone(), region.clone());
         let request = ReportTrafficRequest { node, region, series, records };
-        let mut untold = Untold::Silent;
+        let mut untold = ReportError::Silent;
         for (number, mut client) in clients {
             untold = match timeout(patience, client.report_traffic(request.clone())).await {
                 Ok(Ok(answer)) => {
-                    if !spool.answered(series, answer.into_inner().number) {
+                    if !spool.acknowledge(series, answer.into_inner().number) {
                         // The other control planes share the same database.
-                        return Err(Untold::NotStored);
+                        return Err(ReportError::NotStored);
                     }
                     open_sessions.prefer(number);
                     return Ok(true);
                 }
-                Ok(Err(status)) => Untold::Refused(status),
-                Err(_elapsed) => Untold::Silent,
+                Ok(Err(status)) => ReportError::Refused(status),
+                Err(_elapsed) => ReportError::Silent,
             };
         }
         Err(untold)
@@ -254,7 +255,7 @@ impl Recorder {
 
 /// Returns the end of the interval that began at `from_ms` and, if this closes the record, the start of the next. The
 /// clock may be adjusted, so a record closes when time leaves it in either direction.
-fn end(from_ms: u64, now_ms: u64) -> (u64, Option<u64>) {
+fn interval_end(from_ms: u64, now_ms: u64) -> (u64, Option<u64>) {
     let [from, now] = [from_ms, now_ms].map(|ms| ms - ms % RECORD_MS);
     match from == now {
         true => (now_ms.max(from_ms), None),
@@ -270,17 +271,17 @@ mod tests {
 
     #[test]
     fn records_end_with_their_ten_seconds_and_the_next_begins_there() {
-        assert_eq!(end(60_000, 61_003), (61_003, None));
-        assert_eq!(end(69_001, 70_004), (70_000, Some(70_000)));
-        assert_eq!(end(69_001, 3_600_001), (70_000, Some(3_600_000)), "the machine slept");
-        assert_eq!(end(69_001, 12_345), (70_000, Some(10_000)), "the clock was put back");
-        assert_eq!(end(69_001, 69_000), (69_001, None));
+        assert_eq!(interval_end(60_000, 61_003), (61_003, None));
+        assert_eq!(interval_end(69_001, 70_004), (70_000, Some(70_000)));
+        assert_eq!(interval_end(69_001, 3_600_001), (70_000, Some(3_600_000)), "the machine slept");
+        assert_eq!(interval_end(69_001, 12_345), (70_000, Some(10_000)), "the clock was put back");
+        assert_eq!(interval_end(69_001, 69_000), (69_001, None));
     }
 
     proptest! {
         #[test]
         fn no_part_crosses_a_minute_or_ends_before_it_begins(from_ms: u32, now_ms: u32) {
-            let (until_ms, _) = end(from_ms.into(), now_ms.into());
+            let (until_ms, _) = interval_end(from_ms.into(), now_ms.into());
             let next_minute = (u64::from(from_ms) / 60_000 + 1) * 60_000;
             prop_assert!((u64::from(from_ms)..=next_minute).contains(&until_ms));
         }

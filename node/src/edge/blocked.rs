@@ -24,5 +24,5 @@ pub(super) fn is_confirmed(log: &Log) -> Result<(), ServeError> {
 /// # Errors
 /// [`Code::Blocked`](super::error::Code::Blocked).
 pub(super) fn may_ask(log: &Log, content: &ContentId) -> Result<(), ServeError> {
-    guard::may_ask(log, content).map_err(Into::into)
+    guard::check_not_blocked(log, content).map_err(Into::into)
 }

@@ -19,9 +19,9 @@ use crate::{
         fill::error::FillError,
         payload::{self, Content},
     },
-    event_log::guard::Guard,
+    event_log::guard::BlockGuard,
     names::{File as NamedFile, Vault},
-    traffic::{Count, Named, Tally},
+    traffic::{Count, NamedTarget, Tally},
 };
 
 /// A body of known length.
@@ -78,7 +78,7 @@ pub(super) struct End {
     /// The request, over HTTP/2.
     pub(super) stream: Option<Arc<streams::Stream>>,
     /// What may come to be withheld while it is sent.
-    pub(super) guard: Option<Guard>,
+    pub(super) guard: Option<BlockGuard>,
     pub(super) log: Option<Box<Pending>>,
     /// The vault and the file that the URL names.
     pub(super) file: Option<(Arc<Vault>, Arc<NamedFile>)>,
@@ -106,13 +106,13 @@ impl End {
         *counted = *bytes;
         if count != Count::default() {
             let content = self.guard.as_ref().map(|guard| (guard.content(), tally));
-            let file = self.file.as_ref().map(|(vault, file)| Named {
+            let file = self.file.as_ref().map(|(vault, file)| NamedTarget {
                 vault: vault.id(),
                 file: &file.id,
                 content: file.content,
                 tally: &file.tally,
             });
-            self.connection.metrics.sent(content, file, self.key.as_ref(), count);
+            self.connection.metrics.record_sent(content, file, self.key.as_ref(), count);
         }
     }
 }
@@ -175,7 +175,7 @@ impl http_body::Body for Body {
         }
         let piece = Piece { bytes, stream };
         if let Some(End { guard: Some(guard), connection, stream, .. }) = &mut self.end
-            && !guard.holds(&connection.log)
+            && !guard.is_still_allowed(&connection.log)
         {
             // The connection may have been faster (`Streams::cut_withheld`).
             let is_first = stream.as_ref().is_none_or(|stream| stream.cut());

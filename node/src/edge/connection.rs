@@ -36,7 +36,7 @@ use super::{
 use crate::{
     clients::{Account, Admitted},
     config::Limits,
-    event_log::{Log, guard::Subject},
+    event_log::{Log, guard::GuardedIds},
     overload::ShedReason,
 };
 
@@ -60,7 +60,7 @@ pub(super) struct Connection {
     /// Where responses are counted: by way of the connection, so that cores share no count of who does so.
     pub(super) metrics: Arc<EdgeMetrics>,
     /// Over HTTP/1.1, what was sent last, and may still be on its way.
-    pub(super) sending: Mutex<Option<Subject>>,
+    pub(super) sending: Mutex<Option<GuardedIds>>,
     reset: ResetFlag,
 }
 
@@ -72,7 +72,7 @@ impl Connection {
             Some(streams) => streams.cut_withheld(&self.log),
             None => {
                 let sending = *self.sending.lock();
-                sending.filter(|subject| subject.is_withheld(&self.log)).map(|_| 1)
+                sending.filter(|subject| subject.is_blocked(&self.log)).map(|_| 1)
             }
         }
     }

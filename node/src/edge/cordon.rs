@@ -30,7 +30,7 @@ struct State {
 
 impl Cordon {
     /// Applies a cordon update from a control plane.
-    pub(crate) fn hear(&self, wire::Cordon { cordoned, reason, for_ms }: wire::Cordon) {
+    pub(crate) fn apply(&self, wire::Cordon { cordoned, reason, for_ms }: wire::Cordon) {
         let reason = reason.lines().next().unwrap_or_default().to_owned();
         self.state.reason.lock().clone_from(&reason);
         let ends = (for_ms > 0).then(|| Instant::now().checked_add(Duration::from_millis(for_ms)));
@@ -61,9 +61,9 @@ mod tests {
         let cordon = Cordon::default();
         assert_eq!(cordon.reason(), None);
         let reason = "disk is failing\nready".to_owned();
-        cordon.clone().hear(wire::Cordon { cordoned: true, reason, for_ms: 0 });
+        cordon.clone().apply(wire::Cordon { cordoned: true, reason, for_ms: 0 });
         assert_eq!(cordon.reason().as_deref(), Some("disk is failing"));
-        cordon.hear(wire::Cordon::default());
+        cordon.apply(wire::Cordon::default());
         assert!(!cordon.is_set());
     }
 }

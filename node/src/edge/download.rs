@@ -16,7 +16,7 @@ const MAX_FILENAME: usize = 180;
 
 impl Download {
     /// Reads both parameters from a query, and ignores all others.
-    pub(super) fn of(query: Option<&str>) -> Self {
+    pub(super) fn from_query(query: Option<&str>) -> Self {
         let mut download = Self::default();
         for pair in query.unwrap_or_default().split('&') {
             match pair.split_once('=') {

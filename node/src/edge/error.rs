@@ -7,14 +7,14 @@ use http::{HeaderValue, StatusCode};
 
 use super::{
     http1::request::Refusal,
-    named::Refused,
+    named::AccessDenied,
     path::{Family, PathError},
 };
 use crate::{
     cache::fill::error::{Exhaustion, FillError},
     content::Absence,
-    event_log::guard::Withheld,
-    names::Unanswered,
+    event_log::guard::ContentBlocked,
+    names::LookupUnavailable,
     quilt::QuiltServeError,
 };
 
@@ -300,27 +300,27 @@ impl From<Absence> for ServeError {
     }
 }
 
-impl From<Withheld> for ServeError {
-    fn from(_: Withheld) -> Self {
+impl From<ContentBlocked> for ServeError {
+    fn from(_: ContentBlocked) -> Self {
         Self::withheld()
     }
 }
 
-impl From<Unanswered> for ServeError {
-    fn from(_: Unanswered) -> Self {
+impl From<LookupUnavailable> for ServeError {
+    fn from(_: LookupUnavailable) -> Self {
         Self::unresolved()
     }
 }
 
-impl From<Refused> for ServeError {
-    fn from(refused: Refused) -> Self {
+impl From<AccessDenied> for ServeError {
+    fn from(refused: AccessDenied) -> Self {
         let code = match refused {
-            Refused::NoKey => Code::Unauthenticated,
-            Refused::NoLink
-            | Refused::Key
-            | Refused::Link(_)
-            | Refused::Expired(_)
-            | Refused::Nobody => Code::AccessDenied,
+            AccessDenied::NoKey => Code::Unauthenticated,
+            AccessDenied::NoLink
+            | AccessDenied::Key
+            | AccessDenied::Link(_)
+            | AccessDenied::Expired(_)
+            | AccessDenied::Nobody => Code::AccessDenied,
         };
         Self::new(code, refused.to_string())
     }

@@ -22,7 +22,7 @@ use wcdn_proto::ContentId;
 
 use self::{
     request::{Format, IpfsRequest, RAW_BLOCK},
-    walk::{Thing, Walk, not_cached, verifiable},
+    walk::{CidKind, PathResolver, not_cached, verifiable},
 };
 use super::{
     Edge, blocked,
@@ -35,27 +35,27 @@ use super::{
     serve::Asked,
 };
 use crate::{
-    cache::{Lookup, fill::Way},
+    cache::{Lookup, fill::FillSource},
     content::{
         Described, Source, etag,
         media_type::{self, MediaType},
         owner_headers::OwnerHeaders,
     },
     entry::Level,
-    event_log::{Log, guard::Guard},
+    event_log::{Log, guard::BlockGuard},
     ipfs,
 };
 
 /// State for handling one IPFS request.
-struct Answering<'a> {
+struct IpfsHandler<'a> {
     edge: &'a Edge,
     asked: &'a Asked,
     wanted: &'a IpfsRequest<'a>,
-    walk: Walk<'a>,
+    walk: PathResolver<'a>,
 }
 
 /// The file or folder that a CID resolves to.
-enum Had {
+enum ResolvedCid {
     File(Box<Found>),
     Folder(Arc<Node>),
 }
@@ -74,9 +74,9 @@ const X_IPFS_ROOTS: HeaderName = HeaderName::from_static("x-ipfs-roots");
 ///
 /// # Errors
 /// Invalid requests, and fill errors with [`Code::IpfsNotFound`] in place of [`Code::BlobNotFound`].
-pub(super) async fn answer(edge: &Edge, asked: &Asked) -> Result<Reply, ServeError> {
+pub(super) async fn handle(edge: &Edge, asked: &Asked) -> Result<Reply, ServeError> {
     let sent = asked.path.as_ref().expect("whoever asks for it has a path");
-    let wanted = &IpfsRequest::read(sent)?.negotiate(&asked.headers);
+    let wanted = &IpfsRequest::parse(sent)?.negotiate(&asked.headers);
     wanted.check(&asked.headers)?;
     edge.own_content.may_ask(&edge.log, &ipfs::id(&wanted.root))?;
     if !edge.ipfs.has_gateways() {
@@ -84,7 +84,7 @@ pub(super) async fn answer(edge: &Edge, asked: &Asked) -> Result<Reply, ServeErr
             "IPFS is not enabled on this edge: no gateways are configured (ipfs.gateways)";
         return Err(ServeError::new(Code::IpfsNotFound, message));
     }
-    let answering = Answering { edge, asked, wanted, walk: Walk::new(edge, asked) };
+    let answering = IpfsHandler { edge, asked, wanted, walk: PathResolver::new(edge, asked) };
     answering.reply().await.map_err(|error| match error.code() {
         Code::BlobNotFound => {
             ServeError::new(Code::IpfsNotFound, "the content was not found on any IPFS gateway")
@@ -93,14 +93,14 @@ pub(super) async fn answer(edge: &Edge, asked: &Asked) -> Result<Reply, ServeErr
     })
 }
 
-impl Answering<'_> {
+impl IpfsHandler<'_> {
     async fn reply(&self) -> Result<Reply, ServeError> {
         let Self { wanted, walk, .. } = self;
-        let cids = walk.along(&wanted.root, &wanted.names).await?;
+        let cids = walk.resolve_path(&wanted.root, &wanted.names).await?;
         let cid = cids.last().unwrap_or(&wanted.root);
         let mut reply = match self.find(cid, cid).await? {
-            Had::File(found) => self.send(cid, cid, wanted.name(), *found)?,
-            Had::Folder(folder) => self.folder(cid, folder).await?,
+            ResolvedCid::File(found) => self.send(cid, cid, wanted.name(), *found)?,
+            ResolvedCid::Folder(folder) => self.folder(cid, folder).await?,
         };
         let below = wanted.path.splitn(3, '/').last().unwrap_or_default();
         let roots = cids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
@@ -133,10 +133,10 @@ impl Answering<'_> {
     /// Serves a folder's index page, or else a listing.
     async fn folder(&self, cid: &Cid, folder: Arc<Node>) -> Result<Reply, ServeError> {
         if !self.wanted.path.ends_with('/') {
-            return moved(self.wanted);
+            return redirect_with_slash(self.wanted);
         }
         if let Some(index) = self.walk.entry(Arc::clone(&folder), INDEX).await?
-            && let Had::File(found) = self.find(&index, cid).await?
+            && let ResolvedCid::File(found) = self.find(&index, cid).await?
         {
             return self.send(&index, cid, INDEX, *found);
         }
@@ -144,8 +144,8 @@ impl Answering<'_> {
             let message = "the folder has no index.html and is too large to list";
             return Err(ServeError::new(Code::IpfsNotFound, message));
         };
-        let guard = Guard::new(&self.edge.log, content_of(cid))?;
-        let page = listing::answer(self.edge, self.asked, cid, entries)?;
+        let guard = BlockGuard::new(&self.edge.log, content_of(cid))?;
+        let page = listing::respond(self.edge, self.asked, cid, entries)?;
         Ok(Reply { guard: Some(guard), ..page.into() })
     }
 
@@ -153,45 +153,49 @@ impl Answering<'_> {
     ///
     /// `target` is the CID that the URL resolves to, and the `ETag`: `cid` itself, or the folder whose index page it
     /// is.
-    async fn find(&self, cid: &Cid, target: &Cid) -> Result<Had, ServeError> {
+    async fn find(&self, cid: &Cid, target: &Cid) -> Result<ResolvedCid, ServeError> {
         verifiable(cid)?;
         // Blocking applies to both the file and the raw block, from any source.
-        may_ask(&self.edge.log, cid)?;
+        check_not_blocked(&self.edge.log, cid)?;
         if self.is_block() || self.walk.is_only_if_cached {
-            return self.had_by_gateways(cid, target).await;
+            return self.fetch_from_gateways(cid, target).await;
         }
         // Skip the gateways for content known to be on Walrus.
         if self.edge.ipfs.copies().is_on_walrus(cid)
             && !self.walk.is_known_file(cid)
-            && let Some(found) = self.had_on_walrus(cid).await
+            && let Some(found) = self.fetch_from_walrus(cid).await
         {
             return Ok(found);
         }
-        let mut from_gateways = Box::pin(self.had_by_gateways(cid, target));
+        let mut from_gateways = Box::pin(self.fetch_from_gateways(cid, target));
         let found = match timeout(HEAD_START, &mut from_gateways).await {
             Ok(found) => found,
             Err(_) => tokio::select! {
-                Some(found) = self.had_on_walrus(cid) => return Ok(found),
+                Some(found) = self.fetch_from_walrus(cid) => return Ok(found),
                 found = from_gateways => found,
             },
         };
         match found {
             Err(error) if copies::may_be_on_walrus(&error) => {
-                self.had_on_walrus(cid).await.ok_or(error)
+                self.fetch_from_walrus(cid).await.ok_or(error)
             }
             found => found,
         }
     }
 
-    async fn had_on_walrus(&self, cid: &Cid) -> Option<Had> {
-        let found = Box::pin(copies::of_cid(self.edge, self.asked, cid)).await?;
-        Some(Had::File(Box::new(found)))
+    async fn fetch_from_walrus(&self, cid: &Cid) -> Option<ResolvedCid> {
+        let found = Box::pin(copies::cid_from_walrus(self.edge, self.asked, cid)).await?;
+        Some(ResolvedCid::File(Box::new(found)))
     }
 
-    async fn had_by_gateways(&self, cid: &Cid, target: &Cid) -> Result<Had, ServeError> {
-        let thing = if self.is_block() { Thing::File } else { self.walk.thing(cid).await? };
+    async fn fetch_from_gateways(
+        &self,
+        cid: &Cid,
+        target: &Cid,
+    ) -> Result<ResolvedCid, ServeError> {
+        let thing = if self.is_block() { CidKind::File } else { self.walk.kind_of(cid).await? };
         match thing {
-            Thing::File => {
+            CidKind::File => {
                 let found = match self.fetch(cid, target).await {
                     Err(error) if !self.is_block() && !self.walk.is_only_if_cached => {
                         let (edge, asked, etag) = (self.edge, self.asked, self.etag(target));
@@ -199,9 +203,9 @@ impl Answering<'_> {
                     }
                     found => found?,
                 };
-                Ok(Had::File(Box::new(found)))
+                Ok(ResolvedCid::File(Box::new(found)))
             }
-            Thing::Folder(folder) => Ok(Had::Folder(folder)),
+            CidKind::Folder(folder) => Ok(ResolvedCid::Folder(folder)),
         }
     }
 
@@ -225,7 +229,7 @@ impl Answering<'_> {
             Lookup::Miss if self.walk.is_only_if_cached => return Err(not_cached()),
             Lookup::Miss => {}
         }
-        let fills = edge.fills.by(Way::Ipfs(Arc::new(body)));
+        let fills = edge.fills.by(FillSource::Ipfs(Arc::new(body)));
         let found = Box::pin(lookup::body(edge, &fills, asked, id)).await?;
         Ok(Found { content, ..found })
     }
@@ -236,7 +240,7 @@ impl Answering<'_> {
         let facts = Facts { about: About::Described(Box::new(described)), ..found.facts };
         let mut reply = respond(self.edge, self.asked, Found { facts, ..found })?;
         // A Walrus copy is cached under another ID, but blocking the CID must still abort the response.
-        let guard = reply.guard.map(|guard| guard.by(&self.edge.log, ipfs::id(cid)));
+        let guard = reply.guard.map(|guard| guard.with_alias(&self.edge.log, ipfs::id(cid)));
         reply.guard = guard.transpose()?;
         Ok(reply)
     }
@@ -285,13 +289,13 @@ fn content_of(cid: &Cid) -> ContentId {
 ///
 /// # Errors
 /// [`Code::Blocked`].
-fn may_ask(log: &Log, cid: &Cid) -> Result<(), ServeError> {
+fn check_not_blocked(log: &Log, cid: &Cid) -> Result<(), ServeError> {
     let ids = ipfs::withheld_by(cid);
     ids.into_iter().try_for_each(|id| blocked::may_ask(log, &ContentId::Blob(id)))
 }
 
 /// Redirects to the same path with a trailing slash, so that relative links resolve inside the folder.
-fn moved(wanted: &IpfsRequest<'_>) -> Result<Reply, ServeError> {
+fn redirect_with_slash(wanted: &IpfsRequest<'_>) -> Result<Reply, ServeError> {
     let query = wanted.query.iter().map(|query| format!("?{query}")).collect::<String>();
     let to = HeaderValue::try_from(format!("{}/{query}", wanted.path));
     let message = "this path is a folder; add a trailing slash";

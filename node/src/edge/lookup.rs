@@ -116,7 +116,7 @@ pub(super) async fn content(
 /// Finds a blob: in memory, by a fill, or slice by slice; and where Walrus fails, in IPFS.
 pub(super) async fn blob(edge: &Edge, asked: &Asked, id: BlobId) -> Result<Found, ServeError> {
     match body(edge, &edge.fills, asked, id).await {
-        Err(error) => Box::pin(copies::of_blob(edge, asked, id, error)).await,
+        Err(error) => Box::pin(copies::blob_from_ipfs(edge, asked, id, error)).await,
         found => found,
     }
 }

@@ -14,7 +14,7 @@ use crate::{
     content::Source,
     histogram::Latencies,
     overload::{Overload, ShedReason},
-    traffic::{Asker, Count, Counted, Counters, Named, STATUS_CLASSES, Totals},
+    traffic::{Count, CountTarget, Counters, NamedTarget, STATUS_CLASSES, Totals, ViewerInfo},
 };
 
 /// Metrics for viewers and responses. Recording a cache hit takes no lock.
@@ -41,30 +41,32 @@ pub struct EdgeMetrics {
 
 /// Labels of the response counter: content source and status class.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Responded {
+struct ResponseLabels {
     source: &'static str,
     status: &'static str,
 }
 
 /// Label of the latency histogram: content source.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct From {
+struct SourceLabel {
     source: &'static str,
 }
 
 impl EdgeMetrics {
     /// Creates the metrics and registers them.
     pub fn new(overload: &Overload, to: &mut Registry) -> Self {
-        let (requests, seconds) =
-            (Family::<Responded, Counter>::default(), Family::<From, Latencies>::default());
+        let (requests, seconds) = (
+            Family::<ResponseLabels, Counter>::default(),
+            Family::<SourceLabel, Latencies>::default(),
+        );
         let metrics = Self {
             requests: Source::ALL.map(Source::as_str).map(|source| {
                 STATUS_CLASSES
-                    .map(|status| requests.get_or_create_owned(&Responded { source, status }))
+                    .map(|status| requests.get_or_create_owned(&ResponseLabels { source, status }))
             }),
             head_seconds: Source::ALL
                 .map(Source::as_str)
-                .map(|source| seconds.get_or_create_owned(&From { source })),
+                .map(|source| seconds.get_or_create_owned(&SourceLabel { source })),
             log_dropped: Counter::default(),
             response_bytes: Counter::default(),
             responses_cut: Counter::default(),
@@ -104,7 +106,7 @@ impl EdgeMetrics {
     }
 
     /// Enables the detailed traffic counters that are reported to control planes.
-    pub(crate) fn begin_to_tell(&self, counters: Counters) {
+    pub(crate) fn enable_traffic_counters(&self, counters: Counters) {
         let _is_first = self.counters.set(counters).is_ok();
     }
 
@@ -115,25 +117,29 @@ impl EdgeMetrics {
 
     /// Records a response whose headers were ready `seconds` after the request.
     pub fn responded(&self, source: Source, status: StatusCode, seconds: f64) {
-        self.begun(source, status, Duration::try_from_secs_f64(seconds).unwrap_or_default());
+        self.count_response(
+            source,
+            status,
+            Duration::try_from_secs_f64(seconds).unwrap_or_default(),
+        );
     }
 
     /// Records a response whose headers were ready after `elapsed`, and the viewer who requested it.
-    pub(crate) fn answered(
+    pub(crate) fn record_response(
         &self,
         source: Source,
         status: StatusCode,
         elapsed: Duration,
-        asker: &Asker<'_>,
+        asker: &ViewerInfo<'_>,
     ) {
-        let before = self.begun(source, status, elapsed);
+        let before = self.count_response(source, status, elapsed);
         if let Some(counters) = self.counters() {
-            counters.answered(before, status, asker);
+            counters.record_response(before, status, asker);
         }
     }
 
     /// Records a response, and returns the previous count for its source and status class.
-    fn begun(&self, source: Source, status: StatusCode, elapsed: Duration) -> u64 {
+    fn count_response(&self, source: Source, status: StatusCode, elapsed: Duration) -> u64 {
         let class = usize::from(status.as_u16() / 100).saturating_sub(2);
         self.head_seconds[source as usize].observe(elapsed);
         self.requests[source as usize][class.min(STATUS_CLASSES.len() - 1)].inc()
@@ -141,16 +147,16 @@ impl EdgeMetrics {
 
     /// Records bytes sent to a viewer, and counts the request with its first bytes. They are attributed to the content,
     /// the named file and the API key, where present.
-    pub(crate) fn sent(
+    pub(crate) fn record_sent(
         &self,
-        content: Option<Counted<'_, ContentId>>,
-        file: Option<Named<'_>>,
+        content: Option<CountTarget<'_, ContentId>>,
+        file: Option<NamedTarget<'_>>,
         key: Option<&KeyId>,
         count: Count,
     ) {
         self.response_bytes.inc_by(count.bytes);
         if let Some(counters) = self.counters() {
-            counters.sent(content, file, key, count);
+            counters.record_sent(content, file, key, count);
         }
     }
 

@@ -4,17 +4,17 @@
 //! - `access`: authorization
 //! - `site`: vaults that are websites
 //! - `overrides`: headers that depend on the stored bytes or on the query
-//! - `terms`: headers that a named response adds to the content's own
+//! - `headers`: headers that a named response adds to the content's own
 //!
-//! [`Visit::decide`] routes a request in one step from cached state. If something is missing, it is fetched and the
+//! [`NamedRequest::decide`] routes a request in one step from cached state. If something is missing, it is fetched and the
 //! decision is made again. A response therefore reflects the names and permissions at the time it starts, however long
 //! its bytes took to fetch.
 
 mod access;
+mod headers;
 mod overrides;
 mod path;
 mod site;
-mod terms;
 
 use std::{ops::ControlFlow, sync::Arc};
 
@@ -25,12 +25,12 @@ use http::{
 };
 use wcdn_proto::pb::edge::v1::FindNamesRequest;
 
-pub(crate) use self::site::{Sites, rule_file};
-use self::{access::Admitted, path::NamedPath, site::RuleFiles, terms::Said};
+pub(crate) use self::site::{SiteRulesCache, rule_file};
 pub(super) use self::{
-    access::Refused,
-    terms::{Lead, Terms},
+    access::AccessDenied,
+    headers::{NamedHeaders, ResolvedFile},
 };
+use self::{access::Audience, headers::HeaderOverrides, path::NamedPath, site::RuleFiles};
 use super::{
     Edge, api_key,
     blocked::may_ask,
@@ -43,7 +43,7 @@ use super::{
 use crate::{
     cache::Lookup,
     content::etag,
-    names::{File, Known, Vault, View},
+    names::{File, NameView, Resolution, Vault},
     site::Rules,
 };
 
@@ -54,37 +54,37 @@ enum Decision {
     /// Load the website's rules first.
     Read(RuleFiles),
     /// Serve a file.
-    Serve(Lead),
+    Serve(ResolvedFile),
     /// Redirect the client.
     Redirect { to: HeaderValue, status: StatusCode, cache_control: HeaderValue },
 }
 
 /// A request for a named URL, and the state gathered for it.
-struct Visit<'a> {
+struct NamedRequest<'a> {
     edge: &'a Edge,
     asked: &'a Asked,
     path: NamedPath<'a>,
-    view: View<'a>,
+    view: NameView<'a>,
     /// Website rules that this request loaded, kept here in case the cache evicts them.
     rules: Option<(RuleFiles, Arc<Rules>)>,
 }
 
 /// A request that is authorized to read a vault.
-struct Open<'a> {
-    visit: &'a Visit<'a>,
+struct AuthorizedRequest<'a> {
+    visit: &'a NamedRequest<'a>,
     vault: Arc<Vault>,
-    admitted: Admitted,
+    admitted: Audience,
 }
 
 /// Maximum lookups and fetches per request. A request needs fewer than half, unless its name keeps changing.
-const MOST_STEPS: usize = 16;
+const MAX_STEPS: usize = 16;
 
 /// Responds from cached state, or returns `None` if the request needs I/O.
-pub(super) fn quickly(edge: &Edge, asked: &Asked) -> Option<Result<Reply, ServeError>> {
-    match Visit::new(edge, asked).and_then(|visit| visit.decide()) {
+pub(super) fn try_cached(edge: &Edge, asked: &Asked) -> Option<Result<Reply, ServeError>> {
+    match NamedRequest::new(edge, asked).and_then(|visit| visit.decide()) {
         Ok(Decision::Serve(lead)) => {
             let file = (Arc::clone(&lead.vault), Arc::clone(&lead.file));
-            Some(at_hand(edge, asked, lead)?.map(|reply| reply.by_name_of(file)))
+            Some(respond_from_memory(edge, asked, lead)?.map(|reply| reply.by_name_of(file)))
         }
         Ok(Decision::Redirect { to, status, cache_control }) => {
             Some(Ok(redirect(to, status, cache_control).into()))
@@ -95,25 +95,26 @@ pub(super) fn quickly(edge: &Edge, asked: &Asked) -> Option<Result<Reply, ServeE
 }
 
 /// Responds after performing any lookups and fetches that the request needs.
-pub(super) async fn fetched(edge: &Edge, asked: &Asked) -> Result<Reply, ServeError> {
-    let (mut visit, mut failure, mut had) = (Visit::new(edge, asked)?, None, None::<Found>);
-    for _ in 0..MOST_STEPS {
+pub(super) async fn fetch(edge: &Edge, asked: &Asked) -> Result<Reply, ServeError> {
+    let (mut visit, mut failure, mut had) = (NamedRequest::new(edge, asked)?, None, None::<Found>);
+    for _ in 0..MAX_STEPS {
         match visit.decide()? {
             Decision::Ask(question) => {
-                if let Some(failure) = failure.take().filter(|_| edge.names.is_silent()) {
+                if let Some(failure) = failure.take().filter(|_| edge.names.is_control_plane_down())
+                {
                     return Err(failure);
                 }
                 let pay =
                     || edge.fills.charge(asked.account()).map_err(|error| ServeError::from(&error));
-                match edge.names.ask(question, pay).await {
-                    Ok(answer) => visit.view.hear(answer),
+                match edge.names.lookup(question, pay).await {
+                    Ok(answer) => visit.view.add_response(answer),
                     // While no control plane responds, stale entries may be used.
-                    Err(error) if edge.names.is_silent() => failure = Some(error),
+                    Err(error) if edge.names.is_control_plane_down() => failure = Some(error),
                     Err(error) => return Err(error),
                 }
             }
             Decision::Read(files) => {
-                let rules = site::read(edge, asked, files).await;
+                let rules = site::load_rules(edge, asked, files).await;
                 visit.rules = Some((files, rules.map_err(ServeError::without_origin_details)?));
             }
             Decision::Redirect { to, status, cache_control } => {
@@ -128,8 +129,8 @@ pub(super) async fn fetched(edge: &Edge, asked: &Asked) -> Result<Reply, ServeEr
                 _ => {
                     let found = lookup::content(edge, asked, lead.file.content).await;
                     had = Some(match lead.admitted {
-                        Admitted::Everybody => found?,
-                        Admitted::Until(_) => found.map_err(ServeError::without_origin_details)?,
+                        Audience::Everybody => found?,
+                        Audience::Until(_) => found.map_err(ServeError::without_origin_details)?,
                     });
                 }
             },
@@ -138,52 +139,52 @@ pub(super) async fn fetched(edge: &Edge, asked: &Asked) -> Result<Reply, ServeEr
     Err(ServeError::unresolved())
 }
 
-impl<'a> Visit<'a> {
+impl<'a> NamedRequest<'a> {
     /// Parses the request's path, without any lookups.
     fn new(edge: &'a Edge, asked: &'a Asked) -> Result<Self, ServeError> {
-        let path = NamedPath::parse(sent(asked).path())?;
-        Ok(Self { edge, asked, path, view: View::new(&edge.names), rules: None })
+        let path = NamedPath::parse(path_and_query(asked).path())?;
+        Ok(Self { edge, asked, path, view: NameView::new(&edge.names), rules: None })
     }
 
     fn decide(&self) -> Result<Decision, ServeError> {
-        if !self.edge.names.are_told() {
+        if !self.edge.names.has_control_plane() {
             return Err(ServeError::untold());
         }
         let vault = match self.view.vault(&self.path.vault) {
-            Known::Something(vault) => vault,
-            Known::Nothing => return Err(ServeError::nameless()),
-            Known::Unknown => return Ok(Decision::Ask(self.first_question())),
+            Resolution::Something(vault) => vault,
+            Resolution::Nothing => return Err(ServeError::nameless()),
+            Resolution::Unknown => return Ok(Decision::Ask(self.initial_query())),
         };
-        let admitted = match access::admit(self, &vault)? {
+        let admitted = match access::authorize(self, &vault)? {
             ControlFlow::Continue(admitted) => admitted,
             ControlFlow::Break(key) => {
-                let question = FindNamesRequest { key_id: key.to_string(), ..self.question() };
+                let question = FindNamesRequest { key_id: key.to_string(), ..self.base_query() };
                 return Ok(Decision::Ask(question));
             }
         };
-        let open = Open { visit: self, vault, admitted };
+        let open = AuthorizedRequest { visit: self, vault, admitted };
         if open.vault.is_site() { site::decide(open) } else { open.decide() }
     }
 
     fn query(&self) -> Option<&'a str> {
-        sent(self.asked).query()
+        path_and_query(self.asked).query()
     }
 
-    fn question(&self) -> FindNamesRequest {
+    fn base_query(&self) -> FindNamesRequest {
         let vault = self.path.vault.as_ref().to_owned();
         FindNamesRequest { vault, ..FindNamesRequest::default() }
     }
 
     /// Builds a query for everything that most requests need from an unknown vault, which may be a website or require
     /// an API key.
-    fn first_question(&self) -> FindNamesRequest {
-        let mut paths = site::RULES.map(str::to_owned).to_vec();
-        if is_of_file(self.path.name()) {
+    fn initial_query(&self) -> FindNamesRequest {
+        let mut paths = site::RULE_FILE_NAMES.map(str::to_owned).to_vec();
+        if is_file_name(self.path.name()) {
             paths.push(self.path.name().to_owned());
         }
         let key = api_key::known(self.edge, &self.asked.headers);
         let key_id = key.map_or_else(String::new, |key| key.id.to_string());
-        FindNamesRequest { paths, key_id, ..self.question() }
+        FindNamesRequest { paths, key_id, ..self.base_query() }
     }
 
     /// Returns the rules parsed from these files, if they are loaded.
@@ -196,40 +197,40 @@ impl<'a> Visit<'a> {
 }
 
 /// Returns the request's raw path and query.
-fn sent(asked: &Asked) -> &PathAndQuery {
+fn path_and_query(asked: &Asked) -> &PathAndQuery {
     asked.path.as_ref().expect("whoever asks for a name has a path")
 }
 
 /// Returns whether `name` can name a file rather than a folder.
-fn is_of_file(name: &str) -> bool {
-    !name.is_empty() && !name.ends_with('/') && !path::has_empty_part(name)
+fn is_file_name(name: &str) -> bool {
+    !name.is_empty() && !name.ends_with('/') && !path::has_empty_segment(name)
 }
 
-impl Open<'_> {
+impl AuthorizedRequest<'_> {
     /// Routes a request to a vault that is not a website.
     fn decide(self) -> Result<Decision, ServeError> {
         let name = self.visit.path.name();
-        if path::has_empty_part(name) {
-            return Err(path::UNFIT.into());
+        if path::has_empty_segment(name) {
+            return Err(path::INVALID_SEGMENT.into());
         }
-        if !is_of_file(name) || !self.covers(name, false) {
+        if !is_file_name(name) || !self.covers(name, false) {
             return Err(ServeError::nameless());
         }
         match self.visit.view.file(&self.vault, name) {
-            Known::Something(file) => self.serve(file, StatusCode::OK, None),
-            Known::Nothing => Err(ServeError::nameless()),
-            Known::Unknown => Ok(self.ask(vec![name.to_owned()])),
+            Resolution::Something(file) => self.serve(file, StatusCode::OK, None),
+            Resolution::Nothing => Err(ServeError::nameless()),
+            Resolution::Unknown => Ok(self.query_paths(vec![name.to_owned()])),
         }
     }
 
     /// Whether the file `name` may answer the request. A signed URL opens only the files that it was signed for.
     /// `is_fallback` is true for the target of a rewrite and for a 404 page.
     fn covers(&self, name: &str, is_fallback: bool) -> bool {
-        self.admitted == Admitted::Everybody || self.visit.path.covers(name, is_fallback)
+        self.admitted == Audience::Everybody || self.visit.path.covers(name, is_fallback)
     }
 
-    fn ask(&self, paths: Vec<String>) -> Decision {
-        Decision::Ask(FindNamesRequest { paths, ..self.visit.question() })
+    fn query_paths(&self, paths: Vec<String>) -> Decision {
+        Decision::Ask(FindNamesRequest { paths, ..self.visit.base_query() })
     }
 
     /// Serves the file, or the version that the query selects, unless it is blocked or not served by this edge.
@@ -237,7 +238,7 @@ impl Open<'_> {
         self,
         file: Arc<File>,
         status: StatusCode,
-        said: Option<Box<Said>>,
+        said: Option<Box<HeaderOverrides>>,
     ) -> Result<Decision, ServeError> {
         let Self { visit, vault, admitted } = self;
         // A signed URL serves only the current version: older ones may have been replaced for a reason.
@@ -245,11 +246,11 @@ impl Open<'_> {
         let file = match version.filter(|number| *number != file.version) {
             None => file,
             Some(version) => match visit.view.version(&file, version) {
-                Known::Something(file) => file,
-                Known::Nothing => return Err(ServeError::nameless()),
-                Known::Unknown => {
+                Resolution::Something(file) => file,
+                Resolution::Nothing => return Err(ServeError::nameless()),
+                Resolution::Unknown => {
                     let file = file.id.to_string();
-                    let question = FindNamesRequest { file, version, ..visit.question() };
+                    let question = FindNamesRequest { file, version, ..visit.base_query() };
                     return Ok(Decision::Ask(question));
                 }
             },
@@ -259,7 +260,7 @@ impl Open<'_> {
         may_ask(log, &file.content)?;
         let said = overrides::with_download(said, visit.path.name(), visit.query(), status);
         let is_by_link = visit.path.link.is_some();
-        Ok(Decision::Serve(Lead { vault, file, status, admitted, is_by_link, said }))
+        Ok(Decision::Serve(ResolvedFile { vault, file, status, admitted, is_by_link, said }))
     }
 
     /// Redirects to another path in the vault, or to another site. A path in the vault keeps the URL prefix, including
@@ -278,7 +279,11 @@ impl Open<'_> {
 }
 
 /// Responds if the file is in memory or the viewer's copy is current.
-fn at_hand(edge: &Edge, asked: &Asked, lead: Lead) -> Option<Result<Reply, ServeError>> {
+fn respond_from_memory(
+    edge: &Edge,
+    asked: &Asked,
+    lead: ResolvedFile,
+) -> Option<Result<Reply, ServeError>> {
     let content = lead.file.content;
     let found = edge.cache.lookup(&lookup::key(&content));
     let validator = || lead.validator(&edge.names, &etag::etag(&content));

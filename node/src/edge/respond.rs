@@ -15,7 +15,7 @@ use super::{
     conditions::{self, Match},
     error::{Code, ServeError},
     multipart,
-    named::{Lead, Terms},
+    named::{NamedHeaders, ResolvedFile},
     range::{self, Resolved},
     response::{About, CacheResult, Facts},
     response_headers::Hit,
@@ -33,7 +33,7 @@ use crate::{
         owner_headers::{self, OwnerHeaders},
     },
     entry::Entry,
-    event_log::guard::Guard,
+    event_log::guard::BlockGuard,
     names::{File, Vault},
     quilt::LargeFile,
 };
@@ -46,7 +46,7 @@ pub(super) struct Reply {
     pub(super) source: Source,
     pub(super) result: Option<CacheResult>,
     /// What it is of, if that may come to be withheld; it counts for that.
-    pub(super) guard: Option<Guard>,
+    pub(super) guard: Option<BlockGuard>,
     /// The vault and the file that the URL names. The response is counted for them.
     pub(super) file: Option<(Arc<Vault>, Arc<File>)>,
 }
@@ -61,7 +61,7 @@ impl Reply {
         content: ContentId,
         response: Response<Body>,
     ) -> Result<Self, ServeError> {
-        let guard = Guard::new(&edge.log, content)?;
+        let guard = BlockGuard::new(&edge.log, content)?;
         Ok(Self { guard: Some(guard), ..response.into() })
     }
 
@@ -130,10 +130,11 @@ impl Found {
     }
 
     /// The same for whom a name led to it.
-    pub(super) fn led_by(mut self, edge: &Edge, lead: Lead) -> Self {
+    pub(super) fn led_by(mut self, edge: &Edge, lead: ResolvedFile) -> Self {
         let is_checked = self.facts.result.level().is_verified();
         let lead = lead.checked_against(&self.facts.about);
-        self.facts.terms = Some(lead.terms(&edge.names, self.facts.about.etag(), is_checked));
+        self.facts.terms =
+            Some(lead.into_headers(&edge.names, self.facts.about.etag(), is_checked));
         self
     }
 }
@@ -151,14 +152,14 @@ enum Window {
 /// # Errors
 /// Ids that are withheld by now, conditions that fail, and ranges that cannot be satisfied.
 pub(super) fn respond(edge: &Edge, asked: &Asked, found: Found) -> Result<Reply, ServeError> {
-    let guard = Guard::new(&edge.log, found.content)?;
+    let guard = BlockGuard::new(&edge.log, found.content)?;
     let (source, result) = (found.facts.source, Some(found.facts.result));
     let reply = |(hit, response)| {
         let (guard, file) = (Some(guard), None);
         Reply { response, hit, source, result, guard, file }
     };
     // A page that says that there is none is sent as a whole, whatever was wanted of the one that is not there.
-    if let Some(status) = found.facts.terms.as_ref().map(Terms::status)
+    if let Some(status) = found.facts.terms.as_ref().map(NamedHeaders::status)
         && status != StatusCode::OK
     {
         return Ok(reply(send(edge, found, status, Window::All)));
@@ -192,7 +193,7 @@ fn not_modified(edge: &Edge, facts: &Facts) -> Response<Body> {
     let mut headers = edge.response_headers.fields(facts, edge.log.confirmation());
     headers.remove(CONTENT_TYPE);
     headers.remove(CONTENT_SECURITY_POLICY);
-    owner_headers::OF_BODY.iter().for_each(|name| drop(headers.remove(name)));
+    owner_headers::REPRESENTATION_HEADERS.iter().for_each(|name| drop(headers.remove(name)));
     *response.headers_mut() = headers;
     response
 }
@@ -207,7 +208,7 @@ fn windows(asked: &Asked, found: &Found) -> Result<(StatusCode, Window), ServeEr
         return whole;
     }
     let is_packed = found.facts.about.owner_headers().is_some_and(OwnerHeaders::is_packed)
-        || found.facts.terms.as_ref().is_some_and(Terms::is_compressed);
+        || found.facts.terms.as_ref().is_some_and(NamedHeaders::is_compressed);
     match range::of(&asked.headers).resolve(found.length) {
         Resolved::Whole => whole,
         Resolved::Single(range) => Ok((StatusCode::PARTIAL_CONTENT, Window::One(range))),
@@ -275,7 +276,7 @@ fn one(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> Body {
     let length = range.end - range.start;
     let bytes = match held {
         Held::Entry(entry) => Content::Entry(entry, range),
-        Held::Reader(reader) => Content::arriving(reader.stream(range)),
+        Held::Reader(reader) => Content::from_byte_stream(reader.stream(range)),
         Held::Large { fills, id, account, is_proved } => {
             slices::content(edge, fills, (id, account), (total, is_proved), range)
         }

@@ -7,7 +7,7 @@ use http::{
     header::{CACHE_CONTROL, ETAG},
 };
 
-use super::named::Terms;
+use super::named::NamedHeaders;
 #[doc(hidden)]
 pub use crate::content::{Described, Source};
 use crate::{
@@ -70,7 +70,7 @@ pub struct Facts {
     /// Whether the name in the URL leads to these bytes for ever.
     pub name_is_immutable: bool,
     /// What is said in the place of what the bytes say, if they were asked for by a name in a vault.
-    pub(super) terms: Option<Terms>,
+    pub(super) terms: Option<NamedHeaders>,
 }
 
 /// What bytes are, by those who know it.
@@ -180,7 +180,7 @@ impl Facts {
 
     /// What the bytes are; `None` where nobody says and none has been seen.
     pub(super) fn media(&self) -> Option<&MediaType> {
-        let said = self.terms.as_ref().and_then(Terms::media);
+        let said = self.terms.as_ref().and_then(NamedHeaders::media);
         said.or_else(|| self.about.media())
     }
 

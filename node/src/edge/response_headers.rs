@@ -14,7 +14,7 @@ use wcdn_proto::NodeId;
 
 use super::{
     cors::Cors,
-    named::Terms,
+    named::NamedHeaders,
     outgoing::{SERVER_TIMING, X_REQUEST_ID, line, number_line},
     response::{About, CacheResult, Facts, validators},
 };
@@ -52,7 +52,7 @@ pub(super) struct Hit {
     entry: Arc<Entry>,
     level: Level,
     log: Confirmation,
-    terms: Option<Terms>,
+    terms: Option<NamedHeaders>,
 }
 
 impl ResponseHeaders {
@@ -104,7 +104,7 @@ impl ResponseHeaders {
                 source: Source::Memory,
                 name_is_immutable: true,
                 terms,
-            } if terms.as_ref().is_none_or(Terms::are_plain) => {
+            } if terms.as_ref().is_none_or(NamedHeaders::has_no_overrides) => {
                 (Some(Hit { entry, level, log, terms }), HeaderMap::new())
             }
             facts => (None, self.fields(&facts, log)),
@@ -117,7 +117,7 @@ impl ResponseHeaders {
         common(&mut headers, self, facts.result, facts.source, log);
         validators(&mut headers, None, facts.lasts());
         individual(&mut headers, &facts.about, facts.terms.as_ref());
-        facts.terms.iter().for_each(|terms| terms.say(&mut headers));
+        facts.terms.iter().for_each(|terms| terms.apply_overrides(&mut headers));
         headers
     }
 
@@ -202,7 +202,7 @@ fn common(
 }
 
 /// What is said of one body. Where a name leads to it, that it does so is the news, so the age is that of this answer.
-fn individual(headers: &mut HeaderMap, about: &About, terms: Option<&Terms>) {
+fn individual(headers: &mut HeaderMap, about: &About, terms: Option<&NamedHeaders>) {
     let (mut etag, mut media, mut sandbox, mut age) =
         (about.etag(), about.media(), SANDBOX, about.age());
     if let Some(terms) = terms {
@@ -232,7 +232,7 @@ fn individual(headers: &mut HeaderMap, about: &About, terms: Option<&Terms>) {
 }
 
 /// Whether whoever asks is to know it. What a file is called in its quilt is nobody's business who has another name for it.
-fn is_told(name: &HeaderName, terms: Option<&Terms>) -> bool {
+fn is_told(name: &HeaderName, terms: Option<&NamedHeaders>) -> bool {
     terms.is_none() || *name != X_QUILT_PATCH_IDENTIFIER
 }
 

@@ -34,8 +34,8 @@ use crate::{
     clients::Account,
     edge::trace,
     entry::quilt_index::Indexed,
-    event_log::{Log, guard::Guard},
-    traffic::Asker,
+    event_log::{Log, guard::BlockGuard},
+    traffic::ViewerInfo,
 };
 
 /// A request, as far as the answer depends on it.
@@ -163,7 +163,7 @@ fn quickly(edge: &Edge, asked: &Asked, target: &Target) -> Option<Result<Reply, 
     }
     match target {
         Target::Status => None,
-        Target::Named => named::quickly(edge, asked),
+        Target::Named => named::try_cached(edge, asked),
         Target::Blob(id) => lookup::known(edge, asked, ContentId::Blob(*id)),
         Target::ByteRange(id) => lookup::held(edge, asked, ContentId::Blob(*id)),
         Target::Patch(id) => lookup::known(edge, asked, ContentId::Patch(*id)),
@@ -227,11 +227,11 @@ async fn fetched(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, Se
         }
         Target::QuiltPatches(quilt) => {
             let list = edge.quilts.list(quilt, asked.account(), edge.patience).await?;
-            let guard = Guard::new(&edge.log, ContentId::Blob(quilt))?;
+            let guard = BlockGuard::new(&edge.log, ContentId::Blob(quilt))?;
             Ok(Reply { guard: Some(guard), ..listing(&list).into() })
         }
-        Target::Named => Box::pin(named::fetched(edge, asked)).await,
-        Target::Ipfs => Box::pin(ipfs::answer(edge, asked)).await,
+        Target::Named => Box::pin(named::fetch(edge, asked)).await,
+        Target::Ipfs => Box::pin(ipfs::handle(edge, asked)).await,
         Target::Status => Ok(status().into()),
     }
 }
@@ -264,8 +264,8 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
         result.unwrap_or_else(|error| failure(&asked, &error).into());
     let (elapsed, status) = (asked.began.elapsed(), response.status());
     let (client, headers) = (asked.client, &asked.headers);
-    let asker = Asker { client, headers, is_proxied: asked.connection.is_proxy };
-    edge.metrics.answered(source, status, elapsed, &asker);
+    let asker = ViewerInfo { client, headers, is_proxied: asked.connection.is_proxy };
+    edge.metrics.record_response(source, status, elapsed, &asker);
     trace::answered(status, source.as_str());
     // What is the same for everybody is among what every hit says.
     if hit.is_none() || edge.cors.depends_on_origin() {
@@ -282,7 +282,7 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     let cache = result.map(CacheResult::as_str);
     let log = asked.log.map(|log| log.answered(status, cache, source.as_str()));
     let (connection, stream) = (asked.connection, asked.stream);
-    let subject = guard.as_ref().map(Guard::subject);
+    let subject = guard.as_ref().map(BlockGuard::subject);
     match (&stream, subject) {
         (None, subject) => *connection.sending.lock() = subject,
         (Some(stream), Some(subject)) => stream.sends(subject),

@@ -153,7 +153,9 @@ impl Reading {
     ) -> Result<Option<Content>, Arc<FillError>> {
         let (level, content) = match ready {
             Ready::Entry(entry, _) => (entry.record().level, Content::Entry(entry, within)),
-            Ready::Streaming(head) => (head.level, Content::arriving(reader.stream(within))),
+            Ready::Streaming(head) => {
+                (head.level, Content::from_byte_stream(reader.stream(within)))
+            }
             Ready::Large { .. } => return Err(Arc::new(FillError::Abandoned)),
         };
         if self.is_proved && !level.is_verified() {

@@ -20,7 +20,7 @@ pub struct Indexed {
     /// Event log position at which the index was fetched.
     token: Position,
     /// Layout for fetching single files, if the quilt is not fetched whole.
-    pub(crate) matrix: Option<Matrix>,
+    pub(crate) matrix: Option<QuiltLayout>,
     /// Expiry time of an unverified index.
     until: Option<Instant>,
     held: Reservation,
@@ -28,7 +28,7 @@ pub struct Indexed {
 
 /// Layout of a quilt that is fetched by column rather than whole.
 #[derive(Debug, Clone)]
-pub(crate) struct Matrix {
+pub(crate) struct QuiltLayout {
     pub(crate) id: BlobId,
     /// Length of the quilt in bytes.
     pub(crate) length: u64,
@@ -38,12 +38,12 @@ pub(crate) struct Matrix {
 }
 
 /// A quilt index for which no memory is reserved yet.
-pub(crate) struct Unplaced {
+pub(crate) struct UnreservedIndex {
     pub(crate) index: QuiltIndex,
     listing: Bytes,
 }
 
-impl Unplaced {
+impl UnreservedIndex {
     /// Renders the JSON listing for the index of `quilt`, which is slow for a large index.
     pub(crate) fn new(index: QuiltIndex, quilt: BlobId) -> Self {
         let listing = listing(&index, quilt).to_string().into();
@@ -56,10 +56,10 @@ impl Unplaced {
     }
 
     /// Attaches a memory reservation, producing a cacheable index.
-    pub(crate) fn held(
+    pub(crate) fn with_reservation(
         self,
         token: Position,
-        matrix: Option<Matrix>,
+        matrix: Option<QuiltLayout>,
         until: Option<Instant>,
         held: Reservation,
     ) -> Indexed {

@@ -12,11 +12,11 @@ use super::Log;
 
 /// Error for content that the control plane has blocked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Withheld;
+pub(crate) struct ContentBlocked;
 
 /// All IDs under which a response's content can be blocked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Subject {
+pub(crate) struct GuardedIds {
     /// The ID under which the content is cached.
     pub(crate) content: ContentId,
     /// Another ID that it was requested by: the CID of a Walrus copy.
@@ -25,44 +25,44 @@ pub(crate) struct Subject {
 
 /// Block check for one response, valid until the block generation changes.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Guard {
-    subject: Subject,
+pub(crate) struct BlockGuard {
+    subject: GuardedIds,
     /// Block generation at the last check.
     blocks: u64,
 }
 
-impl Guard {
+impl BlockGuard {
     /// Checks that `content` is not blocked.
     ///
     /// # Errors
-    /// [`Withheld`], which is counted in metrics.
-    pub(crate) fn new(log: &Log, content: ContentId) -> Result<Self, Withheld> {
+    /// [`ContentBlocked`], which is counted in metrics.
+    pub(crate) fn new(log: &Log, content: ContentId) -> Result<Self, ContentBlocked> {
         // Read the generation first, so that a concurrent block is detected before the first chunk.
         let blocks = log.blocks();
-        may_ask(log, &content).map(|()| Self { subject: content.into(), blocks })
+        check_not_blocked(log, &content).map(|()| Self { subject: content.into(), blocks })
     }
 
     /// Adds another ID that the content was requested by, and checks it too.
     ///
     /// # Errors
-    /// [`Withheld`], which is counted in metrics.
-    pub(crate) fn by(self, log: &Log, name: BlobId) -> Result<Self, Withheld> {
+    /// [`ContentBlocked`], which is counted in metrics.
+    pub(crate) fn with_alias(self, log: &Log, name: BlobId) -> Result<Self, ContentBlocked> {
         if self.subject.content == ContentId::Blob(name) {
             return Ok(self);
         }
         // The recorded generation predates this check as well.
-        may_ask(log, &ContentId::Blob(name))?;
-        Ok(Self { subject: Subject { alias: Some(name), ..self.subject }, ..self })
+        check_not_blocked(log, &ContentId::Blob(name))?;
+        Ok(Self { subject: GuardedIds { alias: Some(name), ..self.subject }, ..self })
     }
 
     /// Returns whether the response may continue, rechecking only if the block generation changed.
-    pub(crate) fn holds(&mut self, log: &Log) -> bool {
+    pub(crate) fn is_still_allowed(&mut self, log: &Log) -> bool {
         let blocks = log.blocks();
         if blocks == self.blocks {
             return true;
         }
         self.blocks = blocks;
-        !self.subject.is_withheld(log)
+        !self.subject.is_blocked(log)
     }
 
     /// Returns the ID of the response's content.
@@ -71,20 +71,20 @@ impl Guard {
     }
 
     /// Returns all IDs of the response's content.
-    pub(crate) fn subject(&self) -> Subject {
+    pub(crate) fn subject(&self) -> GuardedIds {
         self.subject
     }
 }
 
-impl Subject {
+impl GuardedIds {
     /// Returns whether any of the IDs is blocked.
-    pub(crate) fn is_withheld(&self, log: &Log) -> bool {
+    pub(crate) fn is_blocked(&self, log: &Log) -> bool {
         let Self { content, alias } = self;
         log.withholds(content) || alias.is_some_and(|alias| log.withholds(&ContentId::Blob(alias)))
     }
 }
 
-impl From<ContentId> for Subject {
+impl From<ContentId> for GuardedIds {
     fn from(content: ContentId) -> Self {
         Self { content, alias: None }
     }
@@ -93,11 +93,11 @@ impl From<ContentId> for Subject {
 /// Checks that `content` is not blocked.
 ///
 /// # Errors
-/// [`Withheld`], which is counted in metrics.
-pub(crate) fn may_ask(log: &Log, content: &ContentId) -> Result<(), Withheld> {
+/// [`ContentBlocked`], which is counted in metrics.
+pub(crate) fn check_not_blocked(log: &Log, content: &ContentId) -> Result<(), ContentBlocked> {
     if log.withholds(content) {
         log.metrics.blocked.inc();
-        return Err(Withheld);
+        return Err(ContentBlocked);
     }
     Ok(())
 }
@@ -118,15 +118,15 @@ mod tests {
             log.blocked.hear(&[ContentId::Blob(id(n))], Word { at, is_set: true });
             log.cut();
         };
-        let by_id = |n| Guard::new(&log, ContentId::Blob(id(n))).unwrap();
-        let mut guards = [by_id(1), by_id(2), by_id(3).by(&log, id(1)).unwrap()];
+        let by_id = |n| BlockGuard::new(&log, ContentId::Blob(id(n))).unwrap();
+        let mut guards = [by_id(1), by_id(2), by_id(3).with_alias(&log, id(1)).unwrap()];
         let mut holding = |n| {
             block(n);
-            guards.each_mut().map(|guard| guard.holds(&log))
+            guards.each_mut().map(|guard| guard.is_still_allowed(&log))
         };
         assert_eq!(holding(9), [true; 3]);
         assert_eq!(holding(1), [false, true, false]);
-        assert!(by_id(2).by(&log, id(1)).is_err(), "nor does another one begin");
+        assert!(by_id(2).with_alias(&log, id(1)).is_err(), "nor does another one begin");
         assert_eq!(*by_id(3).content(), ContentId::Blob(id(3)));
     }
 }

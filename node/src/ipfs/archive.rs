@@ -13,7 +13,7 @@ use wcdn_walrus::{AggregatorError, InvalidAnswer};
 
 use super::{
     Ipfs, Shared,
-    gateway::{ARCHIVE, Answer, note},
+    gateway::{ARCHIVE, GatewayResponse, record_failure},
     id,
 };
 use crate::origin::{Need, attempt::AttemptError};
@@ -22,16 +22,16 @@ use crate::origin::{Need, attempt::AttemptError};
 pub(super) struct Archive {
     /// Cache ID of the file.
     id: BlobId,
-    answer: Answer,
+    answer: GatewayResponse,
     reader: Reader,
     _place: OwnedSemaphorePermit,
 }
 
 /// Timeout for the headers and for each chunk. It is short because single blocks are available as a fallback.
-const PATIENCE: Duration = Duration::from_secs(3);
+const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Maximum blocks to skip before the wanted one. A stream starts with the path from the root, which is already known.
-const MOST_PASSED: usize = 8;
+const MAX_SKIPPED_BLOCKS: usize = 8;
 
 impl Ipfs {
     /// Opens a CAR stream for `range` of a file, from the best gateway that supports CAR and is not in `asked`. Adds
@@ -56,22 +56,22 @@ impl Ipfs {
         let (from, to) = (range.start, range.end.saturating_sub(1));
         let part = format!("dag-scope=entity&entity-bytes={from}:{to}");
         let path = format!("/ipfs/{file}?format=car&car-order=dfs&car-dups=y&{part}");
-        let opening = Answer::open(http, permit, &path, ARCHIVE, pool.fetch());
-        match timeout(PATIENCE, opening).await {
+        let opening = GatewayResponse::open(http, permit, &path, ARCHIVE, pool.fetch());
+        match timeout(ARCHIVE_TIMEOUT, opening).await {
             Ok(Ok(mut answer)) => {
-                answer.hurry(PATIENCE);
+                answer.limit_idle_timeout(ARCHIVE_TIMEOUT);
                 Some(Archive { id, answer, reader: Reader::new(), _place })
             }
-            Ok(Err(error)) if knows_none(&error) => {
+            Ok(Err(error)) if is_car_unsupported(&error) => {
                 without_archives.insert(origin.name().clone(), ());
                 None
             }
             Ok(Err(error)) => {
-                note(&origin, &id, &error);
+                record_failure(&origin, &id, &error);
                 None
             }
             Err(_) => {
-                origin.kept_waiting(PATIENCE);
+                origin.kept_waiting(ARCHIVE_TIMEOUT);
                 None
             }
         }
@@ -79,7 +79,7 @@ impl Ipfs {
 }
 
 /// Returns whether the error shows that the gateway does not support CAR.
-fn knows_none(error: &AttemptError) -> bool {
+fn is_car_unsupported(error: &AttemptError) -> bool {
     let AttemptError::Refused(refusal) = error else { return false };
     matches!(
         refusal,
@@ -92,14 +92,14 @@ fn knows_none(error: &AttemptError) -> bool {
 impl Archive {
     /// Returns the block if it is among the next few. `None` means that the stream is no longer usable.
     pub(super) async fn take(&mut self, cid: &Cid) -> Option<Bytes> {
-        for _ in 0..=MOST_PASSED {
+        for _ in 0..=MAX_SKIPPED_BLOCKS {
             match self.next().await {
                 Ok(Some((next, block))) if next == *cid => return Some(block),
                 Ok(Some(_)) => {}
                 // A gateway ends the stream at the first block that it lacks.
                 Ok(None) => return None,
                 Err(error) => {
-                    note(self.answer.origin(), &self.id, &error);
+                    record_failure(self.answer.origin(), &self.id, &error);
                     return None;
                 }
             }
@@ -123,7 +123,7 @@ impl Archive {
     }
 
     /// Records that the gateway delivered every wanted block.
-    pub(super) fn served(self) {
+    pub(super) fn record_success(self) {
         self.answer.origin().served();
     }
 }

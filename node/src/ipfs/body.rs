@@ -6,7 +6,7 @@ use bytes::Bytes;
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node, Piece};
 use wcdn_proto::BlobId;
 
-use super::{Ipfs, block_id, error::IpfsError, id, reading::Reading};
+use super::{Ipfs, block_id, error::IpfsError, file_reader::FileReader, id};
 
 /// A handle to an IPFS file or raw block.
 #[derive(Debug, Clone)]
@@ -18,14 +18,14 @@ pub(crate) struct Body {
 }
 
 /// A body whose first block, and thus its length, is known.
-pub(crate) struct Opened {
+pub(crate) struct OpenedBody {
     ipfs: Ipfs,
     cid: Cid,
-    first: First,
+    first: FirstBlock,
 }
 
 /// The first block of a body.
-enum First {
+enum FirstBlock {
     /// The block is the whole body.
     Whole(Bytes),
     /// The block is a file node that links to further blocks.
@@ -48,7 +48,7 @@ impl Body {
     }
 
     /// Returns whether the body can span several blocks.
-    pub(crate) fn may_be_long(&self) -> bool {
+    pub(crate) fn may_span_blocks(&self) -> bool {
         !self.is_block && self.cid.codec() == Codec::DagPb
     }
 
@@ -56,27 +56,27 @@ impl Body {
     ///
     /// # Errors
     /// [`IpfsError`]; `Unreadable` for a folder.
-    pub(crate) async fn open(&self) -> Result<Opened, IpfsError> {
+    pub(crate) async fn open(&self) -> Result<OpenedBody, IpfsError> {
         let Self { ipfs, cid, .. } = self;
-        let first = match self.may_be_long() {
-            false => First::Whole(ipfs.block(cid, MAX_BLOCK).await?),
-            true => First::File(ipfs.node(cid).await?),
+        let first = match self.may_span_blocks() {
+            false => FirstBlock::Whole(ipfs.block(cid, MAX_BLOCK).await?),
+            true => FirstBlock::File(ipfs.node(cid).await?),
         };
-        if let First::File(node) = &first
+        if let FirstBlock::File(node) = &first
             && !matches!(**node, Node::File(_))
         {
             return Err(IpfsError::unreadable(cid, "it is not a file"));
         }
-        Ok(Opened { ipfs: ipfs.clone(), cid: cid.clone(), first })
+        Ok(OpenedBody { ipfs: ipfs.clone(), cid: cid.clone(), first })
     }
 }
 
-impl Opened {
+impl OpenedBody {
     /// Returns the total length in bytes.
     pub(crate) fn size(&self) -> u64 {
         match &self.first {
-            First::Whole(block) => block.len() as u64,
-            First::File(node) => match &**node {
+            FirstBlock::Whole(block) => block.len() as u64,
+            FirstBlock::File(node) => match &**node {
                 Node::File(file) => file.size,
                 _ => 0,
             },
@@ -87,18 +87,18 @@ impl Opened {
     ///
     /// # Errors
     /// [`IpfsError::Scattered`].
-    pub(crate) fn read(self, range: Range<u64>) -> Result<Reading, IpfsError> {
+    pub(crate) fn read(self, range: Range<u64>) -> Result<FileReader, IpfsError> {
         let pieces = match &self.first {
-            First::Whole(block) => {
+            FirstBlock::Whole(block) => {
                 let all = block.len();
                 let place = |at: u64| usize::try_from(at).unwrap_or(all).min(all);
                 vec![Piece::Bytes(block.slice(place(range.start)..place(range.end)))]
             }
-            First::File(node) => match &**node {
+            FirstBlock::File(node) => match &**node {
                 Node::File(file) => file.within(range.clone()),
                 _ => Vec::new(),
             },
         };
-        Reading::new(self.ipfs, self.cid, range, pieces)
+        FileReader::new(self.ipfs, self.cid, range, pieces)
     }
 }

@@ -26,16 +26,16 @@ pub(crate) struct Copies {
     /// Whether a control plane is configured.
     are_told: bool,
     /// Results by requested ID. `None` if there is no copy or no control plane responded.
-    known: Cache<BlobId, Option<Copied>>,
+    known: Cache<BlobId, Option<CopyMapping>>,
     single_flight: SingleFlight<BlobId>,
-    to_ask: mpsc::Sender<Question>,
+    to_ask: mpsc::Sender<CopyLookup>,
     /// Receiving end of the queue, until the lookup task takes it.
-    to_answer: Mutex<Option<mpsc::Receiver<Question>>>,
+    to_answer: Mutex<Option<mpsc::Receiver<CopyLookup>>>,
 }
 
 /// The blob ID and CID of the same content.
 #[derive(Debug, Clone)]
-pub(crate) struct Copied {
+pub(crate) struct CopyMapping {
     pub(crate) blob: BlobId,
     pub(crate) cid: Cid,
     /// Length in bytes.
@@ -43,27 +43,27 @@ pub(crate) struct Copied {
 }
 
 #[derive(Debug)]
-struct Question {
+struct CopyLookup {
     asked: FindCopyRequest,
-    answer: oneshot::Sender<Option<Copied>>,
+    answer: oneshot::Sender<Option<CopyMapping>>,
 }
 
 /// Timeout for a lookup.
-const PATIENCE: Duration = Duration::from_secs(2);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Maximum lookups in flight, and maximum distinct IDs awaited at once.
-const MOST: usize = 64;
-const MAX_WANTED: usize = 1_024;
+const MAX_IN_FLIGHT: usize = 64;
+const MAX_PENDING_IDS: usize = 1_024;
 
 /// TTL and capacity of the cache. The TTL is short because an upload gets its second ID within seconds.
 const TTL: Duration = Duration::from_secs(30);
-const MAX_KNOWN: u64 = 16_384;
+const MAX_CACHED: u64 = 16_384;
 
 impl Copies {
     pub(super) fn new(are_told: bool) -> Self {
-        let (to_ask, to_answer) = mpsc::channel(MOST);
-        let known = Cache::builder().max_capacity(MAX_KNOWN).time_to_live(TTL).build();
-        let single_flight = SingleFlight::new(MAX_WANTED);
+        let (to_ask, to_answer) = mpsc::channel(MAX_IN_FLIGHT);
+        let known = Cache::builder().max_capacity(MAX_CACHED).time_to_live(TTL).build();
+        let single_flight = SingleFlight::new(MAX_PENDING_IDS);
         Self { are_told, known, single_flight, to_ask, to_answer: Mutex::new(Some(to_answer)) }
     }
 
@@ -73,40 +73,40 @@ impl Copies {
     }
 
     /// Looks up the IPFS copy of a blob.
-    pub(crate) async fn of_blob(&self, blob: &BlobId) -> Option<Copied> {
+    pub(crate) async fn of_blob(&self, blob: &BlobId) -> Option<CopyMapping> {
         let found = self.find(*blob, Content::Blob(blob.as_bytes().to_vec().into())).await?;
         (found.blob == *blob).then_some(found)
     }
 
     /// Looks up the Walrus copy of an IPFS file.
-    pub(crate) async fn of_cid(&self, cid: &Cid) -> Option<Copied> {
+    pub(crate) async fn of_cid(&self, cid: &Cid) -> Option<CopyMapping> {
         let found = self.find(id(cid), Content::Cid(cid.to_bytes().into())).await?;
         (found.cid == *cid).then_some(found)
     }
 
-    async fn find(&self, key: BlobId, content: Content) -> Option<Copied> {
+    async fn find(&self, key: BlobId, content: Content) -> Option<CopyMapping> {
         if !self.are_told {
             return None;
         }
         if let Some(known) = self.known.get(&key) {
             return known;
         }
-        let _first = self.single_flight.acquire(key, PATIENCE).await?;
+        let _first = self.single_flight.acquire(key, LOOKUP_TIMEOUT).await?;
         if let Some(known) = self.known.get(&key) {
             return known;
         }
         let (answer, answered) = oneshot::channel();
         let asked = FindCopyRequest { content: Some(content) };
-        self.to_ask.try_send(Question { asked, answer }).ok()?;
+        self.to_ask.try_send(CopyLookup { asked, answer }).ok()?;
         // Cache timeouts too, so that other requests do not wait again.
-        let found = timeout(PATIENCE, answered).await.ok().and_then(Result::ok).flatten();
+        let found = timeout(LOOKUP_TIMEOUT, answered).await.ok().and_then(Result::ok).flatten();
         self.known.insert(key, found.clone());
         found
     }
 
     /// Serves queued lookups with `find`, which queries a control plane. Returns only if another task is already
     /// serving them.
-    pub(crate) async fn answer<F>(&self, find: impl Fn(FindCopyRequest) -> F)
+    pub(crate) async fn serve_lookups<F>(&self, find: impl Fn(FindCopyRequest) -> F)
     where
         F: Future<Output = Option<FindCopyResponse>>,
     {
@@ -114,10 +114,10 @@ impl Copies {
         let mut under_way = FuturesUnordered::new();
         loop {
             tokio::select! {
-                Some(Question { asked, answer }) = questions.recv(), if under_way.len() < MOST => {
-                    let finding = timeout(PATIENCE, find(asked));
+                Some(CopyLookup { asked, answer }) = questions.recv(), if under_way.len() < MAX_IN_FLIGHT => {
+                    let finding = timeout(LOOKUP_TIMEOUT, find(asked));
                     under_way.push(async move {
-                        let found = finding.await.ok().flatten().and_then(Copied::read);
+                        let found = finding.await.ok().flatten().and_then(CopyMapping::from_response);
                         // The requester may be gone.
                         drop(answer.send(found));
                     });
@@ -129,8 +129,8 @@ impl Copies {
     }
 }
 
-impl Copied {
-    fn read(told: FindCopyResponse) -> Option<Self> {
+impl CopyMapping {
+    fn from_response(told: FindCopyResponse) -> Option<Self> {
         let blob = BlobId::try_from(&told.blob[..]).ok()?;
         let cid = Cid::try_from(&told.cid[..]).ok()?;
         Some(Self { blob, cid, length: told.length })
@@ -168,7 +168,7 @@ mod tests {
             assert!(copies.of_blob(&BLOB).await.is_none() && copies.of_blob(&BLOB).await.is_none());
         };
         tokio::select! {
-            () = copies.answer(find) => panic!("it goes on"),
+            () = copies.serve_lookups(find) => panic!("it goes on"),
             () = asking => {}
         }
         assert_eq!(asked.load(Relaxed), 2);
@@ -180,7 +180,7 @@ mod tests {
         let (copies, began) = (Copies::new(true), tokio::time::Instant::now());
         let cid = cid();
         let all = tokio::join!(copies.of_cid(&cid), copies.of_cid(&cid));
-        assert!(all.0.is_none() && all.1.is_none() && began.elapsed() < 2 * PATIENCE);
+        assert!(all.0.is_none() && all.1.is_none() && began.elapsed() < 2 * LOOKUP_TIMEOUT);
         let began = tokio::time::Instant::now();
         assert!(copies.of_cid(&cid).await.is_none() && !copies.is_on_walrus(&cid));
         assert!(Copies::new(false).of_cid(&cid).await.is_none());

@@ -18,7 +18,7 @@ pub(crate) enum IpfsError {
     Blocked,
     /// Every usable gateway failed.
     #[error("all IPFS gateways failed")]
-    Exhausted(Refusals),
+    Exhausted(GatewayFailures),
     /// Too many lookups are in progress.
     #[error("too many IPFS block requests are in progress")]
     Full,
@@ -37,7 +37,7 @@ pub(crate) enum IpfsError {
 
 /// The gateways that were tried, and how each failed.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Refusals {
+pub(crate) struct GatewayFailures {
     pub(crate) tried: Vec<(OriginName, String)>,
     /// Whether any gateway was at capacity.
     pub(crate) is_busy: bool,
@@ -53,7 +53,7 @@ impl IpfsError {
     }
 }
 
-impl Refusals {
+impl GatewayFailures {
     /// Records a failed or invalid response.
     pub(super) fn add(&mut self, origin: &Origin, error: &AttemptError) {
         self.tried.push((origin.name().clone(), error.to_string()));
@@ -63,7 +63,7 @@ impl Refusals {
     }
 
     /// Records a gateway that was skipped because it is currently unavailable.
-    pub(super) fn pass_over(&mut self, origin: &Origin, unready: Unready) {
+    pub(super) fn add_skipped(&mut self, origin: &Origin, unready: Unready) {
         origin.passed_over();
         self.tried.push((origin.name().clone(), unready.to_string()));
         self.is_busy = true;

@@ -26,7 +26,7 @@ use crate::{
 
 /// A gateway response whose headers have arrived. Holds its permit until dropped.
 #[derive(Debug)]
-pub(super) struct Answer {
+pub(super) struct GatewayResponse {
     permit: Permit,
     body: Body,
     /// The `Content-Length`, if present.
@@ -42,7 +42,7 @@ pub(super) const RAW: &str = "application/vnd.ipld.raw";
 /// Media type of a CAR stream with blocks in read order, including duplicates.
 pub(super) const ARCHIVE: &str = "application/vnd.ipld.car; version=1; order=dfs; dups=y";
 
-impl Answer {
+impl GatewayResponse {
     /// Requests `path` with `form` as the accepted media type. The query must name the format too: older gateways read
     /// it there, and intermediate caches key on it.
     ///
@@ -59,7 +59,7 @@ impl Answer {
         *request.uri_mut() = permit.origin().url().join(path);
         request.headers_mut().insert(header::ACCEPT, HeaderValue::from_static(form));
         let asked = Instant::now();
-        let response = in_time(&permit, fetch, ask(http, request, form)).await?;
+        let response = in_time(&permit, fetch, send_request(http, request, form)).await?;
         let length = response.headers().get(header::CONTENT_LENGTH);
         let length = length.and_then(|length| length.to_str().ok()?.parse().ok());
         permit.origin().began(length.unwrap_or_default(), asked.elapsed());
@@ -73,7 +73,7 @@ impl Answer {
     }
 
     /// Lowers the idle timeout to `idle`, if that is less than `fetch.idle_timeout`.
-    pub(super) fn hurry(&mut self, idle: Duration) {
+    pub(super) fn limit_idle_timeout(&mut self, idle: Duration) {
         self.idle = self.idle.min(idle);
     }
 
@@ -81,7 +81,7 @@ impl Answer {
     ///
     /// # Errors
     /// If the announced length exceeds `most`.
-    pub(super) fn most(&self, most: usize) -> Result<usize, AttemptError> {
+    pub(super) fn checked_length(&self, most: usize) -> Result<usize, AttemptError> {
         let Some(length) = self.length else { return Ok(most) };
         let length = usize::try_from(length).ok().filter(|length| *length <= most);
         length.ok_or_else(|| BodyError::Long { length: most as u64 }.into())
@@ -112,7 +112,7 @@ impl Answer {
     ///
     /// # Errors
     /// The same as [`Self::next`], or if the body exceeds `most` bytes.
-    pub(super) async fn whole(
+    pub(super) async fn read_to_end(
         mut self,
         most: usize,
         came: &AtomicUsize,
@@ -129,7 +129,7 @@ impl Answer {
     }
 }
 
-async fn ask(
+async fn send_request(
     http: &HttpClient,
     request: Request<Full<Bytes>>,
     form: &str,
@@ -137,15 +137,15 @@ async fn ask(
     let response = http.send(request).await;
     let response = response.map_err(|cause| AggregatorError::Connect { cause })?;
     match response.status() {
-        StatusCode::OK if is_in(form, response.headers()) => Ok(response),
+        StatusCode::OK if has_media_type(form, response.headers()) => Ok(response),
         StatusCode::OK => Err(InvalidAnswer::Page.into()),
-        status => Err(refusal(status, response.headers())),
+        status => Err(status_error(status, response.headers())),
     }
 }
 
 /// Returns whether a response has the requested media type. A raw block is verified by its hash, so any type except
 /// HTML is accepted. A CAR stream must be labelled as one.
-fn is_in(form: &str, headers: &HeaderMap) -> bool {
+fn has_media_type(form: &str, headers: &HeaderMap) -> bool {
     let media = headers.get(header::CONTENT_TYPE).map_or(&b""[..], HeaderValue::as_bytes);
     match form {
         RAW => !media.starts_with(b"text/html"),
@@ -154,7 +154,7 @@ fn is_in(form: &str, headers: &HeaderMap) -> bool {
 }
 
 /// Converts an unsuccessful status into an error.
-fn refusal(status: StatusCode, headers: &HeaderMap) -> AggregatorError {
+fn status_error(status: StatusCode, headers: &HeaderMap) -> AggregatorError {
     match status.as_u16() {
         404 => AggregatorError::BlobNotFound,
         // The gateway's denylist, or a legal block.
@@ -165,7 +165,7 @@ fn refusal(status: StatusCode, headers: &HeaderMap) -> AggregatorError {
 
 /// Records a gateway's failure for content `id`. Returns `true` if the content may be the cause, in which case the
 /// failure counts only if another gateway serves it.
-pub(super) fn note(origin: &Origin, id: &BlobId, error: &AttemptError) -> bool {
+pub(super) fn record_failure(origin: &Origin, id: &BlobId, error: &AttemptError) -> bool {
     match error {
         AttemptError::Lied => origin.lied(id),
         error if may_be_about_content(error) => {
@@ -198,7 +198,7 @@ mod tests {
     use super::*;
 
     fn of(status: u16) -> AttemptError {
-        refusal(StatusCode::from_u16(status).unwrap(), &HeaderMap::new()).into()
+        status_error(StatusCode::from_u16(status).unwrap(), &HeaderMap::new()).into()
     }
 
     #[test]
@@ -218,9 +218,15 @@ mod tests {
         let called = |media: &'static str| {
             HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static(media))])
         };
-        assert!(is_in(RAW, &HeaderMap::new()) && is_in(RAW, &called("application/octet-stream")));
-        assert!(!is_in(RAW, &called("text/html; charset=utf-8")));
-        assert!(is_in(ARCHIVE, &called("application/vnd.ipld.car; version=1; order=unk")));
-        assert!(!is_in(ARCHIVE, &called("image/png")) && !is_in(ARCHIVE, &HeaderMap::new()));
+        assert!(
+            has_media_type(RAW, &HeaderMap::new())
+                && has_media_type(RAW, &called("application/octet-stream"))
+        );
+        assert!(!has_media_type(RAW, &called("text/html; charset=utf-8")));
+        assert!(has_media_type(ARCHIVE, &called("application/vnd.ipld.car; version=1; order=unk")));
+        assert!(
+            !has_media_type(ARCHIVE, &called("image/png"))
+                && !has_media_type(ARCHIVE, &HeaderMap::new())
+        );
     }
 }

@@ -55,13 +55,13 @@ impl IpfsMetrics {
     }
 
     /// Counts a block that was verified.
-    pub(super) fn proved(&self, bytes: usize) {
+    pub(super) fn record_verified_block(&self, bytes: usize) {
         self.blocks.inc();
         self.bytes.inc_by(bytes as u64);
     }
 
     /// Counts a fallback fetch.
-    pub(crate) fn copied(&self, network: &'static str, result: &'static str) {
+    pub(crate) fn record_fallback(&self, network: &'static str, result: &'static str) {
         self.copies.get_or_create(&Copied { network, result }).inc();
     }
 }

@@ -24,7 +24,7 @@ pub(crate) struct Clock {
 
 impl Clock {
     /// Synchronizes to a control plane's Unix time in milliseconds. Ignores 0, which means that none was sent.
-    pub(crate) fn hear(&self, now_ms: u64) {
+    pub(crate) fn sync(&self, now_ms: u64) {
         if now_ms > 0 {
             let boot_ms = now_ms.saturating_sub(millis(since_boot()));
             self.boot_ms.store(boot_ms.max(1), Release);
@@ -34,14 +34,14 @@ impl Clock {
     /// Returns the Unix time in milliseconds.
     pub(crate) fn now_ms(&self) -> u64 {
         match self.boot_ms.load(Acquire) {
-            0 => own_ms().saturating_add_signed(self.ahead_ms.load(Acquire)),
+            0 => system_time_ms().saturating_add_signed(self.ahead_ms.load(Acquire)),
             boot_ms => boot_ms.saturating_add(millis(since_boot())),
         }
     }
 
     /// Returns how far the control plane's clock is ahead of the system clock.
     pub(super) fn ahead_ms(&self) -> i64 {
-        self.now_ms().wrapping_sub(own_ms()).cast_signed()
+        self.now_ms().wrapping_sub(system_time_ms()).cast_signed()
     }
 
     /// Restores the saved offset.
@@ -50,7 +50,7 @@ impl Clock {
     }
 }
 
-fn own_ms() -> u64 {
+fn system_time_ms() -> u64 {
     millis(SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default())
 }
 
@@ -71,14 +71,14 @@ mod tests {
     fn the_control_planes_clock_counts_and_outlasts_a_restart() {
         const AHEAD: i64 = 300_000;
         let clock = Clock::default();
-        clock.hear(0);
+        clock.sync(0);
         assert!(is_near(clock.ahead_ms(), 0), "nobody has told");
-        clock.hear(own_ms() + AHEAD.unsigned_abs());
+        clock.sync(system_time_ms() + AHEAD.unsigned_abs());
         assert!(is_near(clock.ahead_ms(), AHEAD));
         let again = Clock::default();
         again.restore(clock.ahead_ms());
         assert!(is_near(again.ahead_ms(), AHEAD));
-        again.hear(own_ms() - AHEAD.unsigned_abs());
+        again.sync(system_time_ms() - AHEAD.unsigned_abs());
         assert!(is_near(again.ahead_ms(), -AHEAD));
     }
 }

@@ -37,24 +37,24 @@ use wcdn_proto::{
     pb::{edge::v1::NamedVault, event::v1 as event},
 };
 
-use super::{KnownVault, Names, Vault, Word, files, keys_of};
+use super::{CachedVault, NameEntry, Names, Vault, files, vault_keys};
 
 const FILE: &str = "names";
 const MAGIC: &[u8] = b"wcdn names 1\n";
 const DIGEST: usize = 32;
 
-/// Minimum interval between saves. A large file is saved less often, to stay within [`BYTES_A_SECOND`].
-const PACE: Duration = Duration::from_secs(10);
-const BYTES_A_SECOND: u64 = 512 << 10;
+/// Minimum interval between saves. A large file is saved less often, to stay within [`MAX_BYTES_PER_SECOND`].
+const MIN_SAVE_INTERVAL: Duration = Duration::from_secs(10);
+const MAX_BYTES_PER_SECOND: u64 = 512 << 10;
 
 /// A file writer that computes a checksum.
-struct Summed {
+struct ChecksumWriter {
     file: BufWriter<File>,
     sum: blake3::Hasher,
     length: u64,
 }
 
-impl Summed {
+impl ChecksumWriter {
     fn put(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.sum.update(bytes);
         self.length += bytes.len() as u64;
@@ -93,14 +93,19 @@ impl Names {
     }
 
     /// Saves the cache periodically until `shutdown`.
-    pub(crate) async fn keep(self: &Arc<Self>, dir: &Path, shutdown: &CancellationToken) {
-        let (mut pause, mut kept) = (PACE, Position::ORIGIN);
+    pub(crate) async fn save_periodically(
+        self: &Arc<Self>,
+        dir: &Path,
+        shutdown: &CancellationToken,
+    ) {
+        let (mut pause, mut kept) = (MIN_SAVE_INTERVAL, Position::ORIGIN);
         while shutdown.run_until_cancelled(sleep(pause)).await.is_some() {
             let applied = self.log.positions.applied();
             // Skip the save if nothing changed.
             if self.has_learned.swap(false, Relaxed) || applied != kept {
                 kept = applied;
-                pause = PACE.max(Duration::from_secs(self.save(dir).await / BYTES_A_SECOND));
+                pause = MIN_SAVE_INTERVAL
+                    .max(Duration::from_secs(self.save(dir).await / MAX_BYTES_PER_SECOND));
             }
         }
     }
@@ -128,19 +133,19 @@ impl Names {
         }
         let file = File::options().write(true).create_new(true).mode(0o600).open(&beside)?;
         let sum = blake3::Hasher::new();
-        let mut to = Summed { file: BufWriter::new(file), sum, length: 0 };
+        let mut to = ChecksumWriter { file: BufWriter::new(file), sum, length: 0 };
         to.put(MAGIC)?;
         to.put(&self.clock.ahead_ms().to_le_bytes())?;
         to.put(&pepper)?;
-        let from = self.proven_from();
+        let from = self.fresh_from();
         let up_to = |at: Position| if at >= from { at.max(applied) } else { at };
-        for (called, KnownVault { at, vault, .. }) in self.vaults.all() {
-            to.record(up_to(at), &called, &vault.told().encode_to_vec())?;
+        for (called, CachedVault { at, vault, .. }) in self.vaults.all() {
+            to.record(up_to(at), &called, &vault.as_wire().encode_to_vec())?;
         }
         for (key, at, file) in self.files.all() {
             to.record(up_to(at), "", &file.to_wire(key).encode_to_vec())?;
         }
-        let Summed { mut file, sum, length } = to;
+        let ChecksumWriter { mut file, sum, length } = to;
         file.write_all(sum.finalize().as_bytes())?;
         file.into_inner()?.sync_all()?;
         fs::rename(beside, dir.join(FILE))?;
@@ -154,14 +159,14 @@ impl Names {
             return None;
         }
         let mut rest = text.strip_prefix(MAGIC)?;
-        self.clock.restore(i64::from_le_bytes(taken(&mut rest)?));
-        self.log.keys.begin(taken(&mut rest)?);
+        self.clock.restore(i64::from_le_bytes(take_array(&mut rest)?));
+        self.log.keys.begin(take_array(&mut rest)?);
         while !rest.is_empty() {
-            let epoch = u64::from_le_bytes(taken(&mut rest)?);
-            let seq = u64::from_le_bytes(taken(&mut rest)?);
-            let length = u16::from_le_bytes(taken(&mut rest)?);
+            let epoch = u64::from_le_bytes(take_array(&mut rest)?);
+            let seq = u64::from_le_bytes(take_array(&mut rest)?);
+            let length = u16::from_le_bytes(take_array(&mut rest)?);
             let called = std::str::from_utf8(rest.split_off(..usize::from(length))?).ok()?;
-            let length = u32::from_le_bytes(taken(&mut rest)?);
+            let length = u32::from_le_bytes(take_array(&mut rest)?);
             let message = rest.split_off(..usize::try_from(length).ok()?)?;
             self.restore_record(Position { epoch, seq }, called, message)?;
         }
@@ -177,18 +182,18 @@ impl Names {
                 Name::from_wire(&event::Name::decode(message).ok()?).ok()?;
             if let Some(LeadsTo::File(file)) = leads_to {
                 let leads_to = Some(Arc::new(files::File::from(&file)));
-                self.files.take(key, Word { at, leads_to });
+                self.files.insert_if_current(key, NameEntry { at, leads_to });
             }
             return Some(());
         }
         let vault = Arc::new(Vault::new(NamedVault::decode(message).ok()?)?);
-        let known = KnownVault { at, keys: keys_of(called, &vault), vault };
+        let known = CachedVault { at, keys: vault_keys(called, &vault), vault };
         self.vaults.put(called.into(), known, |there| there.is_none());
         Some(())
     }
 }
 
 /// Consumes the next `N` bytes.
-fn taken<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
+fn take_array<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
     rest.split_off(..N)?.try_into().ok()
 }

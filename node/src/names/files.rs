@@ -33,7 +33,7 @@ pub(crate) struct File {
 
 /// The target of a name at a log position.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Word {
+pub(crate) struct NameEntry {
     /// Log position up to which the entry is known to be valid.
     pub(crate) at: Position,
     /// The target file; `None` if the name does not exist.
@@ -51,19 +51,19 @@ pub(super) struct Files {
 }
 
 /// Number of watermark groups, of 24 bytes each.
-const MARKS: usize = 1 << 14;
+const WATERMARK_GROUPS: usize = 1 << 14;
 
 /// Negative entries get one part in this many of the memory.
-const NOWHERE: u64 = 16;
+const NEGATIVE_MEMORY_DIVISOR: u64 = 16;
 
 /// The cache's own overhead per entry in bytes, estimated from its record sizes.
 const OVERHEAD: usize = 300;
 
 /// Overhead of a reference-counted allocation in bytes.
-const SHARED: usize = 32;
+const ARC_OVERHEAD: usize = 32;
 
 /// Bytes of a file's traffic counters, including its IDs.
-const COUNTED: usize = 176;
+const TALLY_BYTES: usize = 176;
 
 impl File {
     /// Converts the file to its protobuf form.
@@ -78,8 +78,9 @@ impl File {
     }
 
     fn weight(&self) -> u32 {
-        let media = self.media.as_ref().map_or(0, |media| SHARED + media.as_bytes().len());
-        let bytes = OVERHEAD + SHARED + size_of::<Self>() + self.id.len() + media + COUNTED;
+        let media = self.media.as_ref().map_or(0, |media| ARC_OVERHEAD + media.as_bytes().len());
+        let bytes =
+            OVERHEAD + ARC_OVERHEAD + size_of::<Self>() + self.id.len() + media + TALLY_BYTES;
         u32::try_from(bytes).unwrap_or(u32::MAX)
     }
 }
@@ -103,29 +104,29 @@ impl Files {
         let nothing = u32::try_from(OVERHEAD).unwrap_or(u32::MAX);
         Self {
             somewhere: Cache::builder()
-                .max_capacity(memory - memory / NOWHERE)
+                .max_capacity(memory - memory / NEGATIVE_MEMORY_DIVISOR)
                 .weigher(weight)
                 .build_with_hasher(foldhash::fast::RandomState::default()),
             nowhere: Cache::builder()
-                .max_capacity(memory / NOWHERE)
+                .max_capacity(memory / NEGATIVE_MEMORY_DIVISOR)
                 .weigher(move |_: &NameKey, _: &Position| nothing)
                 .build_with_hasher(foldhash::fast::RandomState::default()),
-            marks: (0..MARKS).map(|_| Mutex::default()).collect(),
+            marks: (0..WATERMARK_GROUPS).map(|_| Mutex::default()).collect(),
         }
     }
 
     /// Returns the cached entry for a name.
-    pub(super) fn find(&self, key: &NameKey) -> Option<Word> {
+    pub(super) fn find(&self, key: &NameKey) -> Option<NameEntry> {
         if let Some((at, file)) = self.somewhere.get(key) {
-            return Some(Word { at, leads_to: Some(file) });
+            return Some(NameEntry { at, leads_to: Some(file) });
         }
-        self.nowhere.get(key).map(|at| Word { at, leads_to: None })
+        self.nowhere.get(key).map(|at| NameEntry { at, leads_to: None })
     }
 
     /// Applies an event. An out-of-order event changes nothing, except to evict an even older entry. A lookup result at
     /// the same position wins, because it was read after the event was created.
-    pub(super) fn hear(&self, key: NameKey, word: Word) {
-        let mut mark = self.mark(&key).lock();
+    pub(super) fn apply_event(&self, key: NameKey, word: NameEntry) {
+        let mut mark = self.watermark(&key).lock();
         let known = self.find(&key).map(|known| known.at);
         if known.is_some_and(|known| known >= word.at) {
             *mark = word.at.max(*mark);
@@ -139,8 +140,8 @@ impl Files {
     }
 
     /// Invalidates a name after an event that announces a change without the new value.
-    pub(super) fn change(&self, key: &NameKey, at: Position) {
-        let mut mark = self.mark(key).lock();
+    pub(super) fn invalidate(&self, key: &NameKey, at: Position) {
+        let mut mark = self.watermark(key).lock();
         *mark = at.max(*mark);
         if self.find(key).is_some_and(|known| known.at < at) {
             self.forget(key);
@@ -148,16 +149,16 @@ impl Files {
     }
 
     /// Caches a lookup result, unless an event supersedes it.
-    pub(super) fn take(&self, key: NameKey, word: Word) {
-        let mark = self.mark(&key).lock();
+    pub(super) fn insert_if_current(&self, key: NameKey, word: NameEntry) {
+        let mark = self.watermark(&key).lock();
         if word.at >= *mark && self.find(&key).is_none_or(|known| known.at <= word.at) {
             self.put(key, word);
         }
     }
 
     /// Returns whether no event after `at` has changed a name in this key's group.
-    pub(super) fn holds(&self, key: &NameKey, at: Position) -> bool {
-        *self.mark(key).lock() <= at
+    pub(super) fn is_unchanged_since(&self, key: &NameKey, at: Position) -> bool {
+        *self.watermark(key).lock() <= at
     }
 
     /// Returns the number of cached names that resolve to a file.
@@ -171,7 +172,7 @@ impl Files {
     }
 
     /// Inserts the new entry before removing the old one, so that readers never see a miss in between.
-    fn put(&self, key: NameKey, word: Word) {
+    fn put(&self, key: NameKey, word: NameEntry) {
         match word.leads_to {
             Some(file) => {
                 self.somewhere.insert(key, (word.at, file));
@@ -189,8 +190,8 @@ impl Files {
         self.nowhere.invalidate(key);
     }
 
-    fn mark(&self, key: &NameKey) -> &Mutex<Position> {
+    fn watermark(&self, key: &NameKey) -> &Mutex<Position> {
         let [a, b, ..] = *key.as_bytes();
-        &self.marks[usize::from(u16::from_le_bytes([a, b])) % MARKS]
+        &self.marks[usize::from(u16::from_le_bytes([a, b])) % WATERMARK_GROUPS]
     }
 }

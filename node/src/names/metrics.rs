@@ -30,7 +30,7 @@ struct ByReason {
 
 /// Outcome of a name lookup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Asked {
+pub(super) enum LookupOutcome {
     /// The lookup found a file that was not cached.
     Found,
     /// The lookup found nothing new.
@@ -41,17 +41,17 @@ pub(super) enum Asked {
 
 impl NameMetrics {
     /// Counts a lookup.
-    pub(super) fn asked(&self, result: Asked) {
+    pub(super) fn record_lookup(&self, result: LookupOutcome) {
         let result = match result {
-            Asked::Found => "found",
-            Asked::Nothing => "nothing",
-            Asked::Unanswered => "unanswered",
+            LookupOutcome::Found => "found",
+            LookupOutcome::Nothing => "nothing",
+            LookupOutcome::Unanswered => "unanswered",
         };
         self.asked.get_or_create(&Labels { result }).inc();
     }
 
     /// Counts a denied request, by the credential presented: `nothing`, `key` or `link`.
-    pub(crate) fn refused(&self, reason: &'static str) {
+    pub(crate) fn record_denied(&self, reason: &'static str) {
         self.refused.get_or_create(&ByReason { reason }).inc();
     }
 

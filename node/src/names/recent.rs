@@ -14,18 +14,18 @@ use parking_lot::RwLock;
 
 /// A bounded map that, when full, evicts the entries unused since the last eviction.
 #[derive(Debug)]
-pub(super) struct Recent<K, V> {
-    kept: RwLock<HashMap<K, Kept<V>, foldhash::fast::RandomState>>,
+pub(super) struct RecentCache<K, V> {
+    kept: RwLock<HashMap<K, Slot<V>, foldhash::fast::RandomState>>,
     most: usize,
 }
 
 #[derive(Debug)]
-struct Kept<V> {
+struct Slot<V> {
     value: V,
     is_used: AtomicBool,
 }
 
-impl<K: Clone + Eq + Hash, V: Clone> Recent<K, V> {
+impl<K: Clone + Eq + Hash, V: Clone> RecentCache<K, V> {
     /// Creates an empty cache for at most `most` entries.
     pub(super) fn new(most: usize) -> Self {
         Self { kept: RwLock::default(), most }
@@ -61,10 +61,10 @@ impl<K: Clone + Eq + Hash, V: Clone> Recent<K, V> {
                 });
             }
         }
-        kept.insert(key, Kept { value, is_used: AtomicBool::new(false) });
+        kept.insert(key, Slot { value, is_used: AtomicBool::new(false) });
     }
 
-    pub(super) fn forget(&self, is_gone: impl Fn(&K, &V) -> bool) {
+    pub(super) fn remove_if(&self, is_gone: impl Fn(&K, &V) -> bool) {
         self.kept.write().retain(|key, there| !is_gone(key, &there.value));
     }
 
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn what_is_asked_for_outlasts_what_is_not() {
-        let recent = Recent::new(4);
+        let recent = RecentCache::new(4);
         for n in 0..4 {
             recent.put(n, n, |there| there.is_none());
         }
@@ -103,14 +103,14 @@ mod tests {
         recent.put(5, 5, |_| true);
         recent.put(6, 6, |_| true);
         assert_eq!(recent.count(), 4);
-        recent.forget(|key, _| *key > 4);
+        recent.remove_if(|key, _| *key > 4);
         recent.remove(&1);
         assert_eq!(recent.all(), [(4, 4)]);
     }
 
     #[test]
     fn there_are_never_too_many_though_all_are_used() {
-        let recent = Recent::new(3);
+        let recent = RecentCache::new(3);
         for n in 0..100 {
             recent.put(n, (), |_| true);
             let found = (0..=n).filter(|n| recent.find(n).is_some()).count();

@@ -14,7 +14,7 @@ use wcdn_proto::{
     },
 };
 
-use super::{contact::SILENCE, *};
+use super::{reachability::UNREACHABLE_PERIOD, *};
 use crate::{
     clients::{Charge, Clients},
     config::Limits,
@@ -83,26 +83,26 @@ fn answer(question: &FindNamesRequest, at: Position, version: u8) -> FindNamesRe
     }
 }
 
-fn answered(question: &FindNamesRequest, at: Position, version: u8) -> Answer {
-    Answer::new(question.clone(), answer(question, at, version)).unwrap()
+fn answered(question: &FindNamesRequest, at: Position, version: u8) -> LookupResponse {
+    LookupResponse::new(question.clone(), answer(question, at, version)).unwrap()
 }
 
 fn told(names: &Names, question: &FindNamesRequest, at: Position, version: u8) {
-    names.take(&answered(question, at, version));
+    names.cache_answer(&answered(question, at, version));
 }
 
 /// The version that a path leads to; 0 if it leads nowhere, `None` if that must be asked.
-fn version(view: &View<'_>, path: &str) -> Option<u32> {
+fn version(view: &NameView<'_>, path: &str) -> Option<u32> {
     let vault = Vault::new(NamedVault { id: VAULT.to_owned(), ..NamedVault::default() }).unwrap();
     match view.file(&vault, path) {
-        Known::Something(file) => Some(file.version),
-        Known::Nothing => Some(0),
-        Known::Unknown => None,
+        Resolution::Something(file) => Some(file.version),
+        Resolution::Nothing => Some(0),
+        Resolution::Unknown => None,
     }
 }
 
-fn free() -> Result<Charge, Unanswered> {
-    Clients::new(&Limits::default()).own_account().charge().map_err(|_| Unanswered)
+fn free() -> Result<Charge, LookupUnavailable> {
+    Clients::new(&Limits::default()).own_account().charge().map_err(|_| LookupUnavailable)
 }
 
 /// Does something while a control plane answers as `find` says.
@@ -116,7 +116,7 @@ async fn beside<T>(
         async move { Some(answer) }
     };
     tokio::select! {
-        () = names.answer(find) => panic!("it goes on"),
+        () = names.serve_lookups(find) => panic!("it goes on"),
         done = doing => done,
     }
 }
@@ -134,7 +134,7 @@ proptest! {
             let leads_to = is_there.then(|| file(u8::try_from(n + 1).unwrap()));
             names.hear(&[moved(&path(name), leads_to)], at(n as u64 + 1));
         }
-        let view = View::new(&names);
+        let view = NameView::new(&names);
         for (n, (name, is_there)) in says.iter().enumerate() {
             if says[n + 1..].iter().all(|(other, _)| other != name) {
                 let expected = if *is_there { u32::try_from(n + 1).unwrap() } else { 0 };
@@ -153,9 +153,9 @@ async fn an_answer_that_an_event_overtakes_on_its_way_is_neither_followed_nor_ke
         names.hear(&[moved_somewhere("a")], at(6));
         answer(question, at(4 + n), u8::try_from(4 + n).unwrap())
     };
-    let told = beside(&names, find, names.ask(question("a"), free)).await.unwrap();
+    let told = beside(&names, find, names.lookup(question("a"), free)).await.unwrap();
     assert_eq!((asked.load(SeqCst), told.at), (3, at(6)), "until it has heard of the event");
-    assert_eq!(version(&View::new(&names), "a"), Some(6));
+    assert_eq!(version(&NameView::new(&names), "a"), Some(6));
 }
 
 #[tokio::test(start_paused = true)]
@@ -163,20 +163,20 @@ async fn nothing_is_followed_where_every_control_plane_is_behind() {
     let names = names(at(4));
     names.hear(&[moved_somewhere("a")], at(6));
     let behind = |question: &FindNamesRequest| answer(question, at(5), 5);
-    let told = beside(&names, behind, names.ask(question("a"), free)).await;
-    assert_eq!(told.map(|answer| answer.at), Err(Unanswered));
-    assert_eq!(version(&View::new(&names), "a"), None);
-    assert_eq!(version(&View::new(&names), "b"), None);
+    let told = beside(&names, behind, names.lookup(question("a"), free)).await;
+    assert_eq!(told.map(|answer| answer.at), Err(LookupUnavailable));
+    assert_eq!(version(&NameView::new(&names), "a"), None);
+    assert_eq!(version(&NameView::new(&names), "b"), None);
 }
 
 #[tokio::test]
 async fn what_a_request_was_told_counts_until_an_event_passes() {
     let names = names(at(4));
-    let mut view = View::new(&names);
+    let mut view = NameView::new(&names);
     // As if there had been no room to keep it.
-    view.hear(Arc::new(answered(&question("a"), at(5), 5)));
+    view.add_response(Arc::new(answered(&question("a"), at(5), 5)));
     assert_eq!(version(&view, "a"), Some(5));
-    assert!(matches!(view.vault("photos"), Known::Something(_)));
+    assert!(matches!(view.vault("photos"), Resolution::Something(_)));
     names.hear(&[moved_somewhere("a")], at(6));
     assert_eq!(version(&view, "a"), None);
     names.hear(&[moved("a", Some(file(7)))], at(7));
@@ -190,8 +190,9 @@ async fn many_who_want_to_know_the_same_ask_once() {
         asked.fetch_add(1, SeqCst);
         answer(question, at(5), 5)
     };
-    let first = names.ask(question("a"), free);
-    let second = names.ask::<Unanswered>(question("a"), || panic!("whoever joins pays nothing"));
+    let first = names.lookup(question("a"), free);
+    let second =
+        names.lookup::<LookupUnavailable>(question("a"), || panic!("whoever joins pays nothing"));
     let (one, other) = beside(&names, find, async { tokio::join!(first, second) }).await;
     assert!(one.is_ok() && other.is_ok());
     assert_eq!(asked.load(SeqCst), 1);
@@ -201,14 +202,14 @@ async fn many_who_want_to_know_the_same_ask_once() {
 async fn names_without_end_cost_whoever_asks_for_them_and_files_do_not() {
     let limits = Limits { miss_burst_per_client: 1, ..Limits::default() };
     let (names, account) = (names(at(4)), Clients::new(&limits).account([192, 0, 2, 1].into()));
-    let pay = || account.charge().map_err(|_| Unanswered);
+    let pay = || account.charge().map_err(|_| LookupUnavailable);
     let asking = async {
         for path in ["a", "b", "c"] {
-            names.ask(question(path), pay).await.unwrap();
+            names.lookup(question(path), pay).await.unwrap();
         }
         // As a page is that answers for each name that there is not.
-        names.ask(question("a"), pay).await.unwrap();
-        assert_eq!(names.ask(question("a"), pay).await.err(), Some(Unanswered));
+        names.lookup(question("a"), pay).await.unwrap();
+        assert_eq!(names.lookup(question("a"), pay).await.err(), Some(LookupUnavailable));
     };
     beside(&names, |question| answer(question, at(5), 5), asking).await;
 }
@@ -219,28 +220,28 @@ async fn after_a_snapshot_names_are_asked_for_again_and_serve_if_nobody_answers(
     told(&names, &question("a"), at(5), 5);
     names.hear(&[moved("b", Some(file(6)))], at(6));
     names.unprove(at(9));
-    let view = View::new(&names);
+    let view = NameView::new(&names);
     assert_eq!((version(&view, "a"), version(&view, "b")), (None, None));
-    assert_eq!(view.vault("photos"), Known::Unknown);
-    names.contact.give_up(Instant::now());
+    assert_eq!(view.vault("photos"), Resolution::Unknown);
+    names.contact.record_timeout(Instant::now());
     assert_eq!((version(&view, "a"), version(&view, "b")), (Some(5), Some(6)));
-    assert!(matches!(view.vault("photos"), Known::Something(_)));
-    names.greet(0);
+    assert!(matches!(view.vault("photos"), Resolution::Something(_)));
+    names.on_session_start(0);
     assert_eq!((version(&view, "a"), version(&view, "b")), (None, None), "one is there again");
     let find = |question: &FindNamesRequest| answer(question, at(head.load(SeqCst)), 9);
     let asking = async {
-        let behind = names.ask(question("a"), free).await;
+        let behind = names.lookup(question("a"), free).await;
         assert!(behind.is_err(), "what it tells is of before the snapshot");
-        let view = View::new(&names);
+        let view = NameView::new(&names);
         assert_eq!(version(&view, "b"), Some(6), "nobody waits for one that is silent");
-        advance(SILENCE).await;
+        advance(UNREACHABLE_PERIOD).await;
         assert_eq!(version(&view, "b"), None);
         head.store(9, SeqCst);
-        names.ask(question("a"), free).await.unwrap();
+        names.lookup(question("a"), free).await.unwrap();
     };
     beside(&names, find, asking).await;
     names.hear(&[moved("b", None)], at(10));
-    let view = View::new(&names);
+    let view = NameView::new(&names);
     assert_eq!((version(&view, "a"), version(&view, "b")), (Some(9), Some(0)));
 }
 
@@ -250,18 +251,21 @@ async fn a_vault_that_changed_is_asked_for_again_by_whatever_it_is_called() {
     for called in ["photos", VAULT] {
         told(&names, &FindNamesRequest { vault: called.to_owned(), ..question("a") }, at(5), 5);
     }
-    let view = View::new(&names);
-    assert!(matches!(view.vault("photos"), Known::Something(_)));
+    let view = NameView::new(&names);
+    assert!(matches!(view.vault("photos"), Resolution::Something(_)));
     let changed = Name { key: NameKey::of_vault(VAULT), leads_to: Some(LeadsTo::ChangedVault) };
     names.hear(&[changed], at(6));
-    assert_eq!((view.vault("photos"), view.vault(VAULT)), (Known::Unknown, Known::Unknown));
+    assert_eq!(
+        (view.vault("photos"), view.vault(VAULT)),
+        (Resolution::Unknown, Resolution::Unknown)
+    );
     told(&names, &question("a"), at(5), 5);
-    assert_eq!(view.vault("photos"), Known::Unknown, "that answer was overtaken");
+    assert_eq!(view.vault("photos"), Resolution::Unknown, "that answer was overtaken");
     told(&names, &question("a"), at(6), 5);
-    assert!(matches!(view.vault("photos"), Known::Something(_)));
+    assert!(matches!(view.vault("photos"), Resolution::Something(_)));
     let gone = FindNamesResponse { position: Some(at(7).into()), ..FindNamesResponse::default() };
-    names.take(&Answer::new(question("a"), gone).unwrap());
-    assert_eq!(view.vault("photos"), Known::Nothing);
+    names.cache_answer(&LookupResponse::new(question("a"), gone).unwrap());
+    assert_eq!(view.vault("photos"), Resolution::Nothing);
 }
 
 #[tokio::test]
@@ -271,17 +275,17 @@ async fn whether_a_key_reads_a_vault_is_asked_again_once_either_changed() {
     let question = FindNamesRequest { key_id: id.to_string(), ..question("a") };
     let reads = || {
         let told = NamedVault { id: VAULT.to_owned(), ..NamedVault::default() };
-        View::new(&names).reads(&Vault::new(told).unwrap(), &id)
+        NameView::new(&names).read_access_until(&Vault::new(told).unwrap(), &id)
     };
     told(&names, &question, at(5), 5);
-    assert_eq!(reads(), Known::Something(u64::MAX));
+    assert_eq!(reads(), Resolution::Something(u64::MAX));
     names.log.keys.hear(&KeyState { id: id.clone(), secrets: vec![], per_minute: 0 }, at(6));
-    assert_eq!(reads(), Known::Unknown);
+    assert_eq!(reads(), Resolution::Unknown);
     told(&names, &question, at(6), 5);
-    assert_eq!(reads(), Known::Something(u64::MAX));
+    assert_eq!(reads(), Resolution::Something(u64::MAX));
     let changed = Name { key: NameKey::of_vault(VAULT), leads_to: Some(LeadsTo::ChangedVault) };
     names.hear(&[changed], at(7));
-    assert_eq!(reads(), Known::Unknown);
+    assert_eq!(reads(), Resolution::Unknown);
 }
 
 #[tokio::test]
@@ -291,24 +295,24 @@ async fn a_version_that_is_missing_may_appear_without_a_word() {
     let key = NameKey::of_version("fil_1", 3);
     let mut response = answer(&question, at(5), 5);
     response.names.push(Name { key, leads_to: None }.to_wire());
-    let answer = Answer::new(question, response).unwrap();
-    names.take(&answer);
+    let answer = LookupResponse::new(question, response).unwrap();
+    names.cache_answer(&answer);
     assert_eq!(names.files.find(&key), None);
-    assert_eq!(answer.word(&key), Some(Word { at: at(5), leads_to: None }));
+    assert_eq!(answer.entry(&key), Some(NameEntry { at: at(5), leads_to: None }));
 }
 
 #[tokio::test]
 async fn a_node_that_was_started_asks_until_it_has_caught_up() {
     let names = started(at(4));
     told(&names, &question("a"), at(5), 5);
-    let mut view = View::new(&names);
-    assert_eq!((version(&view, "a"), view.vault("photos")), (None, Known::Unknown));
-    view.hear(Arc::new(answered(&question("a"), at(6), 6)));
+    let mut view = NameView::new(&names);
+    assert_eq!((version(&view, "a"), view.vault("photos")), (None, Resolution::Unknown));
+    view.add_response(Arc::new(answered(&question("a"), at(6), 6)));
     assert_eq!(version(&view, "a"), Some(6), "what it is told itself counts");
     names.log.positions.head(at(6));
-    assert_eq!(version(&View::new(&names), "a"), None);
+    assert_eq!(version(&NameView::new(&names), "a"), None);
     names.log.positions.advance(at(6));
-    assert_eq!(version(&View::new(&names), "a"), Some(5));
+    assert_eq!(version(&NameView::new(&names), "a"), Some(5));
 }
 
 #[tokio::test]
@@ -327,12 +331,16 @@ async fn names_outlast_a_restart_and_are_proven_if_the_log_goes_on_no_later() {
     {
         let again = names(goes_on);
         again.restore(dir.path());
-        let view = View::new(&again);
+        let view = NameView::new(&again);
         assert_eq!(version(&view, "a").is_some(), is_proven, "{goes_on:?}");
-        assert_eq!(matches!(view.vault("photos"), Known::Something(_)), is_proven, "{goes_on:?}");
-        again.contact.give_up(Instant::now());
+        assert_eq!(
+            matches!(view.vault("photos"), Resolution::Something(_)),
+            is_proven,
+            "{goes_on:?}"
+        );
+        again.contact.record_timeout(Instant::now());
         assert_eq!(version(&view, "a"), Some(5));
-        let Known::Something(vault) = view.vault("photos") else { panic!("it is known") };
+        let Resolution::Something(vault) = view.vault("photos") else { panic!("it is known") };
         let pepper = again.log.keys.pepper().unwrap();
         assert!(vault.link_secret(1, &pepper, 0).is_some(), "links can be checked");
     }

@@ -15,7 +15,7 @@ pub(crate) struct Vault {
 }
 
 /// Maximum cache lifetime of unverified bytes in seconds; see [`UNCHECKED_TTL`](crate::entry::UNCHECKED_TTL).
-const UNCHECKED_S: u64 = 60;
+const UNVERIFIED_MAX_AGE_S: u64 = 60;
 
 impl Vault {
     /// Creates a vault from its protobuf form. Returns `None` if the ID is empty.
@@ -24,13 +24,13 @@ impl Vault {
             return None;
         }
         let max_age_s = u64::from(told.max_age_s);
-        let for_everybody =
-            [max_age_s, max_age_s.min(UNCHECKED_S)].map(|age| cache_control("public", age));
+        let for_everybody = [max_age_s, max_age_s.min(UNVERIFIED_MAX_AGE_S)]
+            .map(|age| cache_control("public", age));
         Some(Self { told, for_everybody })
     }
 
     /// Returns the protobuf form.
-    pub(super) fn told(&self) -> &NamedVault {
+    pub(super) fn as_wire(&self) -> &NamedVault {
         &self.told
     }
 
@@ -67,13 +67,13 @@ impl Vault {
     }
 
     /// Returns the `Cache-Control` for a public response.
-    pub(crate) fn for_everybody(&self, is_checked: bool) -> &HeaderValue {
+    pub(crate) fn public_cache_control(&self, is_checked: bool) -> &HeaderValue {
         &self.for_everybody[usize::from(!is_checked)]
     }
 
     /// Returns the `Cache-Control` for a client whose access expires in `left_s` seconds.
-    pub(crate) fn for_somebody(&self, is_checked: bool, left_s: u64) -> HeaderValue {
-        let most = if is_checked { u64::MAX } else { UNCHECKED_S };
+    pub(crate) fn private_cache_control(&self, is_checked: bool, left_s: u64) -> HeaderValue {
+        let most = if is_checked { u64::MAX } else { UNVERIFIED_MAX_AGE_S };
         cache_control("private", u64::from(self.told.max_age_s).min(left_s).min(most))
     }
 }
@@ -101,10 +101,10 @@ mod tests {
     #[test]
     fn a_response_is_kept_no_longer_than_the_vault_says_and_whoever_has_it_may() {
         let vault = vault();
-        assert_eq!(vault.for_everybody(true), "public, max-age=300, must-revalidate");
-        assert_eq!(vault.for_everybody(false), "public, max-age=60, must-revalidate");
+        assert_eq!(vault.public_cache_control(true), "public, max-age=300, must-revalidate");
+        assert_eq!(vault.public_cache_control(false), "public, max-age=60, must-revalidate");
         for (is_checked, left_s, expected) in [(true, 900, 300), (true, 20, 20), (false, 900, 60)] {
-            let said = vault.for_somebody(is_checked, left_s);
+            let said = vault.private_cache_control(is_checked, left_s);
             assert_eq!(said, format!("private, max-age={expected}, must-revalidate"));
         }
     }

@@ -147,7 +147,9 @@ pub(super) fn start(
     let account = edge.viewers.clients.own_account();
     let prefetcher = Prefetcher::new(edge.fills.clone(), account, config.fetch.max_background);
     keep_pins(config, (edge, metrics), prefetcher.clone(), &pins, tasks, shutdown);
-    metrics.edge.begin_to_tell(Counters::new(config.traffic.country_header(), key.expose()));
+    metrics
+        .edge
+        .enable_traffic_counters(Counters::new(config.traffic.country_header(), key.expose()));
     let (meters, machine) =
         tell_traffic(config, (edge, metrics), open_sessions.clone(), tasks, shutdown);
     let join_status = JoinStatus::default();
@@ -208,7 +210,7 @@ async fn keep(
     dir: PathBuf,
     shutdown: CancellationToken,
 ) {
-    tokio::join!(disk.keep(log, shutdown.clone()), names.keep(&dir, &shutdown));
+    tokio::join!(disk.keep(log, shutdown.clone()), names.save_periodically(&dir, &shutdown));
     names.save(&dir).await;
 }
 
@@ -220,7 +222,7 @@ fn tell_names(
     shutdown: &CancellationToken,
 ) {
     let telling = async move {
-        names.answer(|question| find_names(open_sessions.clone(), question)).await;
+        names.serve_lookups(|question| find_names(open_sessions.clone(), question)).await;
     };
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(telling));
 }
@@ -237,7 +239,7 @@ async fn find_names(
 ) -> Option<FindNamesResponse> {
     let clients = reachable(&open_sessions, LEAST_PATIENCE).await;
     let count = u32::try_from(clients.len()).unwrap_or(u32::MAX).max(1);
-    let patience = (names::PATIENCE / count).max(LEAST_PATIENCE);
+    let patience = (names::LOOKUP_TIMEOUT / count).max(LEAST_PATIENCE);
     for (number, mut client) in clients {
         if let Ok(Ok(answer)) = timeout(patience, client.find_names(question.clone())).await {
             open_sessions.prefer(number);
@@ -255,7 +257,7 @@ fn tell_copies(
     shutdown: &CancellationToken,
 ) {
     let telling = async move {
-        ipfs.copies().answer(|question| find_copy(open_sessions.clone(), question)).await;
+        ipfs.copies().serve_lookups(|question| find_copy(open_sessions.clone(), question)).await;
     };
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(telling));
 }

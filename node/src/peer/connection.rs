@@ -13,7 +13,7 @@ use tokio_rustls::TlsConnector;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use super::tls::NAME;
-use crate::peer::executor::Tasks;
+use crate::peer::executor::TrackedExecutor;
 
 /// What requests go out by.
 pub(super) type Sender = http2::SendRequest<Empty<Bytes>>;
@@ -105,8 +105,8 @@ impl Connection {
     }
 }
 
-fn builder(dialer: &Dialer) -> http2::Builder<Tasks> {
-    let mut builder = http2::Builder::new(Tasks::on(&dialer.tasks));
+fn builder(dialer: &Dialer) -> http2::Builder<TrackedExecutor> {
+    let mut builder = http2::Builder::new(TrackedExecutor::new(&dialer.tasks));
     builder
         .timer(TokioTimer::new())
         .initial_stream_window_size(STREAM_WINDOW)

@@ -19,7 +19,7 @@ use crate::{
         payload::{Content, Piece},
     },
     entry::Record,
-    event_log::{Log, guard::Guard},
+    event_log::{Log, guard::BlockGuard},
     peer::{
         attestation::{Attestation, Voucher},
         wire,
@@ -42,7 +42,7 @@ struct End {
     /// Vouches for the bytes, if they are a whole blob.
     voucher: Option<Arc<Voucher>>,
     log: Arc<Log>,
-    guard: Guard,
+    guard: BlockGuard,
     _place: Place,
 }
 
@@ -97,7 +97,7 @@ fn read(reader: Reader, range: Range<u64>, record: Arc<OnceLock<Record>>) -> Con
             Ok(Some((piece, (reader, range))))
         }
     });
-    Content::arriving(pieces)
+    Content::from_byte_stream(pieces)
 }
 
 impl http_body::Body for Body {
@@ -113,7 +113,7 @@ impl http_body::Body for Body {
         };
         let piece = piece?;
         if let Some(End { guard, log, .. }) = &mut self.end
-            && !guard.holds(log)
+            && !guard.is_still_allowed(log)
         {
             log.metrics.cut.inc();
             return Poll::Ready(Some(Err(Arc::new(FillError::Withheld))));

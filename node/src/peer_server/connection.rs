@@ -16,7 +16,7 @@ use tokio_util::{
 };
 
 use super::Server;
-use crate::peer::executor::Tasks;
+use crate::peer::executor::TrackedExecutor;
 
 /// Connections at once: each node of a region has one, and a second while one goes.
 const MAX_CONNECTIONS: usize = 1_024;
@@ -135,7 +135,7 @@ async fn drive(
         let answer = Arc::clone(&serving).answer(request);
         async move { Ok::<_, Infallible>(answer.await) }
     });
-    let mut builder = http2::Builder::new(Tasks::on(&requests));
+    let mut builder = http2::Builder::new(TrackedExecutor::new(&requests));
     builder
         .timer(TokioTimer::new())
         .max_concurrent_streams(u32::try_from(server.max_requests).unwrap_or(u32::MAX))

@@ -18,7 +18,7 @@ use crate::{
     clients::Account,
     entry::{
         self, Level, UNCHECKED_TTL,
-        quilt_index::{Indexed, Matrix, Unplaced},
+        quilt_index::{Indexed, QuiltLayout, UnreservedIndex},
     },
     origin::{
         Origin,
@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// Timeout for a quilt's hashes, which determine how it is fetched. They usually take one round trip.
-const HASHES_WITHIN: Duration = Duration::from_secs(1);
+const HASHES_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A quilt file fetched from an origin.
 enum Fetched {
@@ -39,19 +39,19 @@ enum Fetched {
 
 impl Quilts {
     /// Returns the layout needed to fetch columns, or `None` if the quilt should be fetched whole.
-    pub(super) async fn matrix(
+    pub(super) async fn column_layout(
         &self,
         id: BlobId,
         account: &Account,
         patience: Duration,
-    ) -> Result<Option<Matrix>, QuiltServeError> {
+    ) -> Result<Option<QuiltLayout>, QuiltServeError> {
         let (cache, fills) = (&self.context.cache, &self.context.fills);
         let token = cache.log().positions.known();
         // Refunded unless an origin is contacted.
         let charge = fills.charge(account)?;
         let coming = if fills.checks() { self.context.storage_nodes.ask(id) } else { None };
         let hashes = match coming {
-            Some(coming) => coming.until_overdue(HASHES_WITHIN).await,
+            Some(coming) => coming.until_overdue(HASHES_TIMEOUT).await,
             None => None,
         };
         drop(charge);
@@ -72,7 +72,7 @@ impl Quilts {
             return Ok(None);
         }
         match Shape::of(self.context.encoding, length) {
-            Ok(shape) => Ok(Some(Matrix { id, length, shape, hashes })),
+            Ok(shape) => Ok(Some(QuiltLayout { id, length, shape, hashes })),
             // No source could serve a file from this blob.
             Err(error) if hashes.is_some() || length > fills.whole() => {
                 Err(QuiltServeError::NotAQuilt(error))
@@ -84,29 +84,29 @@ impl Quilts {
     /// Fetches a quilt's index from an aggregator, verifies it against its columns, and caches it.
     pub(super) async fn index(
         &self,
-        matrix: Matrix,
+        matrix: QuiltLayout,
         account: &Account,
     ) -> Result<Arc<Indexed>, QuiltServeError> {
         let (cache, fills, id) = (&self.context.cache, &self.context.fills, matrix.id);
         let charge = fills.charge(account)?;
         charge.spend();
         let token = cache.log().positions.known();
-        let (index, is_proved) = self.listed(&matrix).await?;
+        let (index, is_proved) = self.fetch_index(&matrix).await?;
         if !is_proved && !fills.probes() {
             return Err(FillError::Unverifiable { total: matrix.length }.into());
         }
-        let unplaced = Unplaced::new(index, id);
+        let unplaced = UnreservedIndex::new(index, id);
         let hashes = matrix.hashes.as_ref().map_or(0, |hashes| hashes.encoding().n_shards());
         let held = cache.reserve(unplaced.weight() + 64 * u64::from(hashes));
         let held = held.ok_or(QuiltServeError::NoRoom)?;
         let until = (!is_proved && fills.checks()).then(|| Instant::now() + UNCHECKED_TTL);
-        let indexed = Arc::new(unplaced.held(token, Some(matrix), until, held));
+        let indexed = Arc::new(unplaced.with_reservation(token, Some(matrix), until, held));
         cache.indexes().insert(id, Arc::clone(&indexed));
         Ok(indexed)
     }
 
     /// Fetches an index, and returns whether it was verified.
-    async fn listed(&self, matrix: &Matrix) -> Result<(QuiltIndex, bool), FillError> {
+    async fn fetch_index(&self, matrix: &QuiltLayout) -> Result<(QuiltIndex, bool), FillError> {
         let (pool, encoding, id) = (self.context.fills.pool(), self.context.encoding, matrix.id);
         let mut source = PartSource::new(pool, &self.context.cache, &id);
         let mut doubtful: Option<(QuiltIndex, Arc<Origin>)> = None;
@@ -122,27 +122,27 @@ impl Quilts {
                 Err(error) => break error,
             };
             let Some(hashes) = &matrix.hashes else {
-                source.served(&origin);
+                source.record_success(&origin);
                 return Ok((index, false));
             };
             let (count, bytes) = index.to_columns();
-            let is_right = self.context.prove(hashes, 0..count, vec![bytes.into()]).await;
-            self.context.checked(is_right);
+            let is_right = self.context.verify_columns(hashes, 0..count, vec![bytes.into()]).await;
+            self.context.record_check(is_right);
             if is_right {
-                source.served(&origin);
+                source.record_success(&origin);
                 doubtful.iter().filter(|(other, _)| *other != index).for_each(|it| it.1.lied(&id));
                 return Ok((index, true));
             }
-            source.passed(&origin, &AttemptError::Lied);
+            source.skip(&origin, &AttemptError::Lied);
             doubtful.get_or_insert((index, origin));
             // The authoritative index is only one storage node request away.
-            if let Some(truth) = self.context.true_index(matrix).await {
+            if let Some(truth) = self.context.index_from_storage_nodes(matrix).await {
                 doubtful.iter().filter(|(other, _)| *other != truth).for_each(|it| it.1.lied(&id));
                 return Ok((truth, true));
             }
         };
         let is_final = matches!(failure, FillError::NotFound | FillError::Blocked);
-        if !is_final && let Some(truth) = self.context.true_index(matrix).await {
+        if !is_final && let Some(truth) = self.context.index_from_storage_nodes(matrix).await {
             return Ok((truth, true));
         }
         match doubtful {
@@ -162,7 +162,7 @@ impl Quilts {
     ) -> Result<File, QuiltServeError> {
         let (cache, fills) = (&self.context.cache, &self.context.fills);
         let no_file = || QuiltServeError::NotAQuilt(QuiltError::Malformed { what: "file" });
-        let patch = indexed.index.patches().iter().find(|patch| file_entry::is_at(patch, &id));
+        let patch = indexed.index.patches().iter().find(|patch| file_entry::matches_id(patch, &id));
         let (patch, matrix) = patch.zip(indexed.matrix.as_ref()).ok_or_else(no_file)?;
         let most = u64::from(id.end() - id.start()) * matrix.shape.column_len() as u64;
         if most > fills.whole() {
@@ -179,7 +179,7 @@ impl Quilts {
         let token = cache.log().positions.known();
         let held = cache.reserve(entry::cost(most)).ok_or(QuiltServeError::NoRoom)?;
         let fits = matrix.length <= fills.whole();
-        let (patch, level) = match self.fetched(matrix, patch, most).await {
+        let (patch, level) = match self.fetch_from_origins(matrix, patch, most).await {
             Ok(Fetched::File(patch, level)) => (patch, level),
             Ok(Fetched::Doubtful(origin, digest)) => {
                 drop((held, charge));
@@ -200,15 +200,15 @@ impl Quilts {
             return Err(FillError::Unverifiable { total: matrix.length }.into());
         }
         let etag = file_entry::etag(&id, level.is_verified() || !fills.checks());
-        let origin = file_entry::Origin { level, token, inserted: SystemTime::now() };
+        let origin = file_entry::Provenance { level, token, inserted: SystemTime::now() };
         let entry = Arc::new(file_entry::entry(patch, origin, etag, held));
         cache.admit(key(id), Arc::clone(&entry));
         Ok(File::Entry(entry))
     }
 
-    async fn fetched(
+    async fn fetch_from_origins(
         &self,
-        matrix: &Matrix,
+        matrix: &QuiltLayout,
         patch: &QuiltPatch,
         most: u64,
     ) -> Result<Fetched, FillError> {
@@ -217,28 +217,29 @@ impl Quilts {
         let mut source = PartSource::new(context.fills.pool(), &context.cache, &quilt);
         let mut doubtful: Vec<(Arc<Origin>, blake3::Hash)> = Vec::new();
         let failure = loop {
-            let (data, origin) = match self.body(&mut source, &patch.id(quilt), most).await {
+            let (data, origin) = match self.download_file(&mut source, &patch.id(quilt), most).await
+            {
                 Ok(answer) => answer,
                 Err(error) => break error,
             };
             let QuiltPatch { identifier, tags, .. } = patch.clone();
             let file = Patch { identifier, tags, data: data.clone() };
             let Some(hashes) = &matrix.hashes else {
-                source.served(&origin);
+                source.record_success(&origin);
                 return Ok(Fetched::File(file, Level::Origin));
             };
             let head = patch.head(data.len() as u64).unwrap_or_default().into();
-            let is_right = context.prove(hashes, columns.clone(), vec![head, data]).await;
-            context.checked(is_right);
+            let is_right = context.verify_columns(hashes, columns.clone(), vec![head, data]).await;
+            context.record_check(is_right);
             let digest = blake3::hash(&file.data);
             if is_right {
-                source.served(&origin);
+                source.record_success(&origin);
                 doubtful.iter().filter(|it| it.1 != digest).for_each(|it| it.0.lied(&quilt));
                 return Ok(Fetched::File(file, Level::Full));
             }
-            if let Some(truth) = context.true_file(matrix, columns.clone()).await {
+            if let Some(truth) = context.file_from_storage_nodes(matrix, columns.clone()).await {
                 if truth.data == file.data {
-                    source.served(&origin);
+                    source.record_success(&origin);
                 } else {
                     origin.lied(&quilt);
                 }
@@ -248,21 +249,21 @@ impl Quilts {
                 return Ok(Fetched::Doubtful(origin, digest));
             }
             // Agreement between origins is the only remaining check.
-            if source.agree(&origin, digest) {
+            if source.reaches_quorum(&origin, digest) {
                 return Ok(Fetched::File(file, Level::Origin));
             }
-            source.passed(&origin, &AttemptError::Lied);
+            source.skip(&origin, &AttemptError::Lied);
             doubtful.push((origin, digest));
         };
         let is_final = matches!(failure, FillError::NotFound | FillError::Blocked);
-        match context.true_file(matrix, columns).await {
+        match context.file_from_storage_nodes(matrix, columns).await {
             Some(truth) if !is_final => Ok(Fetched::File(truth, Level::Full)),
             _ => Err(failure),
         }
     }
 
     /// Downloads a file's whole content from the next origin that serves it.
-    async fn body(
+    async fn download_file(
         &self,
         source: &mut PartSource,
         id: &QuiltPatchId,
@@ -278,7 +279,7 @@ impl Quilts {
                     pool.metrics().bytes.inc_by(data.len() as u64);
                     return Ok((data, origin));
                 }
-                Err(error) => source.failed(&origin, &error),
+                Err(error) => source.record_failure(&origin, &error),
             }
         }
     }

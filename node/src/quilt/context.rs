@@ -11,7 +11,7 @@ use wcdn_walrus::{
 
 use crate::{
     cache::{Cache, fill::Fills},
-    entry::quilt_index::Matrix,
+    entry::quilt_index::QuiltLayout,
     storage_nodes::StorageNodes,
     verify::metrics::{Checked, VerifyMetrics},
 };
@@ -41,7 +41,7 @@ impl Context {
     }
 
     /// Returns whether `bytes`, concatenated, match the hashes of these columns.
-    pub(super) async fn prove(
+    pub(super) async fn verify_columns(
         &self,
         hashes: &Arc<SliverHashes>,
         columns: Range<u16>,
@@ -55,21 +55,21 @@ impl Context {
     }
 
     /// Counts the result of a column verification.
-    pub(super) fn checked(&self, are_right: bool) {
+    pub(super) fn record_check(&self, are_right: bool) {
         let result = if are_right { "match" } else { "mismatch" };
-        self.metrics.proof.checked("proof");
+        self.metrics.proof.record_check("proof");
         self.metrics.verified.get_or_create(&Checked { result }).inc();
     }
 
     /// Fetches a column from its storage node and verifies it.
-    pub(super) async fn column(&self, of: &Matrix, column: u16) -> Option<Bytes> {
+    pub(super) async fn column(&self, of: &QuiltLayout, column: u16) -> Option<Bytes> {
         let hashes = of.hashes.as_ref()?;
         let bytes = self.storage_nodes.column(&of.id, hashes, column).await?;
-        let is_right = self.prove(hashes, column..column + 1, vec![bytes.clone()]).await;
+        let is_right = self.verify_columns(hashes, column..column + 1, vec![bytes.clone()]).await;
         is_right.then_some(bytes)
     }
 
-    async fn columns(&self, of: &Matrix, columns: Range<u16>) -> Option<Vec<Bytes>> {
+    async fn columns(&self, of: &QuiltLayout, columns: Range<u16>) -> Option<Vec<Bytes>> {
         let mut all = Vec::with_capacity(columns.len());
         for column in columns {
             all.push(self.column(of, column).await?);
@@ -78,7 +78,7 @@ impl Context {
     }
 
     /// Reads the index from verified columns fetched from storage nodes.
-    pub(super) async fn true_index(&self, of: &Matrix) -> Option<QuiltIndex> {
+    pub(super) async fn index_from_storage_nodes(&self, of: &QuiltLayout) -> Option<QuiltIndex> {
         let first = self.column(of, 0).await?;
         let count = quilt::columns_of_index(of.shape, &first).ok()?;
         let mut columns = vec![first];
@@ -87,7 +87,11 @@ impl Context {
     }
 
     /// Reads a file from verified columns fetched from storage nodes.
-    pub(super) async fn true_file(&self, of: &Matrix, columns: Range<u16>) -> Option<Patch> {
+    pub(super) async fn file_from_storage_nodes(
+        &self,
+        of: &QuiltLayout,
+        columns: Range<u16>,
+    ) -> Option<Patch> {
         let bytes = columns.len() as u64 * of.shape.column_len() as u64;
         let _held = self.cache.reserve(bytes)?;
         let count = columns.end - columns.start;

@@ -17,7 +17,7 @@ use crate::{
 
 /// Verification level and fetch time of a file's bytes.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Origin {
+pub(super) struct Provenance {
     pub(super) level: Level,
     /// Event log position when the bytes were requested.
     pub(super) token: Position,
@@ -26,10 +26,10 @@ pub(super) struct Origin {
 }
 
 /// Builds the cache entry for a file.
-pub(super) fn entry(patch: Patch, of: Origin, etag: HeaderValue, held: Reservation) -> Entry {
-    let (media, owner_headers) = described(&patch.identifier, &patch.tags, &patch.data);
+pub(super) fn entry(patch: Patch, of: Provenance, etag: HeaderValue, held: Reservation) -> Entry {
+    let (media, owner_headers) = metadata(&patch.identifier, &patch.tags, &patch.data);
     let length = patch.data.len() as u64;
-    let Origin { level, token, inserted } = of;
+    let Provenance { level, token, inserted } = of;
     let digest = blake3::hash(&patch.data);
     let record = Record { length, total: length, media, level, digest, token, inserted };
     let mut rest = patch.data;
@@ -44,7 +44,7 @@ pub(super) fn entry(patch: Patch, of: Origin, etag: HeaderValue, held: Reservati
 }
 
 /// Derives a file's media type and headers from its name, tags and first bytes.
-pub(super) fn described(name: &str, tags: &Tags, beginning: &[u8]) -> (MediaType, OwnerHeaders) {
+pub(super) fn metadata(name: &str, tags: &Tags, beginning: &[u8]) -> (MediaType, OwnerHeaders) {
     let said = || tags.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let owner_headers = OwnerHeaders::by(said()).named(HeaderValue::from_str(name).ok());
     let declared = said().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
@@ -63,6 +63,6 @@ pub(super) fn etag(id: &QuiltPatchId, is_checked: bool) -> HeaderValue {
 }
 
 /// Returns whether a patch occupies the columns that `id` specifies.
-pub(super) fn is_at(patch: &QuiltPatch, id: &QuiltPatchId) -> bool {
+pub(super) fn matches_id(patch: &QuiltPatch, id: &QuiltPatchId) -> bool {
     (patch.start, patch.end) == (id.start(), id.end())
 }

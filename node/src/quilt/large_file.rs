@@ -15,7 +15,7 @@ use crate::{
     cache::{fill::error::FillError, payload::Content},
     clients::{Account, Charge},
     content::Described,
-    entry::{Level, budget::Reservation, quilt_index::Matrix},
+    entry::{Level, budget::Reservation, quilt_index::QuiltLayout},
     origin::{
         Origin,
         attempt::{AttemptError, Download},
@@ -26,7 +26,7 @@ use crate::{
 /// A large quilt file whose first column has been read.
 #[derive(Debug)]
 pub struct LargeFile {
-    reading: Reading,
+    reading: ColumnReader,
     described: Described,
     token: Position,
 }
@@ -36,16 +36,16 @@ pub struct LargeFile {
 /// Aggregators serve a file only from its start, and only after reading all of it. Columns are therefore fetched from
 /// storage nodes. An aggregator is the fallback, and is read from the start whatever range is wanted.
 #[derive(Debug)]
-struct Reading {
+struct ColumnReader {
     context: Context,
-    matrix: Matrix,
+    matrix: QuiltLayout,
     patch: QuiltPatch,
     /// The header that precedes the content in the first column.
     head: Bytes,
     /// Length of the content in bytes.
     length: u64,
     source: PartSource,
-    open: Option<Open>,
+    open: Option<OpenDownload>,
     /// A column that was read ahead.
     ready: Option<Column>,
     _charge: Charge,
@@ -53,7 +53,7 @@ struct Reading {
 
 /// A download of the file's content from an origin.
 #[derive(Debug)]
-struct Open {
+struct OpenDownload {
     download: Download,
     /// Bytes consumed so far.
     at: u64,
@@ -74,14 +74,14 @@ impl LargeFile {
     /// Opens a file, and reads its first column.
     pub(super) async fn open(
         context: &Context,
-        matrix: &Matrix,
+        matrix: &QuiltLayout,
         patch: &QuiltPatch,
         account: &Account,
     ) -> Result<Self, FillError> {
         let charge = context.fills.charge(account)?;
         charge.spend();
         let token = context.cache.log().positions.known();
-        let mut reading = Reading {
+        let mut reading = ColumnReader {
             context: context.clone(),
             matrix: matrix.clone(),
             patch: patch.clone(),
@@ -92,12 +92,12 @@ impl LargeFile {
             ready: None,
             _charge: charge,
         };
-        let first = reading.first().await?;
+        let first = reading.first_column().await?;
         if reading.matrix.hashes.is_none() && !context.fills.probes() {
             return Err(FillError::Unverifiable { total: matrix.length });
         }
         let (media, owner_headers) =
-            file_entry::described(&patch.identifier, &patch.tags, &first.bytes);
+            file_entry::metadata(&patch.identifier, &patch.tags, &first.bytes);
         // Only the first column was read, which cannot confirm a charset that nobody declared.
         let is_declared = patch.tags.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
         let media = if is_declared { media } else { media.without_charset() };
@@ -148,13 +148,13 @@ impl LargeFile {
     }
 }
 
-impl Reading {
+impl ColumnReader {
     fn column_len(&self) -> u64 {
         self.matrix.shape.column_len() as u64
     }
 
     /// Returns the index of the file's column that holds offset `at`, and the content range in that column.
-    fn place(&self, at: u64) -> (u16, Range<u64>) {
+    fn locate(&self, at: u64) -> (u16, Range<u64>) {
         let (head, size) = (self.head.len() as u64, self.column_len());
         let n = (head + at) / size;
         let span = (n * size).saturating_sub(head)..((n + 1) * size - head).min(self.length);
@@ -162,18 +162,18 @@ impl Reading {
     }
 
     /// Reads the first column with content, which gives the file's length.
-    async fn first(&mut self) -> Result<Column, FillError> {
-        if let Some(first) = self.kept_first().await {
+    async fn first_column(&mut self) -> Result<Column, FillError> {
+        if let Some(first) = self.first_from_storage_node().await {
             return first;
         }
         loop {
-            self.begin(None).await?;
-            let (n, span) = self.place(0);
-            let held = self.room(&span)?;
-            let Some((bytes, is_right)) = self.draw_proved(n, &span).await else { continue };
+            self.open_download(None).await?;
+            let (n, span) = self.locate(0);
+            let held = self.reserve(&span)?;
+            let Some((bytes, is_right)) = self.read_and_verify(n, &span).await else { continue };
             if !is_right {
-                if !self.is_agreed(&bytes) {
-                    self.pass_over();
+                if !self.has_quorum(&bytes) {
+                    self.abandon_download();
                     continue;
                 }
                 // The quilt has a nonstandard layout, and its columns are unavailable.
@@ -184,32 +184,32 @@ impl Reading {
     }
 
     /// Reads the first column from its storage node.
-    async fn kept_first(&mut self) -> Option<Result<Column, FillError>> {
+    async fn first_from_storage_node(&mut self) -> Option<Result<Column, FillError>> {
         let column = self.context.column(&self.matrix, self.patch.start).await?;
         let (head, length) = quilt::measure(&column)?;
-        if head as u64 + length > self.most() {
+        if head as u64 + length > self.max_length() {
             return None;
         }
         (self.head, self.length) = (column.slice(..head), length);
-        let (n, span) = self.place(0);
+        let (n, span) = self.locate(0);
         if n > 0 {
             return None;
         }
         let bytes = column.slice(head..head + usize::try_from(span.end).ok()?);
-        Some(self.room(&span).map(|held| Column { span, bytes, held }))
+        Some(self.reserve(&span).map(|held| Column { span, bytes, held }))
     }
 
     /// Returns the total size of the file's columns in bytes.
-    fn most(&self) -> u64 {
+    fn max_length(&self) -> u64 {
         u64::from(self.patch.end - self.patch.start) * self.column_len()
     }
 
     /// Returns whether a quorum of origins agrees on the first bytes and the length.
-    fn is_agreed(&mut self, beginning: &Bytes) -> bool {
+    fn has_quorum(&mut self, beginning: &Bytes) -> bool {
         let mut said = blake3::Hasher::new();
         said.update(&self.length.to_le_bytes()).update(beginning);
         let origin = self.open.as_ref().map(|open| open.download.origin());
-        origin.is_some_and(|origin| self.source.agree(origin, said.finalize()))
+        origin.is_some_and(|origin| self.source.reaches_quorum(origin, said.finalize()))
     }
 
     /// Reads the column that holds offset `at`.
@@ -217,30 +217,34 @@ impl Reading {
         if let Some(ready) = self.ready.take().filter(|ready| ready.span.contains(&at)) {
             return Ok(ready);
         }
-        let (n, span) = self.place(at);
-        let held = self.room(&span)?;
+        let (n, span) = self.locate(at);
+        let held = self.reserve(&span)?;
         let mut doubtful = Vec::new();
         loop {
             // Bytes to skip in the open download, if it has not passed this column.
             let gap = self.open.as_ref().and_then(|open| span.start.checked_sub(open.at));
             if gap != Some(0)
-                && let Some(bytes) = self.kept(n, &span).await
+                && let Some(bytes) = self.column_from_storage_node(n, &span).await
             {
                 return Ok(Column { span, bytes, held });
             }
             if gap.is_none() {
-                self.begin(Some(self.length)).await?;
+                self.open_download(Some(self.length)).await?;
             }
-            let Some((bytes, is_right)) = self.draw_proved(n, &span).await else { continue };
-            let truth = if is_right { Some(bytes.clone()) } else { self.kept(n, &span).await };
+            let Some((bytes, is_right)) = self.read_and_verify(n, &span).await else { continue };
+            let truth = if is_right {
+                Some(bytes.clone())
+            } else {
+                self.column_from_storage_node(n, &span).await
+            };
             let Some(truth) = truth else {
-                doubtful.extend(self.pass_over().map(|origin| (origin, bytes)));
+                doubtful.extend(self.abandon_download().map(|origin| (origin, bytes)));
                 continue;
             };
             if truth == bytes {
-                self.end().await;
+                self.finish_download().await;
             } else {
-                doubtful.extend(self.pass_over().map(|origin| (origin, bytes)));
+                doubtful.extend(self.abandon_download().map(|origin| (origin, bytes)));
             }
             let liars = doubtful.iter().filter(|(_, said)| *said != truth);
             liars.for_each(|(origin, _)| origin.lied(&self.matrix.id));
@@ -248,13 +252,13 @@ impl Reading {
         }
     }
 
-    fn room(&self, span: &Range<u64>) -> Result<Arc<Reservation>, FillError> {
+    fn reserve(&self, span: &Range<u64>) -> Result<Arc<Reservation>, FillError> {
         let held = self.context.cache.reserve(span.end - span.start);
         held.map(Arc::new).ok_or(FillError::Shed(ShedReason::Memory))
     }
 
     /// Reads the content of a column from its storage node.
-    async fn kept(&self, n: u16, span: &Range<u64>) -> Option<Bytes> {
+    async fn column_from_storage_node(&self, n: u16, span: &Range<u64>) -> Option<Bytes> {
         let column = self.context.column(&self.matrix, self.patch.start.checked_add(n)?).await?;
         let from = self.head.len() as u64 + span.start - u64::from(n) * self.column_len();
         let to = from + span.end - span.start;
@@ -262,10 +266,10 @@ impl Reading {
     }
 
     /// Starts a download of the file from the next origin, which must report `length` if that is given.
-    async fn begin(&mut self, length: Option<u64>) -> Result<(), FillError> {
+    async fn open_download(&mut self, length: Option<u64>) -> Result<(), FillError> {
         let pool = self.context.fills.pool().clone();
         let id = self.patch.id(self.matrix.id);
-        let most = self.most();
+        let most = self.max_length();
         loop {
             let (id, pool) = (&id, &pool);
             let source = |permit| Download::open_file(permit, id, most, pool.fetch());
@@ -273,29 +277,29 @@ impl Reading {
             let says = download.total();
             if let Some(began) = length.filter(|began| *began != says) {
                 let error = AttemptError::OtherLength { says, began };
-                self.source.failed(&download.origin().clone(), &error);
+                self.source.record_failure(&download.origin().clone(), &error);
                 continue;
             }
             if length.is_none() {
                 self.length = says;
                 self.head = self.patch.head(says).unwrap_or_default().into();
             }
-            self.open = Some(Open { download, at: 0, rest: Bytes::new() });
+            self.open = Some(OpenDownload { download, at: 0, rest: Bytes::new() });
             return Ok(());
         }
     }
 
     /// Reads a column from the open download, and returns whether it verified. Returns `None` if the origin failed.
-    async fn draw_proved(&mut self, n: u16, span: &Range<u64>) -> Option<(Bytes, bool)> {
+    async fn read_and_verify(&mut self, n: u16, span: &Range<u64>) -> Option<(Bytes, bool)> {
         let open = self.open.as_mut()?;
-        let (before, drawn) = (open.at, open.draw(span).await);
+        let (before, drawn) = (open.at, open.read_span(span).await);
         self.context.fills.pool().metrics().bytes.inc_by(open.at - before);
         let bytes = match drawn {
             Ok(bytes) => bytes,
             Err(error) => {
                 let origin = Arc::clone(open.download.origin());
                 self.open = None;
-                self.source.failed(&origin, &error);
+                self.source.record_failure(&origin, &error);
                 return None;
             }
         };
@@ -305,31 +309,31 @@ impl Reading {
         let before = usize::from(n) * self.matrix.shape.column_len();
         let head = self.head.slice(before.min(self.head.len())..);
         let all = vec![head, bytes.clone()];
-        let is_right = self.context.prove(hashes, column..column + 1, all).await;
-        self.context.checked(is_right);
+        let is_right = self.context.verify_columns(hashes, column..column + 1, all).await;
+        self.context.record_check(is_right);
         Some((bytes, is_right))
     }
 
     /// Closes the download once it is complete.
-    async fn end(&mut self) {
+    async fn finish_download(&mut self) {
         if let Some(mut open) = self.open.take_if(|open| open.at == self.length) {
             // The connection is reusable only after the end of the body is read.
             let _end = open.download.next().await;
-            self.source.served(open.download.origin());
+            self.source.record_success(open.download.origin());
         }
     }
 
     /// Abandons the open download, whose bytes failed verification.
-    fn pass_over(&mut self) -> Option<Arc<Origin>> {
+    fn abandon_download(&mut self) -> Option<Arc<Origin>> {
         let origin = Arc::clone(self.open.take()?.download.origin());
-        self.source.passed(&origin, &AttemptError::Lied);
+        self.source.skip(&origin, &AttemptError::Lied);
         Some(origin)
     }
 }
 
-impl Open {
+impl OpenDownload {
     /// Reads `span`, skipping any bytes before it. It must not start before the current offset.
-    async fn draw(&mut self, span: &Range<u64>) -> Result<Bytes, AttemptError> {
+    async fn read_span(&mut self, span: &Range<u64>) -> Result<Bytes, AttemptError> {
         let room = usize::try_from(span.end - span.start).unwrap_or_default();
         let mut bytes = BytesMut::with_capacity(room);
         while self.at < span.end {

@@ -66,7 +66,7 @@ impl PartSource {
                     match answer {
                         Ok(answer) => {
                             self.origins.heard_of(&origin);
-                            self.let_off(under_way, begun);
+                            self.release_hedged(under_way, begun);
                             return Ok(answer);
                         }
                         Err(error) => self.origins.failed(&origin, &error),
@@ -84,7 +84,7 @@ impl PartSource {
     }
 
     /// Records the hedge result for abandoned requests, and makes their origins available again.
-    fn let_off(&mut self, under_way: Vec<(Arc<Origin>, Instant)>, won: Instant) {
+    fn release_hedged(&mut self, under_way: Vec<(Arc<Origin>, Instant)>, won: Instant) {
         for (origin, since) in under_way {
             let is_overtaken = since < won;
             self.pool.metrics().hedge(if is_overtaken { "won" } else { "lost" });
@@ -98,23 +98,23 @@ impl PartSource {
     }
 
     /// Records that an origin failed partway through its response.
-    pub(super) fn failed(&mut self, origin: &Arc<Origin>, error: &AttemptError) {
+    pub(super) fn record_failure(&mut self, origin: &Arc<Origin>, error: &AttemptError) {
         self.origins.failed(origin, error);
     }
 
     /// Skips an origin whose response was unusable, which may not be its fault.
-    pub(super) fn passed(&mut self, origin: &Origin, why: &AttemptError) {
+    pub(super) fn skip(&mut self, origin: &Origin, why: &AttemptError) {
         self.origins.passed(origin, why);
     }
 
     /// Records a complete response, which shows that earlier failures were the other origins' fault.
-    pub(super) fn served(&mut self, origin: &Origin) {
+    pub(super) fn record_success(&mut self, origin: &Origin) {
         origin.served();
         self.origins.is_served();
     }
 
     /// Records an unverifiable response, and returns whether a quorum of independent origins agrees on it.
-    pub(super) fn agree(&mut self, origin: &Origin, digest: blake3::Hash) -> bool {
+    pub(super) fn reaches_quorum(&mut self, origin: &Origin, digest: blake3::Hash) -> bool {
         let known = self.doubtful.iter().position(|(other, _)| *other == digest);
         let n = known.unwrap_or_else(|| {
             self.doubtful.push((digest, Quorum::default()));
@@ -127,6 +127,6 @@ impl PartSource {
 }
 
 /// Returns the timeout error for a viewer who waited for `waited`.
-pub(super) fn slow(waited: Duration) -> FillError {
+pub(super) fn timeout_error(waited: Duration) -> FillError {
     FillError::Slow { waited, tried: Tried::default() }
 }

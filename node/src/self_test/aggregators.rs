@@ -116,8 +116,8 @@ impl Run {
                 return (None, None);
             }
             tokio::join!(
-                returns(aggregator.byte_range(&id, range.clone(), total), &sample),
-                returns(aggregator.blob_range(&id, range), &sample),
+                range_matches(aggregator.byte_range(&id, range.clone(), total), &sample),
+                range_matches(aggregator.blob_range(&id, range), &sample),
             )
         };
         let matches = timeout_at(started + 2 * TIMEOUT, self.matches(aggregator, id, digest));
@@ -195,7 +195,7 @@ async fn check_backend(aggregator: &Aggregator) -> Result<(), Failure> {
 }
 
 /// Returns whether a range request yields `expected`, or `None` if the request did not complete.
-async fn returns(
+async fn range_matches(
     request: impl Future<Output = Result<BlobResponse, AggregatorError>>,
     expected: &[u8],
 ) -> Option<bool> {

@@ -13,10 +13,10 @@ pub(super) struct HashCache {
 }
 
 /// Maximum number of entries, of 64 KiB each.
-const MOST: usize = 64;
+const MAX_ENTRIES: usize = 64;
 
 /// Minimum blob length to cache hashes for. Smaller blobs are fetched once, whole.
-const LEAST: u64 = 1 << 20;
+const MIN_BLOB_BYTES: u64 = 1 << 20;
 
 impl HashCache {
     pub(super) fn get(&self, id: &BlobId) -> Option<Arc<SliverHashes>> {
@@ -29,12 +29,12 @@ impl HashCache {
     }
 
     pub(super) fn add(&self, id: BlobId, hashes: &Arc<SliverHashes>) {
-        if hashes.length() < LEAST {
+        if hashes.length() < MIN_BLOB_BYTES {
             return;
         }
         let mut kept = self.hashes.lock();
         kept.retain(|(known, _)| *known != id);
-        kept.truncate(MOST - 1);
+        kept.truncate(MAX_ENTRIES - 1);
         kept.push_front((id, Arc::clone(hashes)));
     }
 }
@@ -57,7 +57,7 @@ mod tests {
         let id = |n: usize| BlobId::from_bytes([u8::try_from(n).unwrap(); 32]);
         kept.add(id(255), &small);
         assert!(kept.get(&id(255)).is_none());
-        for n in 0..MOST {
+        for n in 0..MAX_ENTRIES {
             kept.add(id(n), &large);
         }
         assert!(kept.get(&id(0)).is_some());

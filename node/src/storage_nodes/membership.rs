@@ -62,7 +62,7 @@ impl Membership {
             );
         }
         let members = committee.as_ref().map(Committee::members).unwrap_or_default();
-        this.replace(named.chain(members.iter().map(|it| connected(&this.public, it))));
+        this.replace(named.chain(members.iter().map(|it| member_client(&this.public, it))));
         this
     }
 
@@ -75,22 +75,22 @@ impl Membership {
     pub fn take(&self, members: &[Member], allow_private: bool) {
         let http = if allow_private { &self.open } else { &self.public };
         if !self.are_configured {
-            self.replace(members.iter().map(|member| connected(http, member)));
+            self.replace(members.iter().map(|member| member_client(http, member)));
         }
     }
 
     /// Returns the clients of up to `count` storage nodes.
     pub(crate) fn sample(&self, count: usize) -> Vec<StorageNode> {
-        self.nodes.some(count).iter().map(|node| node.client.clone()).collect()
+        self.nodes.pick(count).iter().map(|node| node.client.clone()).collect()
     }
 
     fn replace(&self, nodes: impl Iterator<Item = (StorageNode, Vec<u16>)>) {
         let nodes: Vec<_> = nodes.collect();
-        self.metrics.nodes(nodes.len());
+        self.metrics.set_node_count(nodes.len());
         self.nodes.replace(nodes);
     }
 }
 
-fn connected(http: &HttpClient, member: &Member) -> (StorageNode, Vec<u16>) {
+fn member_client(http: &HttpClient, member: &Member) -> (StorageNode, Vec<u16>) {
     (StorageNode::of(http, member), member.shards.clone())
 }

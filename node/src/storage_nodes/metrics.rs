@@ -10,19 +10,19 @@ use wcdn_proto::pb::edge::v1::Checks;
 /// Counters of hash requests, verifications and storage node failures.
 #[derive(Debug, Default)]
 pub struct ProofMetrics {
-    asked: Family<Asked, Counter>,
-    checks: Family<By, Counter>,
+    asked: Family<ResultLabel, Counter>,
+    checks: Family<MethodLabel, Counter>,
     nodes: Gauge,
     node_failures: Counter,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Asked {
+struct ResultLabel {
     result: &'static str,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct By {
+struct MethodLabel {
     by: &'static str,
 }
 
@@ -57,23 +57,23 @@ impl ProofMetrics {
     }
 
     /// Counts a hash request by result: `given` or `missing`.
-    pub(crate) fn asked(&self, result: &'static str) {
-        self.asked.get_or_create(&Asked { result }).inc();
+    pub(crate) fn record_hash_request(&self, result: &'static str) {
+        self.asked.get_or_create(&ResultLabel { result }).inc();
     }
 
     /// Sets the number of known storage nodes.
-    pub(crate) fn nodes(&self, count: usize) {
+    pub(crate) fn set_node_count(&self, count: usize) {
         self.nodes.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
     /// Returns the number of verifications by method since startup.
     pub(crate) fn checks(&self) -> Checks {
-        let of = |by| self.checks.get_or_create(&By { by }).get();
+        let of = |by| self.checks.get_or_create(&MethodLabel { by }).get();
         Checks { by_proof: of("proof"), by_id: of("id") }
     }
 
     /// Counts a verification by method: `proof` or `id`.
-    pub(crate) fn checked(&self, by: &'static str) {
-        self.checks.get_or_create(&By { by }).inc();
+    pub(crate) fn record_check(&self, by: &'static str) {
+        self.checks.get_or_create(&MethodLabel { by }).inc();
     }
 }

@@ -13,13 +13,13 @@ use super::latency::Latency;
 /// The known storage nodes and their health.
 #[derive(Debug)]
 pub struct Nodes {
-    present: ArcSwap<Present>,
+    present: ArcSwap<NodeSet>,
     /// Average over all nodes.
     latency: Mutex<Latency>,
 }
 
 #[derive(Debug, Default)]
-struct Present {
+struct NodeSet {
     nodes: Vec<Arc<Node>>,
     of_shards: HashMap<u16, Vec<Arc<Node>>>,
 }
@@ -44,10 +44,10 @@ struct Health {
 const MAX_OWNERS: usize = 2;
 
 /// Backoff after the first failure. It doubles with each further one.
-const PAUSE: Duration = Duration::from_secs(1);
+const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Maximum backoff.
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
 impl Nodes {
     pub(super) fn new(nodes: Vec<StorageNode>) -> Self {
@@ -58,7 +58,7 @@ impl Nodes {
 
     /// Replaces the nodes and their shards. Nodes that remain keep their health state.
     pub(super) fn replace(&self, nodes: impl IntoIterator<Item = (StorageNode, Vec<u16>)>) {
-        let (before, mut present) = (self.present.load(), Present::default());
+        let (before, mut present) = (self.present.load(), NodeSet::default());
         for (client, shards) in nodes {
             let known = before.nodes.iter().find(|node| node.client.is_same(&client));
             let health = known.map(|node| Arc::clone(&node.health)).unwrap_or_default();
@@ -74,12 +74,12 @@ impl Nodes {
         self.present.store(Arc::new(present));
     }
 
-    pub(super) fn are_none(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.present.load().nodes.is_empty()
     }
 
     /// Returns up to `count` nodes: healthy ones in random order, then those whose backoff ends soonest.
-    pub(super) fn some(&self, count: usize) -> Vec<Arc<Node>> {
+    pub(super) fn pick(&self, count: usize) -> Vec<Arc<Node>> {
         let now = Instant::now();
         let mut order = self.present.load().nodes.clone();
         order.shuffle(&mut rand::rng());
@@ -133,7 +133,7 @@ impl Node {
     /// Records a failure, and starts or extends the backoff.
     pub fn failed(&self) {
         let mut health = self.health.lock();
-        let pause = PAUSE.saturating_mul(1 << health.failures.min(6)).min(LONGEST_PAUSE);
+        let pause = INITIAL_BACKOFF.saturating_mul(1 << health.failures.min(6)).min(MAX_BACKOFF);
         health.failures += 1;
         health.alone_until = Some(Instant::now() + pause);
     }
@@ -164,14 +164,14 @@ mod tests {
         a.failed();
         b.failed();
         for _ in 0..20 {
-            assert_eq!(hosts(&nodes.some(3)), "cba");
+            assert_eq!(hosts(&nodes.pick(3)), "cba");
         }
-        advance(PAUSE * 3).await;
-        assert!((0..100).any(|_| hosts(&nodes.some(1)) == "a"), "it has another chance");
+        advance(INITIAL_BACKOFF * 3).await;
+        assert!((0..100).any(|_| hosts(&nodes.pick(1)) == "a"), "it has another chance");
         a.answered();
         a.failed();
-        advance(PAUSE * 2).await;
-        assert!((0..100).any(|_| hosts(&nodes.some(1)) == "a"), "an answer makes good");
+        advance(INITIAL_BACKOFF * 2).await;
+        assert!((0..100).any(|_| hosts(&nodes.pick(1)) == "a"), "an answer makes good");
     }
 
     #[tokio::test(start_paused = true)]
@@ -182,7 +182,7 @@ mod tests {
         let [a, c] = clients(["http://a", "http://c"]);
         nodes.replace([(a, vec![1, 3]), (c, vec![2])]);
         for _ in 0..20 {
-            assert_eq!(hosts(&nodes.some(3)), "ca", "a has failed before");
+            assert_eq!(hosts(&nodes.pick(3)), "ca", "a has failed before");
         }
         let of = |shard| nodes.of_shard(shard).map(|node| hosts(&[node]));
         assert_eq!(
@@ -190,6 +190,6 @@ mod tests {
             [Some("a".into()), Some("c".into()), Some("a".into()), None]
         );
         nodes.replace([]);
-        assert!(nodes.are_none() && nodes.of_shard(1).is_none());
+        assert!(nodes.is_empty() && nodes.of_shard(1).is_none());
     }
 }

@@ -25,19 +25,19 @@ use wcdn_walrus::{
     symbols::{self, Symbol},
 };
 
-use super::{Node, StorageNodes, TRIES};
+use super::{MAX_NODES_PER_BLOB, Node, StorageNodes};
 
 /// Maximum concurrent symbol requests.
-const AT_ONCE: usize = 128;
+const MAX_CONCURRENT_REQUESTS: usize = 128;
 
 /// Maximum symbols per request. A proxy in front of a node may reject request lines over 8 kB.
-const MOST_SYMBOLS: usize = 500;
+const MAX_SYMBOLS_PER_REQUEST: usize = 500;
 
 /// Columns that a node may return beyond twice the expected number. The committee can be outdated.
 const EXTRA_COLUMNS: usize = 8;
 
 /// Symbols received so far, by row and column.
-type Found = BTreeMap<u16, BTreeMap<u16, Bytes>>;
+type SymbolsByRow = BTreeMap<u16, BTreeMap<u16, Bytes>>;
 
 /// The storage node route that symbols are requested from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,7 +62,7 @@ impl StorageNodes {
         rows: &[u16],
     ) -> BTreeMap<u16, Bytes> {
         let mut direct: FuturesUnordered<_> =
-            rows.iter().map(|row| self.at_its_node(id, hashes, *row)).collect();
+            rows.iter().map(|row| self.row_from_owner(id, hashes, *row)).collect();
         let mut found = BTreeMap::new();
         let overdue = self.nodes.latency().overdue_after(rows.len() * hashes.row_len());
         let receiving = async {
@@ -90,7 +90,7 @@ impl StorageNodes {
     }
 
     /// Requests a row from the owners of its shard, unless they are unknown or have all just failed.
-    async fn at_its_node(
+    async fn row_from_owner(
         &self,
         id: &BlobId,
         hashes: &SliverHashes,
@@ -130,14 +130,14 @@ impl StorageNodes {
         hashes: &SliverHashes,
         rows: &[u16],
         unreachable: &mut Vec<Arc<Node>>,
-    ) -> Option<Found> {
+    ) -> Option<SymbolsByRow> {
         let needed = usize::from(self.encoding.columns());
-        let mut found: Found = rows.iter().map(|row| (*row, BTreeMap::new())).collect();
+        let mut found: SymbolsByRow = rows.iter().map(|row| (*row, BTreeMap::new())).collect();
         let per_request = match route {
             Route::Unverified => usize::MAX,
-            Route::Verified => MOST_SYMBOLS / rows.len(),
+            Route::Verified => MAX_SYMBOLS_PER_REQUEST / rows.len(),
         };
-        let mut waiting = self.columns(id, per_request);
+        let mut waiting = self.column_batches(id, per_request);
         waiting.retain(|(node, _)| !unreachable.iter().any(|other| Arc::ptr_eq(node, other)));
         let mut waiting = waiting.into_iter();
         let overdue = self.nodes.latency().overdue_after(0);
@@ -147,13 +147,13 @@ impl StorageNodes {
         {
             // Request extra symbols, because some of these nodes are down too.
             while least + coming < needed + needed / 16
-                && under_way.len() < AT_ONCE
+                && under_way.len() < MAX_CONCURRENT_REQUESTS
                 && let Some((node, columns)) = waiting.next()
             {
                 coming += columns.len();
                 under_way.push(async move {
                     let bytes = rows.len() * columns.len() * hashes.symbol_len();
-                    let request = symbols_of(route, &node, id, hashes, rows, &columns);
+                    let request = request_symbols(route, &node, id, hashes, rows, &columns);
                     let symbols = self.request(&node, id, bytes, request).await;
                     (node, columns.len(), symbols)
                 });
@@ -176,10 +176,10 @@ impl StorageNodes {
     }
 
     /// Groups all columns into batches of `together`, each with its node. Healthy nodes come first.
-    fn columns(&self, id: &BlobId, together: usize) -> Vec<(Arc<Node>, Vec<u16>)> {
+    fn column_batches(&self, id: &BlobId, together: usize) -> Vec<(Arc<Node>, Vec<u16>)> {
         let n = self.encoding.n_shards();
         // Fallback for columns whose owner is unknown.
-        let any = self.nodes.some(TRIES);
+        let any = self.nodes.pick(MAX_NODES_PER_BLOB);
         let mut columns: HashMap<*const Node, (Arc<Node>, Vec<u16>)> = HashMap::new();
         for column in 0..n {
             let owners = self.nodes.owners(shard_of(id, n - 1 - column, n));
@@ -200,7 +200,7 @@ impl StorageNodes {
 }
 
 /// Requests symbols from one node. Errors that say nothing about the node's other routes become an empty list.
-async fn symbols_of(
+async fn request_symbols(
     route: Route,
     node: &Node,
     id: &BlobId,
@@ -228,7 +228,7 @@ async fn symbols_of(
 }
 
 /// Decodes and verifies rows. Returns `None` if any is wrong: a symbol was, or the blob is wrongly encoded.
-async fn decode(found: Found, hashes: Arc<SliverHashes>) -> Option<BTreeMap<u16, Bytes>> {
+async fn decode(found: SymbolsByRow, hashes: Arc<SliverHashes>) -> Option<BTreeMap<u16, Bytes>> {
     let row = move |(row, symbols): (u16, BTreeMap<u16, Bytes>)| {
         let symbols: Vec<_> = symbols.into_iter().collect();
         let bytes = symbols::row(hashes.encoding(), &symbols).ok()?;

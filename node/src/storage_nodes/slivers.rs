@@ -4,7 +4,7 @@ use bytes::Bytes;
 use wcdn_proto::BlobId;
 use wcdn_walrus::{SliverHashes, shard_of};
 
-use super::{StorageNodes, TRIES};
+use super::{MAX_NODES_PER_BLOB, StorageNodes};
 
 /// A row or column of a blob, held by one storage node.
 #[derive(Debug, Clone, Copy)]
@@ -39,7 +39,7 @@ impl StorageNodes {
         };
         let mut nodes = self.nodes.owners(shard_of(id, pair, n));
         if nodes.is_empty() {
-            nodes = self.nodes.some(TRIES);
+            nodes = self.nodes.pick(MAX_NODES_PER_BLOB);
         }
         for node in nodes {
             let asked = async {

@@ -93,7 +93,10 @@ async fn when_three_do_not_have_them_no_other_is_asked() {
     }
     let urls: Vec<_> = nodes.iter().map(|(url, _)| url.clone()).collect();
     assert_eq!(found(&urls).await, None);
-    assert_eq!(nodes.iter().map(|(_, asked)| asked.load(Relaxed)).sum::<usize>(), TRIES);
+    assert_eq!(
+        nodes.iter().map(|(_, asked)| asked.load(Relaxed)).sum::<usize>(),
+        MAX_NODES_PER_BLOB
+    );
 }
 
 #[tokio::test]

@@ -18,14 +18,14 @@ use std::{
 use parking_lot::Mutex;
 use wcdn_proto::ContentId;
 
-use super::counts::{Count, Counts, PARTS};
+use super::counts::{Count, Counts, SHARDS};
 
 /// The traffic counters of one entry. They are allocated on first use, and may outlive the entry.
 #[derive(Debug)]
 pub(crate) struct Tally<K = ContentId>(OnceLock<Arc<Sums<K>>>);
 
 /// An ID to count, and its entry's counters if it has any.
-pub(crate) type Counted<'a, K> = (&'a K, Option<&'a Tally<K>>);
+pub(crate) type CountTarget<'a, K> = (&'a K, Option<&'a Tally<K>>);
 
 #[derive(Debug)]
 struct Sums<K> {
@@ -36,9 +36,9 @@ struct Sums<K> {
 
 /// Traffic since the last collection, for one kind of ID.
 #[derive(Debug)]
-pub(super) struct Contents<K> {
+pub(super) struct ContentCounters<K> {
     /// Dirty list: entry counters that are not zero.
-    touched: [Mutex<Vec<Arc<Sums<K>>>>; PARTS],
+    touched: [Mutex<Vec<Arc<Sums<K>>>>; SHARDS],
     /// Traffic that was not counted on an entry.
     others: Counts<K>,
 }
@@ -58,15 +58,15 @@ impl<K> PartialEq for Tally<K> {
 
 impl<K> Eq for Tally<K> {}
 
-impl<K> Default for Contents<K> {
+impl<K> Default for ContentCounters<K> {
     fn default() -> Self {
         Self { touched: array::from_fn(|_| Mutex::default()), others: Counts::default() }
     }
 }
 
-impl<K: Clone + Eq + Hash> Contents<K> {
+impl<K: Clone + Eq + Hash> ContentCounters<K> {
     /// Records traffic, on the entry's own counters if it has any.
-    pub(super) fn add(&self, (id, tally): Counted<'_, K>, count: Count) {
+    pub(super) fn add(&self, (id, tally): CountTarget<'_, K>, count: Count) {
         match tally {
             // Only a request puts counters on the dirty list, so bytes without one go to the table.
             Some(tally) if count.requests > 0 => self.add_to(tally, id, count),
@@ -94,7 +94,7 @@ impl<K: Clone + Eq + Hash> Contents<K> {
         // Add the bytes first, so that a collector that sees the request sees them too.
         sums.bytes.fetch_add(count.bytes, Relaxed);
         if sums.requests.fetch_add(count.requests, Release) == 0 {
-            self.touched[self.others.part(id)].lock().push(Arc::clone(sums));
+            self.touched[self.others.shard_index(id)].lock().push(Arc::clone(sums));
         }
     }
 
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn each_request_and_byte_is_gathered_once_however_many_count_meanwhile() {
-        let (contents, counting) = (Contents::default(), AtomicUsize::new(THREADS));
+        let (contents, counting) = (ContentCounters::default(), AtomicUsize::new(THREADS));
         let blobs = [1, 2, 3].map(|n| (blob(n), Tally::default()));
         let count = || {
             for n in 0..REQUESTS {
@@ -177,7 +177,7 @@ mod tests {
 
     #[test]
     fn what_an_entry_counted_outlives_it() {
-        let (contents, tally) = (Contents::default(), Tally::default());
+        let (contents, tally) = (ContentCounters::default(), Tally::default());
         contents.add((&blob(1), Some(&tally)), Count { requests: 1, bytes: 5 });
         drop(tally);
         let told: Vec<_> = contents.take().collect();

@@ -20,12 +20,12 @@ pub(crate) struct Count {
 /// A sharded map of counts, with one lock per shard.
 #[derive(Debug)]
 pub(super) struct Counts<K> {
-    parts: [Mutex<HashMap<K, Count, RandomState>>; PARTS],
+    parts: [Mutex<HashMap<K, Count, RandomState>>; SHARDS],
     hasher: RandomState,
 }
 
 /// Number of shards. Far more than the number of contending CPUs.
-pub(super) const PARTS: usize = 64;
+pub(super) const SHARDS: usize = 64;
 
 impl AddAssign for Count {
     fn add_assign(&mut self, more: Self) {
@@ -43,7 +43,7 @@ impl<K> Default for Counts<K> {
 impl<K: Hash + Eq + Clone> Counts<K> {
     /// Adds `count` to the total for `key`.
     pub(super) fn add(&self, key: &K, count: Count) {
-        let mut part = self.parts[self.part(key)].lock();
+        let mut part = self.parts[self.shard_index(key)].lock();
         match part.get_mut(key) {
             Some(sum) => *sum += count,
             None => {
@@ -53,8 +53,8 @@ impl<K: Hash + Eq + Clone> Counts<K> {
     }
 
     /// Returns the shard index of a key.
-    pub(super) fn part(&self, key: &K) -> usize {
-        usize::try_from(self.hasher.hash_one(key) % PARTS as u64).unwrap_or_default()
+    pub(super) fn shard_index(&self, key: &K) -> usize {
+        usize::try_from(self.hasher.hash_one(key) % SHARDS as u64).unwrap_or_default()
     }
 
     /// Takes and resets all counts.

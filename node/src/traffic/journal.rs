@@ -15,7 +15,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use wcdn_proto::pb::edge::v1::Traffic;
 
-use super::records::{Numbers, Record, Records};
+use super::records::{Numbering, Record, Records};
 
 const MAGIC: &[u8] = b"wcdn traffic 1\n";
 
@@ -24,29 +24,29 @@ const PART: u8 = 2;
 const CLOSED: u8 = 3;
 
 /// Encodes a complete journal file.
-pub(super) fn whole(records: &Records) -> Vec<u8> {
-    let closed = records.closed().map(|record| closed(std::slice::from_ref(record)));
-    let parts = records.open().iter().map(|part| self::part(part));
+pub(super) fn encode_all(records: &Records) -> Vec<u8> {
+    let closed = records.closed().map(|record| closed_entry(std::slice::from_ref(record)));
+    let parts = records.open().iter().map(|part| self::part_entry(part));
     let mut bytes = MAGIC.to_vec();
     closed.for_each(|entry| bytes.extend(entry));
-    bytes.extend(numbers(records.numbers(), 0));
+    bytes.extend(numbers_entry(records.numbers(), 0));
     parts.for_each(|entry| bytes.extend(entry));
     bytes
 }
 
 /// Encodes an entry that sets the numbering and removes the first `gone` records.
-pub(super) fn numbers(Numbers { series, first, told }: Numbers, gone: usize) -> Vec<u8> {
+pub(super) fn numbers_entry(Numbering { series, first, told }: Numbering, gone: usize) -> Vec<u8> {
     let numbers = [series, first, told as u64, gone as u64].map(u64::to_le_bytes);
     entry(NUMBERS, numbers.as_flattened())
 }
 
 /// Encodes an entry that adds a part to the open record.
-pub(super) fn part(part: &[u8]) -> Vec<u8> {
+pub(super) fn part_entry(part: &[u8]) -> Vec<u8> {
     entry(PART, part)
 }
 
 /// Encodes an entry that replaces the open record with these closed ones.
-pub(super) fn closed(records: &[Record]) -> Vec<u8> {
+pub(super) fn closed_entry(records: &[Record]) -> Vec<u8> {
     let mut bytes = Vec::new();
     for record in records {
         bytes.extend_from_slice(&length(&record.encoded).to_le_bytes());
@@ -59,7 +59,7 @@ fn entry(kind: u8, bytes: &[u8]) -> Vec<u8> {
     let mut entry = vec![kind];
     entry.extend_from_slice(&length(bytes).to_le_bytes());
     entry.extend_from_slice(bytes);
-    entry.extend_from_slice(&sum(kind, bytes));
+    entry.extend_from_slice(&checksum(kind, bytes));
     entry
 }
 
@@ -67,7 +67,7 @@ fn length(bytes: &[u8]) -> u32 {
     u32::try_from(bytes.len()).expect("records have some megabytes at most")
 }
 
-fn sum(kind: u8, bytes: &[u8]) -> [u8; 8] {
+fn checksum(kind: u8, bytes: &[u8]) -> [u8; 8] {
     let hash = blake3::Hasher::new().update(&[kind]).update(bytes).finalize();
     let [a, b, c, d, e, f, g, h, ..] = *hash.as_bytes();
     [a, b, c, d, e, f, g, h]
@@ -76,37 +76,39 @@ fn sum(kind: u8, bytes: &[u8]) -> [u8; 8] {
 /// Decodes a journal up to its first corrupt entry. Returns `None` if it has no numbering entry.
 pub(super) fn decode(bytes: &[u8]) -> Option<Records> {
     let mut rest = bytes.strip_prefix(MAGIC)?;
-    let nobody = Numbers { series: 0, first: 0, told: 0 };
+    let nobody = Numbering { series: 0, first: 0, told: 0 };
     let mut records = Records::new(nobody);
-    while next(&mut rest).and_then(|(kind, bytes)| take(&mut records, kind, bytes)).is_some() {}
+    while next(&mut rest).and_then(|(kind, bytes)| apply_entry(&mut records, kind, bytes)).is_some()
+    {
+    }
     (records.numbers() != nobody).then_some(records)
 }
 
 /// Reads the next entry, if it is intact.
 fn next<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
     let ([kind], behind) = rest.split_first_chunk::<1>()?;
-    let (bytes, behind) = prefixed(behind)?;
+    let (bytes, behind) = split_length_prefixed(behind)?;
     let (expected, behind) = behind.split_first_chunk::<8>()?;
-    (sum(*kind, bytes) == *expected).then(|| {
+    (checksum(*kind, bytes) == *expected).then(|| {
         *rest = behind;
         (*kind, bytes)
     })
 }
 
 /// Splits off a length-prefixed field, and returns it with the remainder.
-fn prefixed(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+fn split_length_prefixed(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (length, behind) = bytes.split_first_chunk()?;
     behind.split_at_checked(usize::try_from(u32::from_le_bytes(*length)).ok()?)
 }
 
-fn take(records: &mut Records, kind: u8, mut bytes: &[u8]) -> Option<()> {
+fn apply_entry(records: &mut Records, kind: u8, mut bytes: &[u8]) -> Option<()> {
     match kind {
         NUMBERS => {
             let mut numbers = bytes.as_chunks().0.iter().map(|it| u64::from_le_bytes(*it));
             let (series, first) = (numbers.next()?, numbers.next()?);
             let told = usize::try_from(numbers.next()?).ok()?;
             let gone = usize::try_from(numbers.next()?).ok()?;
-            records.renumber(Numbers { series, first, told }, gone)
+            records.renumber(Numbering { series, first, told }, gone)
         }
         PART => {
             Traffic::decode(bytes).ok()?;
@@ -116,8 +118,8 @@ fn take(records: &mut Records, kind: u8, mut bytes: &[u8]) -> Option<()> {
         CLOSED => {
             let mut closed = Vec::new();
             while !bytes.is_empty() {
-                let (record, behind) = prefixed(bytes)?;
-                closed.push(Record::kept(Bytes::copy_from_slice(record))?);
+                let (record, behind) = split_length_prefixed(bytes)?;
+                closed.push(Record::from_encoded(Bytes::copy_from_slice(record))?);
                 bytes = behind;
             }
             records.put(closed);
@@ -138,22 +140,22 @@ mod tests {
     }
 
     fn told(records: &mut Records) -> Vec<(u64, u64)> {
-        records.tell().iter().map(|record| (record.number, record.bytes)).collect()
+        records.next_batch().iter().map(|record| (record.number, record.bytes)).collect()
     }
 
     /// Records, and a journal to which each change was added.
     fn written() -> (Records, Vec<u8>) {
-        let mut records = Records::new(Numbers { series: 7, first: 1, told: 0 });
-        let mut journal = whole(&records);
+        let mut records = Records::new(Numbering { series: 7, first: 1, told: 0 });
+        let mut journal = encode_all(&records);
         for n in 1..=4 {
-            journal.extend(part(&part_of(n)));
+            journal.extend(part_entry(&part_of(n)));
             records.add(part_of(n).into());
-            journal.extend(closed(&records.close()));
+            journal.extend(closed_entry(&records.close()));
         }
-        records.tell();
-        let gone = records.answered(2);
-        journal.extend(numbers(records.numbers(), gone));
-        journal.extend(part(&part_of(9)));
+        records.next_batch();
+        let gone = records.acknowledge(2);
+        journal.extend(numbers_entry(records.numbers(), gone));
+        journal.extend(part_entry(&part_of(9)));
         records.add(part_of(9).into());
         (records, journal)
     }
@@ -161,9 +163,9 @@ mod tests {
     #[test]
     fn a_journal_and_a_new_one_tell_the_same() {
         let (records, journal) = written();
-        for bytes in [journal, whole(&records)] {
+        for bytes in [journal, encode_all(&records)] {
             let mut kept = decode(&bytes).unwrap();
-            assert_eq!(kept.numbers(), Numbers { series: 7, first: 3, told: 2 });
+            assert_eq!(kept.numbers(), Numbering { series: 7, first: 3, told: 2 });
             kept.close();
             assert_eq!(told(&mut kept), [(3, 3), (4, 4), (5, 9)]);
         }
@@ -187,7 +189,7 @@ mod tests {
             journal[at] = byte;
             if let Some(mut kept) = decode(&journal) {
                 kept.close();
-                prop_assert!(kept.tell().len() <= 5);
+                prop_assert!(kept.next_batch().len() <= 5);
             }
         }
     }

@@ -9,13 +9,13 @@ use bytes::Bytes;
 use prost::Message as _;
 use wcdn_proto::pb::edge::v1::Traffic;
 
-use super::sum::Sum;
+use super::sum::TrafficSum;
 use crate::event_log::disk::by_clock;
 
 /// One node's pending records, in order.
 #[derive(Debug)]
 pub(super) struct Records {
-    numbers: Numbers,
+    numbers: Numbering,
     closed: VecDeque<Record>,
     /// Total size of the closed records in bytes.
     bytes: usize,
@@ -25,7 +25,7 @@ pub(super) struct Records {
 
 /// Sequence numbering of the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Numbers {
+pub(super) struct Numbering {
     pub(super) series: u64,
     /// Sequence number of the first pending record.
     pub(super) first: u64,
@@ -42,25 +42,25 @@ pub(super) struct Record {
 }
 
 /// Queue limits: one day of records, and their total size in bytes.
-const MOST_RECORDS: usize = 8_640;
-const MOST_BYTES: usize = 32 << 20;
+const MAX_RECORDS: usize = 8_640;
+const MAX_BYTES: usize = 32 << 20;
 
 /// When either limit is exceeded, merging frees one part in this many of both.
-const FREED: usize = 8;
+const HEADROOM_DIVISOR: usize = 8;
 
 /// Windows within which records are merged, tried in order: minute, hour, day and unlimited.
 const SPANS_MS: [u64; 4] = [60_000, 3_600_000, 86_400_000, u64::MAX];
 
 /// Maximum records and bytes per report. Control planes accept messages of up to 1 MiB.
-const MOST_TOLD: usize = 64;
-const MOST_TOLD_BYTES: usize = 1_000_000;
+const MAX_REPORT_RECORDS: usize = 64;
+const MAX_REPORT_BYTES: usize = 1_000_000;
 
 /// Size in bytes at which the open record is closed early: about 100,000 contents.
-const MOST_OPEN_BYTES: usize = 4 << 20;
+const MAX_OPEN_BYTES: usize = 4 << 20;
 
-impl Numbers {
+impl Numbering {
     /// Starts a new series after `series`, with no records sent.
-    pub(super) fn after(series: u64) -> Self {
+    pub(super) fn new_series_after(series: u64) -> Self {
         Self { series: by_clock().max(series.saturating_add(1)), first: 1, told: 0 }
     }
 }
@@ -71,7 +71,7 @@ impl Record {
     }
 
     /// Restores a saved record. Returns `None` if it cannot be decoded.
-    pub(super) fn kept(encoded: Bytes) -> Option<Self> {
+    pub(super) fn from_encoded(encoded: Bytes) -> Option<Self> {
         let from_ms = Traffic::decode(encoded.clone()).ok()?.from_ms;
         Some(Self { from_ms, encoded })
     }
@@ -79,11 +79,11 @@ impl Record {
 
 impl Records {
     /// Creates an empty queue.
-    pub(super) fn new(numbers: Numbers) -> Self {
+    pub(super) fn new(numbers: Numbering) -> Self {
         Self { numbers, closed: VecDeque::new(), bytes: 0, open: Vec::new() }
     }
 
-    pub(super) fn numbers(&self) -> Numbers {
+    pub(super) fn numbers(&self) -> Numbering {
         self.numbers
     }
 
@@ -108,13 +108,13 @@ impl Records {
     /// Adds a part to the open record. Returns whether the record is full and must be closed early.
     pub(super) fn add(&mut self, part: Bytes) -> bool {
         self.open.push(part);
-        self.open.iter().map(Bytes::len).sum::<usize>() > MOST_OPEN_BYTES
+        self.open.iter().map(Bytes::len).sum::<usize>() > MAX_OPEN_BYTES
     }
 
     /// Closes the open record, and returns the resulting queued records.
     pub(super) fn close(&mut self) -> Vec<Record> {
         let parts = std::mem::take(&mut self.open);
-        let records = if parts.is_empty() { Vec::new() } else { summed(parts) };
+        let records = if parts.is_empty() { Vec::new() } else { merge_parts(parts) };
         self.put(records.clone());
         records
     }
@@ -127,7 +127,7 @@ impl Records {
     }
 
     /// Takes over the previous process's queue, and appends this process's records to it.
-    pub(super) fn follow(&mut self, mut before: Self) {
+    pub(super) fn resume_from(&mut self, mut before: Self) {
         before.close();
         before.put(self.closed.drain(..).collect());
         before.open = std::mem::take(&mut self.open);
@@ -135,12 +135,12 @@ impl Records {
     }
 
     /// Returns the next batch to send, and fixes its sequence numbers.
-    pub(super) fn tell(&mut self) -> Vec<Traffic> {
+    pub(super) fn next_batch(&mut self) -> Vec<Traffic> {
         let (mut told, mut bytes) = (Vec::new(), 0);
-        for (number, record) in (self.numbers.first..).zip(&self.closed).take(MOST_TOLD) {
+        for (number, record) in (self.numbers.first..).zip(&self.closed).take(MAX_REPORT_RECORDS) {
             // 32 bytes is an upper bound on the framing.
             bytes += record.encoded.len() + 32;
-            if bytes > MOST_TOLD_BYTES && !told.is_empty() {
+            if bytes > MAX_REPORT_BYTES && !told.is_empty() {
                 break;
             }
             told.push(Traffic { number, ..decoded(record.encoded.clone()) });
@@ -154,30 +154,30 @@ impl Records {
     /// If the database was restored from a backup, `number` is too low. If this node's data directory was, it is too
     /// high. In both cases the pending records start a new series, because their old numbers would be mistaken for
     /// other records.
-    pub(super) fn answered(&mut self, number: u64) -> usize {
-        let Numbers { series, first, told } = self.numbers;
+    pub(super) fn acknowledge(&mut self, number: u64) -> usize {
+        let Numbering { series, first, told } = self.numbers;
         let stored = number.saturating_add(1).checked_sub(first);
         let stored = stored.map(|stored| usize::try_from(stored).unwrap_or(usize::MAX));
         let gone = stored.unwrap_or_default().min(told);
-        self.forget(gone);
+        self.drop_first(gone);
         self.numbers = match stored == Some(gone) {
-            true => Numbers { series, first: number + 1, told: told - gone },
-            false => Numbers::after(series),
+            true => Numbering { series, first: number + 1, told: told - gone },
+            false => Numbering::new_series_after(series),
         };
         gone
     }
 
     /// Replays a journal entry: drops the first `gone` records and sets the numbering. Returns `None` if that is
     /// inconsistent.
-    pub(super) fn renumber(&mut self, numbers: Numbers, gone: usize) -> Option<()> {
+    pub(super) fn renumber(&mut self, numbers: Numbering, gone: usize) -> Option<()> {
         let left = self.closed.len().checked_sub(gone)?;
         (numbers.told <= left).then(|| {
-            self.forget(gone);
+            self.drop_first(gone);
             self.numbers = numbers;
         })
     }
 
-    fn forget(&mut self, gone: usize) {
+    fn drop_first(&mut self, gone: usize) {
         for record in self.closed.drain(..gone) {
             self.bytes -= record.encoded.len();
         }
@@ -185,19 +185,21 @@ impl Records {
 
     /// Merges the oldest records if the queue exceeds its limits. Returns whether it did exceed them.
     pub(super) fn shrink(&mut self) -> bool {
-        if self.closed.len() <= MOST_RECORDS && self.bytes <= MOST_BYTES {
+        if self.closed.len() <= MAX_RECORDS && self.bytes <= MAX_BYTES {
             return false;
         }
-        let [records, bytes] = [MOST_RECORDS, MOST_BYTES].map(|most| most - most / FREED);
+        let [records, bytes] = [MAX_RECORDS, MAX_BYTES].map(|most| most - most / HEADROOM_DIVISOR);
         while self.closed.len() > records || self.bytes > bytes {
-            let Some(run) = SPANS_MS.iter().find_map(|span| self.run(*span)) else { break };
-            self.join(run);
+            let Some(run) = SPANS_MS.iter().find_map(|span| self.mergeable_run(*span)) else {
+                break;
+            };
+            self.merge_run(run);
         }
         true
     }
 
     /// Finds the oldest run of unsent records that start in the same window of `span_ms`, but not all at the same time.
-    fn run(&self, span_ms: u64) -> Option<Range<usize>> {
+    fn mergeable_run(&self, span_ms: u64) -> Option<Range<usize>> {
         let mut end = self.numbers.told;
         let begun: Vec<u64> = self.closed.range(end..).map(|record| record.from_ms).collect();
         let mut runs = begun.chunk_by(|one, next| one / span_ms == next / span_ms).map(|run| {
@@ -207,19 +209,19 @@ impl Records {
         runs.find(|(_, has_several)| *has_several).map(|(run, _)| run)
     }
 
-    fn join(&mut self, run: Range<usize>) {
+    fn merge_run(&mut self, run: Range<usize>) {
         let behind = self.closed.split_off(run.end);
         let joined = self.closed.split_off(run.start);
         self.bytes -= size(&joined) + size(&behind);
-        let joined = summed(joined.into_iter().map(|record| record.encoded));
+        let joined = merge_parts(joined.into_iter().map(|record| record.encoded));
         self.bytes += size(&joined) + size(&behind);
         self.closed.extend(joined.into_iter().chain(behind));
     }
 }
 
 /// Merges encoded parts into as few records as possible.
-fn summed(parts: impl IntoIterator<Item = Bytes>) -> Vec<Record> {
-    let mut sum = Sum::default();
+fn merge_parts(parts: impl IntoIterator<Item = Bytes>) -> Vec<Record> {
+    let mut sum = TrafficSum::default();
     parts.into_iter().for_each(|part| sum.add(decoded(part)));
     sum.into_records().iter().map(Record::new).collect()
 }

@@ -6,7 +6,7 @@ use http::{HeaderMap, HeaderName, StatusCode, header::REFERER};
 use parking_lot::Mutex;
 use wcdn_proto::pb::edge::v1::{Sampled, Traffic};
 
-use super::Asker;
+use super::ViewerInfo;
 
 /// A request sampler.
 #[derive(Debug)]
@@ -14,28 +14,28 @@ pub(super) struct Samples {
     country_header: Option<HeaderName>,
     /// Random sampling offset. It changes at each start, so that rare responses are not always or never sampled.
     lot: u64,
-    seen: Mutex<Seen>,
+    seen: Mutex<SampleCounts>,
 }
 
 #[derive(Debug, Default)]
-struct Seen {
-    referrers: ByName,
-    countries: ByName,
-    statuses: ByName,
+struct SampleCounts {
+    referrers: CountsByName,
+    countries: CountsByName,
+    statuses: CountsByName,
 }
 
 /// Request counts by a string that viewers control.
 #[derive(Debug, Default)]
-pub(super) struct ByName(BTreeMap<String, u64>);
+pub(super) struct CountsByName(BTreeMap<String, u64>);
 
 /// Sampling rate: one in this many requests of each kind.
-const ONE_IN: u32 = 64;
+const SAMPLE_INTERVAL: u32 = 64;
 
 /// Maximum distinct names. Further ones are counted under the empty name.
-const MOST_NAMES: usize = 1_000;
+const MAX_NAMES: usize = 1_000;
 
 /// Maximum length of a host name (RFC 1035 §2.3.4).
-const MOST_OF_HOST: usize = 253;
+const MAX_HOST_LEN: usize = 253;
 
 impl Samples {
     pub(super) fn new(country_header: Option<HeaderName>) -> Self {
@@ -43,12 +43,12 @@ impl Samples {
     }
 
     /// Returns whether to sample the request that follows `before` others of its kind.
-    pub(super) fn wants(&self, before: u64) -> bool {
-        before.wrapping_add(self.lot).is_multiple_of(ONE_IN.into())
+    pub(super) fn should_sample(&self, before: u64) -> bool {
+        before.wrapping_add(self.lot).is_multiple_of(SAMPLE_INTERVAL.into())
     }
 
     /// Samples a request. Never blocks: if another is being sampled, this one is skipped.
-    pub(super) fn look(&self, status: StatusCode, asker: &Asker<'_>) {
+    pub(super) fn record(&self, status: StatusCode, asker: &ViewerInfo<'_>) {
         let Some(mut seen) = self.seen.try_lock() else { return };
         seen.statuses.add(status.as_str(), 1);
         if let Some(host) = referrer(asker.headers) {
@@ -62,19 +62,20 @@ impl Samples {
     }
 
     /// Moves the samples taken since the last call into `told`.
-    pub(super) fn take(&self, told: &mut Traffic) {
-        let Seen { referrers, countries, statuses } = std::mem::take(&mut *self.seen.lock());
+    pub(super) fn drain_into(&self, told: &mut Traffic) {
+        let SampleCounts { referrers, countries, statuses } =
+            std::mem::take(&mut *self.seen.lock());
         // Every sample has a status.
-        told.sampled = if statuses.0.is_empty() { 0 } else { ONE_IN };
+        told.sampled = if statuses.0.is_empty() { 0 } else { SAMPLE_INTERVAL };
         (told.referrers, told.countries) = (referrers.to_wire(), countries.to_wire());
         told.statuses = statuses.to_wire();
     }
 }
 
-impl ByName {
+impl CountsByName {
     /// Adds `requests` to the count for `name`.
     pub(super) fn add(&mut self, name: &str, requests: u64) {
-        let has_place = self.0.len() < MOST_NAMES || self.0.contains_key(name);
+        let has_place = self.0.len() < MAX_NAMES || self.0.contains_key(name);
         let name = if has_place { name } else { "" };
         let sum = self.0.entry(name.to_owned()).or_default();
         *sum = sum.saturating_add(requests);
@@ -94,7 +95,7 @@ fn referrer(headers: &HeaderMap) -> Option<String> {
     let authority = behind.split(['/', '?', '#']).next()?;
     let host = authority.rsplit('@').next()?.split(':').next()?;
     let is_host = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
-    let is_name = (1..=MOST_OF_HOST).contains(&host.len())
+    let is_name = (1..=MAX_HOST_LEN).contains(&host.len())
         && host.bytes().all(is_host)
         && host.bytes().any(|byte| byte.is_ascii_alphabetic());
     is_name.then(|| host.to_ascii_lowercase())
@@ -133,7 +134,7 @@ mod tests {
     #[test]
     fn one_request_in_64_is_looked_at() {
         let samples = Samples::new(None);
-        assert_eq!((0..6_400).filter(|before| samples.wants(*before)).count(), 100);
+        assert_eq!((0..6_400).filter(|before| samples.should_sample(*before)).count(), 100);
     }
 
     #[test]
@@ -142,17 +143,18 @@ mod tests {
         let samples = Samples::new(Some(name.clone()));
         let headers = HeaderMap::from_iter([(name, HeaderValue::from_static("de"))]);
         for is_proxied in [true, false] {
-            let asker = Asker { client: [203, 0, 113, 9].into(), headers: &headers, is_proxied };
-            samples.look(StatusCode::OK, &asker);
+            let asker =
+                ViewerInfo { client: [203, 0, 113, 9].into(), headers: &headers, is_proxied };
+            samples.record(StatusCode::OK, &asker);
             let mut told = Traffic::default();
-            samples.take(&mut told);
+            samples.drain_into(&mut told);
             assert_eq!(told.countries.len(), usize::from(is_proxied));
         }
     }
 
     #[test]
     fn names_have_a_bound_and_none_is_lost() {
-        let mut names = ByName::default();
+        let mut names = CountsByName::default();
         (0..2_000).for_each(|n| names.add(&format!("{n}.example"), 1));
         names.add("7.example", 1);
         let told = names.to_wire();
@@ -164,7 +166,7 @@ mod tests {
         #[test]
         fn whatever_a_viewer_writes_text_stays_text(by in "[ -~]{0,300}") {
             if let Some(host) = referred(&by) {
-                prop_assert!(host.len() <= MOST_OF_HOST);
+                prop_assert!(host.len() <= MAX_HOST_LEN);
                 prop_assert!(!host.contains(|it: char| !it.is_ascii_alphanumeric() && !"-._".contains(it)));
             }
         }

@@ -21,7 +21,7 @@ use wcdn_proto::pb::edge::v1::Traffic;
 
 use super::{
     journal,
-    records::{Numbers, Records},
+    records::{Numbering, Records},
 };
 use crate::event_log::disk::replace;
 
@@ -46,14 +46,14 @@ struct State {
     is_outdated: bool,
     /// Length of the file in bytes.
     length: usize,
-    folder: Folder,
+    folder: DirOwnership,
     /// File lock that shows other processes that this one owns the directory.
     _lock: Option<File>,
 }
 
 /// Ownership of the spool directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Folder {
+enum DirOwnership {
     /// This process owns it.
     Ours,
     /// Another process is assumed to own it.
@@ -73,18 +73,18 @@ const FILE: &str = "traffic";
 const LOCK: &str = "traffic.lock";
 
 /// Bytes by which the file and its unsaved entries may exceed twice the live data before a rewrite.
-const SPARE: usize = 4 << 20;
+const COMPACTION_SLACK_BYTES: usize = 4 << 20;
 
 impl Spool {
     /// Creates an empty spool. The directory is first read at the first save. `waiting` tracks the number of pending
     /// records.
     pub(crate) fn new(dir: Option<PathBuf>, waiting: Gauge) -> Self {
         let state = State {
-            records: Records::new(Numbers::after(0)),
+            records: Records::new(Numbering::new_series_after(0)),
             unsaved: Vec::new(),
             is_outdated: true,
             length: 0,
-            folder: if dir.is_some() { Folder::Taken } else { Folder::None },
+            folder: if dir.is_some() { DirOwnership::Taken } else { DirOwnership::None },
             _lock: None,
         };
         Self {
@@ -101,35 +101,35 @@ impl Spool {
     pub(crate) fn add(&self, part: &Traffic, closes: bool) {
         let part = Bytes::from(part.encode_to_vec());
         let mut state = self.state.lock();
-        state.note(|| journal::part(&part));
+        state.queue_entry(|| journal::part_entry(&part));
         if state.records.add(part) || closes {
             let closed = state.records.close();
-            state.note(|| journal::closed(&closed));
+            state.queue_entry(|| journal::closed_entry(&closed));
             state.is_outdated |= state.records.shrink();
             self.closed.notify_one();
         }
-        self.settle(&mut state);
+        self.after_change(&mut state);
     }
 
     /// Returns the next batch to send. The caller must save the spool before sending it.
-    pub(crate) fn tell(&self) -> Option<Report> {
+    pub(crate) fn next_report(&self) -> Option<Report> {
         let mut state = self.state.lock();
-        if state.folder == Folder::Taken || state.records.len() == 0 {
+        if state.folder == DirOwnership::Taken || state.records.len() == 0 {
             return None;
         }
-        let records = state.records.tell();
+        let records = state.records.next_batch();
         let numbers = state.records.numbers();
-        state.note(|| journal::numbers(numbers, 0));
+        state.queue_entry(|| journal::numbers_entry(numbers, 0));
         Some(Report { series: numbers.series, records })
     }
 
     /// Acknowledges the records of `series` up to `number`. Returns whether any were removed.
-    pub(crate) fn answered(&self, series: u64, number: u64) -> bool {
+    pub(crate) fn acknowledge(&self, series: u64, number: u64) -> bool {
         let mut state = self.state.lock();
         if state.records.numbers().series != series {
             return false;
         }
-        let gone = state.records.answered(number);
+        let gone = state.records.acknowledge(number);
         let numbers = state.records.numbers();
         if numbers.series != series {
             tracing::warn!(
@@ -139,16 +139,16 @@ impl Spool {
                  restored to an earlier state"
             );
         }
-        state.note(|| journal::numbers(numbers, gone));
-        self.settle(&mut state);
+        state.queue_entry(|| journal::numbers_entry(numbers, gone));
+        self.after_change(&mut state);
         gone > 0
     }
 
     /// Prepares for shutdown. If another process still holds the directory, records are sent from memory or lost.
-    pub(crate) fn leave(&self) {
+    pub(crate) fn prepare_shutdown(&self) {
         let mut state = self.state.lock();
-        if state.folder == Folder::Taken {
-            state.folder = Folder::None;
+        if state.folder == DirOwnership::Taken {
+            state.folder = DirOwnership::None;
         }
     }
 
@@ -181,16 +181,16 @@ impl Spool {
         saving.await.unwrap_or_else(|error| Err(io::Error::other(error)))
     }
 
-    fn settle(&self, state: &mut State) {
+    fn after_change(&self, state: &mut State) {
         let counts = 2 * state.records.bytes();
-        state.is_outdated |= state.length + state.unsaved.len() > counts + SPARE;
+        state.is_outdated |= state.length + state.unsaved.len() > counts + COMPACTION_SLACK_BYTES;
         self.waiting.set(i64::try_from(state.records.len()).unwrap_or(i64::MAX));
         self.changed.notify_one();
     }
 
     fn write(&self, dir: &Path) -> io::Result<()> {
         let folder = self.state.lock().folder;
-        if folder == Folder::None || folder == Folder::Taken && !self.take_over(dir) {
+        if folder == DirOwnership::None || folder == DirOwnership::Taken && !self.take_over(dir) {
             return Ok(());
         }
         let (bytes, is_whole) = self.state.lock().unsaved();
@@ -234,18 +234,18 @@ impl Spool {
         };
         let mut state = self.state.lock();
         if let Some(kept) = kept {
-            state.records.follow(kept);
+            state.records.resume_from(kept);
         }
-        (state.folder, state._lock) = (Folder::Ours, lock);
+        (state.folder, state._lock) = (DirOwnership::Ours, lock);
         self.closed.notify_one();
-        self.settle(&mut state);
+        self.after_change(&mut state);
         true
     }
 }
 
 impl State {
     /// Queues a journal entry, unless the file is about to be rewritten.
-    fn note(&mut self, entry: impl FnOnce() -> Vec<u8>) {
+    fn queue_entry(&mut self, entry: impl FnOnce() -> Vec<u8>) {
         if !self.is_outdated {
             self.unsaved.extend(entry());
         }
@@ -255,7 +255,7 @@ impl State {
     fn unsaved(&mut self) -> (Vec<u8>, bool) {
         let unsaved = std::mem::take(&mut self.unsaved);
         match std::mem::take(&mut self.is_outdated) {
-            true => (journal::whole(&self.records), true),
+            true => (journal::encode_all(&self.records), true),
             false => (unsaved, false),
         }
     }
@@ -282,7 +282,7 @@ mod tests {
 
     /// The numbers of what is to be told, and their bytes.
     fn told(spool: &Spool) -> Vec<(u64, u64)> {
-        let records = spool.tell().map(|report| report.records).unwrap_or_default();
+        let records = spool.next_report().map(|report| report.records).unwrap_or_default();
         records.iter().map(|record| (record.number, record.bytes)).collect()
     }
 
@@ -292,8 +292,8 @@ mod tests {
         let first = spool(home.path());
         first.save().await.unwrap();
         [1, 2].into_iter().for_each(|bytes| first.add(&part(bytes), true));
-        let series = first.tell().unwrap().series;
-        assert!(first.answered(series, 1));
+        let series = first.next_report().unwrap().series;
+        assert!(first.acknowledge(series, 1));
         first.add(&part(3), false);
         first.save().await.unwrap();
         // It is killed.
@@ -304,8 +304,8 @@ mod tests {
         assert!(told(&second).is_empty(), "it is yet to look what is in its folder");
         second.save().await.unwrap();
         assert_eq!(told(&second), [(2, 2), (3, 3), (4, 4)]);
-        assert_eq!(second.tell().unwrap().series, series);
-        assert!(second.answered(series, 4));
+        assert_eq!(second.next_report().unwrap().series, series);
+        assert!(second.acknowledge(series, 4));
         second.save().await.unwrap();
         drop(second);
         let third = spool(home.path());
@@ -325,7 +325,7 @@ mod tests {
         assert_eq!((told(&old), told(&new)), (vec![(1, 1)], vec![]));
         let short_lived = spool(home.path());
         short_lived.add(&part(9), true);
-        short_lived.leave();
+        short_lived.prepare_shutdown();
         assert_eq!(told(&short_lived), [(1, 9)], "it ends before the old one");
         old.add(&part(2), true);
         old.save().await.unwrap();

@@ -8,11 +8,11 @@ use wcdn_proto::{
     pb::edge::v1::{ContentTraffic, KeyTraffic, NameTraffic, SourceTraffic, Traffic},
 };
 
-use super::{counts::Count, samples::ByName, viewers::Sketch};
+use super::{counts::Count, samples::CountsByName, viewers::Sketch};
 
 /// Merged traffic, from the start of the first interval to the end of the last.
 #[derive(Debug, Default)]
-pub(super) struct Sum {
+pub(super) struct TrafficSum {
     from_ms: Option<u64>,
     until_ms: u64,
     sources: BTreeMap<String, Vec<u64>>,
@@ -26,21 +26,21 @@ pub(super) struct Sum {
     names: HashMap<String, Count, RandomState>,
     keys: BTreeMap<String, Count>,
     sampled: u32,
-    referrers: ByName,
-    countries: ByName,
-    statuses: ByName,
+    referrers: CountsByName,
+    countries: CountsByName,
+    statuses: CountsByName,
     viewers: Sketch,
 }
 
 /// Maximum distinct contents, and maximum distinct file names.
-const MOST_CONTENTS: usize = 200_000;
+const MAX_CONTENTS: usize = 200_000;
 
 /// Maximum contents and API keys per record, which must fit in a 1 MiB message along with 1,000 hosts of 253
 /// characters. Named files have shorter IDs, and use the slots that contents leave free.
-const CONTENTS: usize = 5_000;
-const KEYS: usize = 4_000;
+const CONTENTS_PER_RECORD: usize = 5_000;
+const KEYS_PER_RECORD: usize = 4_000;
 
-impl Sum {
+impl TrafficSum {
     pub(super) fn add(&mut self, more: Traffic) {
         self.from_ms = Some(self.from_ms.map_or(more.from_ms, |from| from.min(more.from_ms)));
         self.until_ms = self.until_ms.max(more.until_ms);
@@ -61,7 +61,7 @@ impl Sum {
         self.has_vaults |= more.has_vaults;
         for NameTraffic { file, requests, bytes } in more.names {
             // Names beyond the limit are dropped, because their combined total is never queried.
-            if self.names.len() < MOST_CONTENTS || self.names.contains_key(&file) {
+            if self.names.len() < MAX_CONTENTS || self.names.contains_key(&file) {
                 *self.names.entry(file).or_default() += Count { requests, bytes };
             }
         }
@@ -76,12 +76,12 @@ impl Sum {
         ] {
             names.iter().for_each(|it| sums.add(&it.name, it.requests));
         }
-        self.viewers.join(Sketch::unpack(&more.viewers));
+        self.viewers.merge(Sketch::unpack(&more.viewers));
     }
 
     fn add_content(&mut self, content: Option<ContentId>, vault: String, count: Count) {
         let mut key = (content, vault);
-        if self.contents.len() >= MOST_CONTENTS && !self.contents.contains_key(&key) {
+        if self.contents.len() >= MAX_CONTENTS && !self.contents.contains_key(&key) {
             key.0 = None;
         }
         *self.contents.entry(key).or_default() += count;
@@ -109,9 +109,9 @@ impl Sum {
             bytes: count.bytes,
         });
         let mut next = || {
-            let contents: Vec<_> = contents.by_ref().take(CONTENTS).collect();
-            let names = names.by_ref().take(CONTENTS - contents.len()).collect();
-            let keys = keys.by_ref().take(KEYS).collect();
+            let contents: Vec<_> = contents.by_ref().take(CONTENTS_PER_RECORD).collect();
+            let names = names.by_ref().take(CONTENTS_PER_RECORD - contents.len()).collect();
+            let keys = keys.by_ref().take(KEYS_PER_RECORD).collect();
             let has_vaults = self.has_vaults;
             Traffic { from_ms, until_ms, contents, names, keys, has_vaults, ..Traffic::default() }
         };
@@ -185,7 +185,7 @@ mod tests {
             statuses: vec![Sampled { name: "200".to_owned(), requests: 1 }],
             ..Traffic::default()
         };
-        let mut sum = Sum::default();
+        let mut sum = TrafficSum::default();
         [20, 10, 30].into_iter().for_each(|from_ms| sum.add(stretch(from_ms)));
         let expected = Traffic {
             until_ms: 40,
@@ -204,7 +204,7 @@ mod tests {
     #[test]
     fn what_has_no_room_in_one_record_is_in_the_next_and_all_fit_into_messages() {
         const MESSAGE: usize = 1 << 20;
-        let mut sum = Sum::default();
+        let mut sum = TrafficSum::default();
         let long = |n: u32| Sampled { name: format!("{n:0>253}"), requests: u64::MAX };
         let key = |n: u32| KeyTraffic { id: format!("{n:0>10}"), requests: 1, bytes: u64::MAX };
         let contents = (0..20_000).map(|n| ContentTraffic {
@@ -234,7 +234,7 @@ mod tests {
 
     #[test]
     fn contents_beyond_the_most_are_counted_together() {
-        let (most, mut sum) = (u32::try_from(MOST_CONTENTS).unwrap(), Sum::default());
+        let (most, mut sum) = (u32::try_from(MAX_CONTENTS).unwrap(), TrafficSum::default());
         let contents = (0..most + 10).map(|n| content(n, 1)).collect();
         sum.add(Traffic { contents, ..Traffic::default() });
         let named = ContentTraffic { vault: "vlt_1".to_owned(), ..content(0, 3) };
@@ -243,7 +243,7 @@ mod tests {
         let (contents, named): (Vec<_>, Vec<_>) = all.partition(|it| it.vault.is_empty());
         assert_eq!((named.len(), named[0].content.len(), named[0].requests), (1, 0, 3));
         let others = contents.iter().find(|it| it.content.is_empty()).unwrap();
-        assert_eq!((contents.len(), others.requests), (MOST_CONTENTS + 1, 10));
+        assert_eq!((contents.len(), others.requests), (MAX_CONTENTS + 1, 10));
         assert_eq!(contents.iter().map(|it| it.requests).sum::<u64>(), u64::from(most) + 11);
     }
 }

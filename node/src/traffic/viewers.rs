@@ -13,7 +13,7 @@ use wcdn_daemon::proxy::Customer;
 const REGISTERS: usize = 4_096;
 
 /// Encoded size of a sketch in bytes, at six bits per register.
-const PACKED: usize = REGISTERS * 6 / 8;
+const PACKED_BYTES: usize = REGISTERS * 6 / 8;
 
 /// Key derivation context for the hash keys.
 const CONTEXT: &str = "wcdn 2026-12 sketch of client networks";
@@ -42,7 +42,7 @@ impl Viewers {
 
     /// Adds a client. The top 12 bits of its hash select a register, which keeps the longest run of zeros after them,
     /// plus one.
-    pub(super) fn see(&self, client: IpAddr) {
+    pub(super) fn observe(&self, client: IpAddr) {
         let hash = self.hash(client.into());
         let [high, low, ..] = hash.to_be_bytes();
         let register = &self.registers[usize::from(u16::from_be_bytes([high, low]) >> 4)];
@@ -85,7 +85,7 @@ fn mixed(hash: u64) -> u64 {
 
 impl Sketch {
     /// Merges another sketch into this one.
-    pub(super) fn join(&mut self, other: Self) {
+    pub(super) fn merge(&mut self, other: Self) {
         if self.0.is_empty() {
             *self = other;
             return;
@@ -107,7 +107,7 @@ impl Sketch {
 
     /// Decodes a sketch. Invalid input gives an empty one.
     pub(super) fn unpack(packed: &[u8]) -> Self {
-        if packed.len() != PACKED {
+        if packed.len() != PACKED_BYTES {
             return Self::default();
         }
         let four = |three: &[u8]| {
@@ -138,11 +138,12 @@ mod tests {
         let nodes = [&[7; 32], &[7; 32]].map(Viewers::new);
         for networks in [100_u32, 5_000, 100_000] {
             for (n, address) in (0..2 * networks).enumerate() {
-                nodes[n % 2].see(IpAddr::from((0x0a00_0000 + address % networks).to_be_bytes()));
-                nodes[0].see(IpAddr::from((0x0a00_0000 + address % networks).to_be_bytes()));
+                nodes[n % 2]
+                    .observe(IpAddr::from((0x0a00_0000 + address % networks).to_be_bytes()));
+                nodes[0].observe(IpAddr::from((0x0a00_0000 + address % networks).to_be_bytes()));
             }
             let mut all = nodes[0].take();
-            all.join(nodes[1].take());
+            all.merge(nodes[1].take());
             let (told, truth) = (count(&all), f64::from(networks));
             assert!((told - truth).abs() < truth * 0.08, "{truth}: {told}");
         }
@@ -153,7 +154,7 @@ mod tests {
     fn another_cluster_sees_other_hashes() {
         let [one, other] = [&[7; 32], &[8; 32]].map(|key| {
             let viewers = Viewers::new(key);
-            (0..50).for_each(|n| viewers.see(IpAddr::from([10, 0, 0, n])));
+            (0..50).for_each(|n| viewers.observe(IpAddr::from([10, 0, 0, n])));
             viewers.take()
         });
         assert_ne!(one, other);
@@ -163,7 +164,7 @@ mod tests {
         #[test]
         fn a_sketch_is_read_as_it_was_packed(registers in prop::collection::vec(0_u8..64, REGISTERS)) {
             let sketch = Sketch(registers);
-            prop_assert_eq!(sketch.pack().len(), PACKED);
+            prop_assert_eq!(sketch.pack().len(), PACKED_BYTES);
             prop_assert_eq!(Sketch::unpack(&sketch.pack()), sketch);
         }
 

@@ -209,7 +209,7 @@ impl Queue {
             has_room
         });
         if is_added && is_whole {
-            self.metrics.proof.checked(by);
+            self.metrics.proof.record_check(by);
         }
         is_added.then_some((begins, finding))
     }

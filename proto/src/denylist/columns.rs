@@ -11,7 +11,7 @@ pub(super) const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 const MAX_CELLS: usize = 16_384;
 
 /// Header names of the ID column, most specific first, because a table may also have row numbers and URLs.
-const IDS: [&str; 15] = [
+const ID_HEADERS: [&str; 15] = [
     "blobid",
     "quiltpatchid",
     "patchid",
@@ -30,7 +30,7 @@ const IDS: [&str; 15] = [
 ];
 
 /// Header names of the reason column.
-const REASONS: [&str; 11] = [
+const REASON_HEADERS: [&str; 11] = [
     "reason",
     "reasons",
     "why",
@@ -56,13 +56,18 @@ pub(super) struct Columns {
 
 impl Columns {
     /// Parses a header row. Returns `None` if the line has no ID column name.
-    pub(super) fn of(line: &str) -> Option<Self> {
+    pub(super) fn from_header(line: &str) -> Option<Self> {
         let separator = SEPARATORS.into_iter().find(|it| line.contains(*it)).unwrap_or(',');
         let names: Vec<String> =
-            cells(line, separator).ok()?.iter().map(|cell| plain(cell)).collect();
+            cells(line, separator).ok()?.iter().map(|cell| normalize_header(cell)).collect();
         let find =
             |known: &[&str]| known.iter().find_map(|it| names.iter().position(|name| name == it));
-        Some(Self { separator, count: names.len(), id: find(&IDS)?, reason: find(&REASONS) })
+        Some(Self {
+            separator,
+            count: names.len(),
+            id: find(&ID_HEADERS)?,
+            reason: find(&REASON_HEADERS),
+        })
     }
 
     /// Returns whether rows have several columns rather than only an ID.
@@ -76,7 +81,7 @@ impl Columns {
     }
 
     /// Parses a data row.
-    pub(super) fn read(&self, line: &str) -> Result<Item, InvalidLine> {
+    pub(super) fn parse_row(&self, line: &str) -> Result<Item, InvalidLine> {
         let cells = cells(line, self.separator)?;
         let cell = |at: usize| cells.get(at).map_or("", String::as_str);
         let others = || {
@@ -89,7 +94,7 @@ impl Columns {
 }
 
 /// Normalizes a header name, so that `Blob_ID`, `blob id` and `BlobId` match.
-fn plain(name: &str) -> String {
+fn normalize_header(name: &str) -> String {
     name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
@@ -101,9 +106,9 @@ pub(super) fn is_blank(line: &str) -> bool {
 }
 
 /// Splits a line into its first cell or word, and the rest.
-pub(super) fn first(line: &str) -> Result<(String, &str), InvalidLine> {
+pub(super) fn split_first_cell(line: &str) -> Result<(String, &str), InvalidLine> {
     if line.starts_with('"') {
-        return quoted(line);
+        return parse_quoted(line);
     }
     let end =
         line.find(|c: char| c.is_whitespace() || SEPARATORS.contains(&c)).unwrap_or(line.len());
@@ -117,7 +122,7 @@ pub(super) fn cells(line: &str, separator: char) -> Result<Vec<String>, InvalidL
     loop {
         let cell = rest.trim_start_matches(' ');
         let (said, after) =
-            if cell.starts_with('"') { quoted(cell)? } else { (String::new(), cell) };
+            if cell.starts_with('"') { parse_quoted(cell)? } else { (String::new(), cell) };
         // Text after the closing quote belongs to the cell: `"a" b`.
         let (more, next) = match after.split_once(separator) {
             Some((more, next)) => (more, Some(next)),
@@ -136,7 +141,7 @@ pub(super) fn cells(line: &str, separator: char) -> Result<Vec<String>, InvalidL
 }
 
 /// Parses a quoted string, in which `""` is a literal quote, and returns it with the rest.
-fn quoted(text: &str) -> Result<(String, &str), InvalidLine> {
+fn parse_quoted(text: &str) -> Result<(String, &str), InvalidLine> {
     let (mut said, mut rest) = (String::new(), text.strip_prefix('"').unwrap_or(text));
     loop {
         let (part, after) = rest.split_once('"').ok_or(InvalidLine::Quote)?;
@@ -152,7 +157,7 @@ fn quoted(text: &str) -> Result<(String, &str), InvalidLine> {
 }
 
 /// Quotes `text` as a cell.
-pub(super) fn cell(text: &str) -> String {
+pub(super) fn quote_cell(text: &str) -> String {
     format!("\"{}\"", text.replace('"', "\"\""))
 }
 

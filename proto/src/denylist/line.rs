@@ -5,7 +5,7 @@ use wcdn_ipfs::InvalidCid;
 use super::columns::{self, Columns};
 use crate::{
     InvalidContentId, Removable, VaultUrl,
-    naming::{self, Kind, Named},
+    content_ref::{self, ContentRef, UnsupportedRef},
     written,
 };
 
@@ -37,7 +37,7 @@ pub(super) enum Item {
     /// It is not.
     Allow(Removable),
     /// No edge serves it.
-    NotServed(Kind),
+    NotServed(UnsupportedRef),
 }
 
 /// Why a line or a name makes no sense.
@@ -140,7 +140,9 @@ pub(super) fn parse(
     }
     if let Some(rest) = line.strip_prefix('#') {
         // In a table that does not start with its IDs, `#` can be part of a cell, such as a ticket number.
-        if let Some(Ok(item)) = columns.filter(|it| !it.starts_with_id()).map(|it| it.read(line)) {
+        if let Some(Ok(item)) =
+            columns.filter(|it| !it.starts_with_id()).map(|it| it.parse_row(line))
+        {
             return Ok(Line::Items(vec![item]));
         }
         // A table may number its rows, and call that column so.
@@ -148,7 +150,7 @@ pub(super) fn parse(
         let is_head = |head: &Columns| {
             is_above && (is_numbered || !rest.starts_with(' ') && !head.starts_with_id())
         };
-        return Ok(Columns::of(line).filter(is_head).map_or(Line::Remark, Line::Columns));
+        return Ok(Columns::from_header(line).filter(is_head).map_or(Line::Remark, Line::Columns));
     }
     if line == "---" {
         return Ok(Line::Mark);
@@ -166,12 +168,14 @@ pub(super) fn parse(
         return Ok(Line::Items(all.into_iter().map(|it| Item::Deny(it, String::new())).collect()));
     }
     let read = match columns {
-        Some(columns) => columns.read(line),
+        Some(columns) => columns.parse_row(line),
         None => row(line),
     };
     match read {
         Ok(item) => Ok(Line::Items(vec![item])),
-        Err(problem) => Columns::of(line).filter(|_| is_above).map(Line::Columns).ok_or(problem),
+        Err(problem) => {
+            Columns::from_header(line).filter(|_| is_above).map(Line::Columns).ok_or(problem)
+        }
     }
 }
 
@@ -183,7 +187,7 @@ pub(super) fn names_another_version(line: &str) -> bool {
 /// An item, and what follows it: after white space words, or a remark behind `#`; after a comma, a semicolon, a tab or
 /// `|` the other cells of a table.
 fn row(line: &str) -> Result<Item, InvalidLine> {
-    let (first, rest) = columns::first(line)?;
+    let (first, rest) = columns::split_first_cell(line)?;
     let between = rest.trim_start_matches(' ').chars().next();
     let Some(separator) = between.filter(|c| columns::SEPARATORS.contains(c)) else {
         return item(&first, words(rest));
@@ -213,19 +217,19 @@ pub(super) fn item(name: &str, said: &str) -> Result<Item, InvalidLine> {
         return Ok(Item::DenyUrl(url, reason(said, None)?));
     }
     let allowed = name.strip_prefix('!');
-    let named = naming::named(allowed.unwrap_or(name)).map_err(|problem| {
+    let named = content_ref::parse_ref(allowed.unwrap_or(name)).map_err(|problem| {
         if Removable::within(said).next().is_some() { InvalidLine::Column } else { problem }
     })?;
     Ok(match (named, allowed) {
-        (Named::Content(content), None) => {
+        (ContentRef::Content(content), None) => {
             let reason = reason(said, Some(&content))?;
             Item::Deny(content, reason)
         }
-        (Named::Content(content), Some(_)) if names_another(said, Some(&content)) => {
+        (ContentRef::Content(content), Some(_)) if names_another(said, Some(&content)) => {
             return Err(InvalidLine::IdInReason);
         }
-        (Named::Content(content), Some(_)) => Item::Allow(content),
-        (Named::Elsewhere(kind), _) => Item::NotServed(kind),
+        (ContentRef::Content(content), Some(_)) => Item::Allow(content),
+        (ContentRef::Elsewhere(kind), _) => Item::NotServed(kind),
     })
 }
 

@@ -12,7 +12,7 @@ use wcdn_proto::pb::admin::v1::{
     Severity, TestChannelRequest,
 };
 
-use super::{SaveMode, severity_word, some};
+use super::{SaveMode, non_empty, severity_label};
 use crate::{
     args::{ChannelArgs, ChannelWord, ChannelsArgs, ChannelsCommand},
     client::{Admin, Client},
@@ -41,7 +41,7 @@ struct ChannelDocument {
 }
 
 #[derive(Debug, Serialize)]
-struct TriedDocument {
+struct TestResultDocument {
     delivered: bool,
     answer: String,
 }
@@ -52,7 +52,7 @@ pub(super) async fn run(
     args: ChannelsArgs,
 ) -> Result<Outcome, Failure> {
     match args.command {
-        None => print(output, known(client).await?),
+        None => print(output, fetch_channels(client).await?),
         Some(ChannelsCommand::Create(args)) => set(client, output, args, SaveMode::Create).await,
         Some(ChannelsCommand::Update(args)) => set(client, output, args, SaveMode::Update).await,
         Some(ChannelsCommand::Set(args)) => set(client, output, args, SaveMode::Either).await,
@@ -73,8 +73,8 @@ async fn set(
 ) -> Result<Outcome, Failure> {
     let ChannelArgs { name, kind, settings, least, enable, disable } = args;
     let settings: BTreeMap<String, String> =
-        settings.into_iter().map(read).collect::<Result<_, _>>()?;
-    let channels = known(client).await?;
+        settings.into_iter().map(resolve_setting).collect::<Result<_, _>>()?;
+    let channels = fetch_channels(client).await?;
     let before = channels.into_iter().find(|channel| channel.name == name);
     mode.check("alerts channels", &name, before.is_some())?;
     let before = before.unwrap_or_else(|| AlertChannel {
@@ -110,7 +110,7 @@ pub(super) async fn test(
     let told = client.call(CHANNEL, TestChannelRequest { name }, rpc).await?;
     let (delivered, answer) = (told.delivered, told.answer);
     if output.is_json() {
-        output.document(&TriedDocument { delivered, answer })?;
+        output.document(&TestResultDocument { delivered, answer })?;
     } else {
         let what = match delivered {
             true => output.wording("test notification delivered", "it arrived"),
@@ -121,7 +121,7 @@ pub(super) async fn test(
     Ok(if delivered { Outcome::Done } else { Outcome::Incomplete })
 }
 
-async fn known(client: &mut Client) -> Result<Vec<AlertChannel>, Failure> {
+async fn fetch_channels(client: &mut Client) -> Result<Vec<AlertChannel>, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.list_channels(request).await;
     let told = client.call("the channel list", ListChannelsRequest {}, rpc).await?;
     Ok(told.channels)
@@ -129,7 +129,7 @@ async fn known(client: &mut Client) -> Result<Vec<AlertChannel>, Failure> {
 
 /// Resolves a setting's value. `@PATH` reads a file and `@-` standard input, which keeps secrets out of the shell
 /// history.
-fn read((name, value): (String, String)) -> Result<(String, String), Failure> {
+fn resolve_setting((name, value): (String, String)) -> Result<(String, String), Failure> {
     let Some(path) = value.strip_prefix('@') else { return Ok((name, value)) };
     let mut text = String::new();
     let reading = match path {
@@ -186,11 +186,11 @@ impl From<AlertChannel> for ChannelDocument {
         };
         Self {
             kind,
-            least: severity_word(channel.least()),
+            least: severity_label(channel.least()),
             name: channel.name,
             settings: channel.settings.into_iter().collect(),
             enabled: channel.enabled,
-            problem: some(channel.problem),
+            problem: non_empty(channel.problem),
         }
     }
 }

@@ -10,7 +10,7 @@ use wcdn_proto::{
     },
 };
 
-use super::{SaveMode, severity_word, some};
+use super::{SaveMode, non_empty, severity_label};
 use crate::{
     args::{KindWord, RuleArgs},
     client::{Admin, Client},
@@ -47,12 +47,12 @@ struct RuleDocument {
 }
 
 #[derive(Debug, Serialize)]
-struct FiguresDocument {
-    figures: Vec<FigureDocument>,
+struct MetricsDocument {
+    figures: Vec<MetricDocument>,
 }
 
 #[derive(Debug, Serialize)]
-struct FigureDocument {
+struct MetricDocument {
     name: String,
     unit: String,
     by: Vec<String>,
@@ -60,14 +60,14 @@ struct FigureDocument {
 }
 
 pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
-    print(output, known(client).await?.rules)
+    print(output, fetch_rules(client).await?.rules)
 }
 
-pub(super) async fn figures(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
-    let figures = known(client).await?.figures;
+pub(super) async fn list_metrics(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+    let figures = fetch_rules(client).await?.figures;
     if output.is_json() {
-        let figure = |Figure { name, unit, by, note }| FigureDocument { name, unit, by, note };
-        output.document(&FiguresDocument { figures: figures.into_iter().map(figure).collect() })?;
+        let figure = |Figure { name, unit, by, note }| MetricDocument { name, unit, by, note };
+        output.document(&MetricsDocument { figures: figures.into_iter().map(figure).collect() })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["NAME", "UNIT", "GROUP BY", "DESCRIPTION"]);
@@ -90,7 +90,7 @@ pub(super) async fn set(
     args: RuleArgs,
     mode: SaveMode,
 ) -> Result<Outcome, Failure> {
-    let rules = known(client).await?.rules;
+    let rules = fetch_rules(client).await?.rules;
     let before = rules.into_iter().find(|rule| rule.name == args.name);
     mode.check("alerts", &args.name, before.is_some())?;
     let before = before.unwrap_or_else(|| AlertRule {
@@ -100,7 +100,7 @@ pub(super) async fn set(
         enabled: true,
         ..AlertRule::default()
     });
-    let rule = Some(changed(before, args));
+    let rule = Some(apply_flags(before, args));
     let rpc = async |admin: &mut Admin, request| admin.alerts.set_rule(request).await;
     let told = client.call(RULE, SetRuleRequest { rule }, rpc).await.map_err(with_flag_names)?;
     print(output, vec![client.present(RULE, told.rule, "no rule")?])
@@ -113,7 +113,7 @@ pub(super) async fn delete(
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.delete_rule(request).await;
     client.call(RULE, DeleteRuleRequest { name: name.clone() }, rpc).await?;
-    let remaining = known(client).await.ok().map(|list| list.rules);
+    let remaining = fetch_rules(client).await.ok().map(|list| list.rules);
     output.remark(&deletion_result(&name, remaining.as_deref()))?;
     Ok(Outcome::Done)
 }
@@ -150,12 +150,12 @@ fn with_flag_names(mut failure: Failure) -> Failure {
     failure
 }
 
-async fn known(client: &mut Client) -> Result<ListRulesResponse, Failure> {
+async fn fetch_rules(client: &mut Client) -> Result<ListRulesResponse, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.list_rules(request).await;
     client.call("the rule list", ListRulesRequest {}, rpc).await
 }
 
-fn changed(mut rule: AlertRule, args: RuleArgs) -> AlertRule {
+fn apply_flags(mut rule: AlertRule, args: RuleArgs) -> AlertRule {
     if let Some(kind) = args.kind {
         rule.kind = RuleKind::from(kind).into();
     }
@@ -197,7 +197,7 @@ fn print(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
             state,
             rule.severity.into(),
             if channels.is_empty() { "all".into() } else { channels.into() },
-            rule.when(output).into(),
+            rule.describe_condition(output).into(),
         ]);
     }
     output.table(&table)?;
@@ -206,7 +206,7 @@ fn print(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
 
 impl RuleDocument {
     /// Describes the rule's firing condition in words.
-    fn when(&self, output: &Output) -> String {
+    fn describe_condition(&self, output: &Output) -> String {
         let Self { figure, bound, time, .. } = self;
         let by = self.by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
         let side = if self.below { "below" } else { "above" };
@@ -240,10 +240,10 @@ impl From<AlertRule> for RuleDocument {
         };
         Self {
             kind,
-            severity: severity_word(rule.severity()),
+            severity: severity_label(rule.severity()),
             name: rule.name,
             figure: rule.figure,
-            by: some(rule.by),
+            by: non_empty(rule.by),
             below: rule.below,
             bound: rule.bound,
             time: Span::millis(rule.for_ms).to_string(),
@@ -291,11 +291,11 @@ mod tests {
             enabled: true,
             ..AlertRule::default()
         };
-        assert_eq!(changed(before.clone(), said("errors")), before);
+        assert_eq!(apply_flags(before.clone(), said("errors")), before);
         let lower = AlertRule { bound: 2.0, below: true, ..before.clone() };
-        assert_eq!(changed(before.clone(), said("errors --below 2")), lower);
+        assert_eq!(apply_flags(before.clone(), said("errors --below 2")), lower);
         let off = AlertRule { enabled: false, channels: Vec::new(), ..before.clone() };
-        assert_eq!(changed(before, said("errors --disable --any-channel")), off);
+        assert_eq!(apply_flags(before, said("errors --disable --any-channel")), off);
     }
 
     #[test]
@@ -303,7 +303,7 @@ mod tests {
         let output = Output::new(crate::args::OutputArgs { json: false, quiet: false });
         let when = |line| {
             let rule = AlertRule { kind: RuleKind::Threshold.into(), ..AlertRule::default() };
-            RuleDocument::from(changed(rule, said(line))).when(&output)
+            RuleDocument::from(apply_flags(rule, said(line))).describe_condition(&output)
         };
         assert_eq!(
             when("a --figure cpu --by node --above 80 --for 10m"),

@@ -15,7 +15,7 @@ use crate::{
     failure::Failure,
 };
 
-const WHAT: &str = "the test upload";
+const CALL_LABEL: &str = "the test upload";
 
 /// Uploads a file, waits until every region has it, and deletes it so that it is never retried or renewed.
 pub(super) async fn check(client: &mut Client, vault: String, limit: Span) -> Check {
@@ -56,12 +56,12 @@ async fn store(
     let parts = [Part::Head(head), Part::Bytes(content.into())];
     let parts = stream::iter(parts.map(|part| UploadFileRequest { part: Some(part) }));
     let rpc = async |admin: &mut Admin, request| admin.files.upload_file(request).await;
-    let file = client.send(WHAT, parts, rpc).await?.file;
-    let file = client.present(WHAT, file, "no file")?;
+    let file = client.send(CALL_LABEL, parts, rpc).await?.file;
+    let file = client.present(CALL_LABEL, file, "no file")?;
     *version = file.current;
     let rpc = async |admin: &mut Admin, request| admin.files.watch_file(request).await;
-    let mut updates = client.open(WHAT, WatchFileRequest { file: file.id }, rpc).await?;
-    while let Some(update) = client.next(WHAT, &mut updates).await? {
+    let mut updates = client.open(CALL_LABEL, WatchFileRequest { file: file.id }, rpc).await?;
+    while let Some(update) = client.next(CALL_LABEL, &mut updates).await? {
         let current = update.file.and_then(|file| file.current).unwrap_or_default();
         if version.insert(current).needs_operator {
             break;
@@ -100,6 +100,6 @@ fn evaluate(version: &Version, limit: Span) -> (CheckStatus, String, String) {
 async fn delete(client: &mut Client, path: &str) -> Result<bool, Failure> {
     let request = DeleteFilesRequest { files: vec![path.to_owned()] };
     let rpc = async |admin: &mut Admin, request| admin.files.delete_files(request).await;
-    let response = client.call(WHAT, request, rpc).await?;
+    let response = client.call(CALL_LABEL, request, rpc).await?;
     Ok(response.results.iter().all(|result| result.reason.is_empty()))
 }

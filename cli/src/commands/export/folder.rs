@@ -12,41 +12,41 @@ use blake3::{Hash, Hasher};
 use tokio::task::spawn_blocking;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::record::Record;
+use super::record::ExportJournal;
 use crate::{
     client::Client,
     failure::Failure,
-    fetching::{Fetcher, Signing, Wanted},
+    fetching::{DownloadRange, Fetcher, SigningScope},
     output::complain,
 };
 
 /// The destination folder of an export.
 pub(super) struct Folder {
     path: PathBuf,
-    record: Record,
+    record: ExportJournal,
     fetcher: Fetcher,
     /// Device and inode of each file exported in this run. A file system may treat two names as the same file.
     seen: HashSet<(u64, u64)>,
 }
 
 /// A file writer that hashes the bytes it writes.
-struct Hashing {
+struct HashingWriter {
     to: BufWriter<File>,
     hasher: Hasher,
 }
 
 /// Name prefix reserved for the export's own files.
-const OURS: &str = ".wcdn-";
+const RESERVED_PREFIX: &str = ".wcdn-";
 
 /// The download in progress, and the folder for files whose names cannot be used.
-const PART: &str = ".wcdn-part";
-const ASIDE: &str = ".wcdn-aside";
+const PARTIAL_FILE: &str = ".wcdn-part";
+const FALLBACK_DIR: &str = ".wcdn-aside";
 
 impl Folder {
     pub(super) fn open(path: &Path) -> Result<Self, Failure> {
         fs::create_dir_all(path)?;
-        let (record, seen) = (Record::open(path)?, HashSet::new());
-        let fetcher = Fetcher::new(path.to_owned(), Signing::Vault);
+        let (record, seen) = (ExportJournal::open(path)?, HashSet::new());
+        let fetcher = Fetcher::new(path.to_owned(), SigningScope::Vault);
         Ok(Self { path: path.to_owned(), record, fetcher, seen })
     }
 
@@ -56,22 +56,23 @@ impl Folder {
         client: &mut Client,
         file: &admin::File,
     ) -> Result<(), Failure> {
-        let mut place = self.place(file)?;
+        let mut place = self.local_path(file)?;
         let mut there = digest_of(&place).await?;
-        if there.is_some_and(|there| !self.record.has(there)) {
-            place = self.aside(
+        if there.is_some_and(|there| !self.record.contains_digest(there)) {
+            place = self.fallback_path(
                 file,
                 "a local file with that name already exists and was not written by an export",
             )?;
             there = digest_of(&place).await?;
         }
         if there.is_none() || there != self.record.digest(file) {
-            let part = self.path.join(PART);
-            let into = Hashing { to: BufWriter::new(File::create(&part)?), hasher: Hasher::new() };
-            let written = self.fetcher.fetch(client, file, Wanted::All, into).await;
+            let part = self.path.join(PARTIAL_FILE);
+            let into =
+                HashingWriter { to: BufWriter::new(File::create(&part)?), hasher: Hasher::new() };
+            let written = self.fetcher.fetch(client, file, DownloadRange::All, into).await;
             let written = written.inspect_err(|_| drop(fs::remove_file(&part)))?;
             // Record before renaming: a file that is missing from the journal is treated as the user's own.
-            self.record.note(file, written.end()?)?;
+            self.record.append(file, written.finish()?)?;
             fs::rename(&part, &place)?;
         }
         let about = fs::symlink_metadata(&place)?;
@@ -80,26 +81,26 @@ impl Folder {
     }
 
     /// Returns the local path for a file, or a fallback path if its name cannot be used.
-    fn place(&self, file: &admin::File) -> io::Result<PathBuf> {
+    fn local_path(&self, file: &admin::File) -> io::Result<PathBuf> {
         let place = self.path.join(&file.name);
-        match self.has_place(&file.name, &place) {
+        match self.prepare_path(&file.name, &place) {
             Ok(()) => Ok(place),
-            Err(problem) => self.aside(file, &problem),
+            Err(problem) => self.fallback_path(file, &problem),
         }
     }
 
-    fn aside(&self, file: &admin::File, problem: &str) -> io::Result<PathBuf> {
-        let aside = Path::new(ASIDE).join(&file.id);
+    fn fallback_path(&self, file: &admin::File, problem: &str) -> io::Result<PathBuf> {
+        let aside = Path::new(FALLBACK_DIR).join(&file.id);
         complain(&format!("saved {} as {}: {problem}", file.name, aside.display()));
-        fs::create_dir_all(self.path.join(ASIDE))?;
+        fs::create_dir_all(self.path.join(FALLBACK_DIR))?;
         Ok(self.path.join(aside))
     }
 
     /// Creates a file's parent folders. The error explains why the path cannot be used.
-    fn has_place(&self, name: &str, place: &Path) -> Result<(), String> {
+    fn prepare_path(&self, name: &str, place: &Path) -> Result<(), String> {
         // Never write outside the folder, whatever name the control plane returns.
         let is_inside = Path::new(name).components().all(|it| matches!(it, Component::Normal(_)));
-        if !is_inside || name.starts_with(OURS) {
+        if !is_inside || name.starts_with(RESERVED_PREFIX) {
             return Err("the file name is reserved or points outside the export folder".to_owned());
         }
         fs::create_dir_all(place.parent().unwrap_or(place)).map_err(|error| error.to_string())?;
@@ -133,14 +134,14 @@ async fn digest_of(place: &Path) -> io::Result<Option<Hash>> {
     reading.await.expect("reading a file does not panic, and is not aborted")
 }
 
-impl Hashing {
-    fn end(mut self) -> io::Result<Hash> {
+impl HashingWriter {
+    fn finish(mut self) -> io::Result<Hash> {
         self.to.flush()?;
         Ok(self.hasher.finalize())
     }
 }
 
-impl Write for Hashing {
+impl Write for HashingWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.to.write(bytes)?;
         self.hasher.update(bytes.get(..written).unwrap_or_default());
@@ -171,11 +172,11 @@ mod tests {
         let folder = folder(&path);
         fs::write(path.join("cat"), "a file").unwrap();
         fs::create_dir(path.join("dogs")).unwrap();
-        let (aside, long) = (path.join(ASIDE).join("fil_1"), "x".repeat(300));
+        let (aside, long) = (path.join(FALLBACK_DIR).join("fil_1"), "x".repeat(300));
         for name in ["../a", "/etc/a", "a/../../b", ".wcdn-export", "cat/one", "dogs", &long] {
-            assert_eq!(folder.place(&file(name)).unwrap(), aside, "{name}");
+            assert_eq!(folder.local_path(&file(name)).unwrap(), aside, "{name}");
         }
-        assert_eq!(folder.place(&file("2026/a.txt")).unwrap(), path.join("2026/a.txt"));
+        assert_eq!(folder.local_path(&file("2026/a.txt")).unwrap(), path.join("2026/a.txt"));
         assert!(path.join("2026").is_dir());
     }
 
@@ -185,8 +186,15 @@ mod tests {
         let mut folder = folder(home.path());
         fs::write(home.path().join("a"), "first").unwrap();
         let about = fs::symlink_metadata(home.path().join("a")).unwrap();
-        assert_eq!(folder.place(&file("a")).unwrap(), home.path().join("a"), "of a run before");
+        assert_eq!(
+            folder.local_path(&file("a")).unwrap(),
+            home.path().join("a"),
+            "of a run before"
+        );
         folder.seen.insert((about.dev(), about.ino()));
-        assert_eq!(folder.place(&file("a")).unwrap(), home.path().join(ASIDE).join("fil_1"));
+        assert_eq!(
+            folder.local_path(&file("a")).unwrap(),
+            home.path().join(FALLBACK_DIR).join("fil_1")
+        );
     }
 }

@@ -13,16 +13,16 @@ use wcdn_proto::{
     written::{visible_json, without_formulas},
 };
 
-use crate::{commands::files::print::word, files, output, text};
+use crate::{commands::files::print::state_label, files, output, text};
 
 /// A manifest being written. It has a temporary name until it is complete.
-pub(super) struct List {
-    form: Form,
+pub(super) struct ManifestWriter {
+    form: FormatWriter,
     /// The temporary path and the final path.
     names: Option<[PathBuf; 2]>,
 }
 
-enum Form {
+enum FormatWriter {
     Table(Box<csv::Writer<Box<dyn Write>>>),
     Json { to: Box<dyn Write>, is_empty: bool },
 }
@@ -50,9 +50,9 @@ struct Row<'a> {
     file_id: &'a str,
 }
 
-impl List {
+impl ManifestWriter {
     /// Starts a manifest at `path`, or on standard output. A path's extension selects the format.
-    pub(super) fn begin(path: Option<&Path>, is_json: bool) -> io::Result<Self> {
+    pub(super) fn create(path: Option<&Path>, is_json: bool) -> io::Result<Self> {
         let is_json = path.map_or(is_json, |path| path.extension().is_some_and(|it| it == "json"));
         let names = path.map(|path| [files::with_suffix(path, ".part"), path.to_owned()]);
         let mut to: Box<dyn Write> = match &names {
@@ -61,10 +61,12 @@ impl List {
         };
         let form = if is_json {
             to.write_all(b"{\"versions\": [")?;
-            Form::Json { to, is_empty: true }
+            FormatWriter::Json { to, is_empty: true }
         } else {
             // Quote fields with `#`, which readers would otherwise parse as a comment.
-            Form::Table(Box::new(csv::WriterBuilder::new().comment(Some(b'#')).from_writer(to)))
+            FormatWriter::Table(Box::new(
+                csv::WriterBuilder::new().comment(Some(b'#')).from_writer(to),
+            ))
         };
         Ok(Self { form, names })
     }
@@ -72,7 +74,7 @@ impl List {
     pub(super) fn add(&mut self, file: &admin::File, version: &Version) -> io::Result<()> {
         let current = file.current.as_ref().map(|current| current.number);
         let metadata: BTreeMap<_, _> = file.metadata.iter().collect();
-        let is_table = matches!(self.form, Form::Table(_));
+        let is_table = matches!(self.form, FormatWriter::Table(_));
         // Escape user-supplied text against formula injection. `wcdn import list` reverses this.
         let said = |text: &str| if is_table { without_formulas(text) } else { text.to_owned() };
         let row = Row {
@@ -80,7 +82,7 @@ impl List {
             name: said(&file.name),
             version: version.number,
             current: current == Some(version.number),
-            status: word(version.state()),
+            status: state_label(version.state()),
             blob_id: &version.content_id,
             size: version.size,
             content_type: said(&version.media_type),
@@ -93,8 +95,8 @@ impl List {
             file_id: &file.id,
         };
         match &mut self.form {
-            Form::Table(table) => table.serialize(row).map_err(io::Error::from),
-            Form::Json { to, is_empty } => {
+            FormatWriter::Table(table) => table.serialize(row).map_err(io::Error::from),
+            FormatWriter::Json { to, is_empty } => {
                 let between = if std::mem::take(is_empty) { "\n" } else { ",\n" };
                 write!(to, "{between}{}", visible_json(serde_json::to_string(&row)?))
             }
@@ -102,10 +104,10 @@ impl List {
     }
 
     /// Flushes the manifest and renames it to its final path.
-    pub(super) fn end(self) -> io::Result<()> {
+    pub(super) fn finish(self) -> io::Result<()> {
         match self.form {
-            Form::Table(mut table) => table.flush()?,
-            Form::Json { mut to, .. } => {
+            FormatWriter::Table(mut table) => table.flush()?,
+            FormatWriter::Json { mut to, .. } => {
                 to.write_all(b"\n]}\n")?;
                 to.flush()?;
             }
@@ -131,11 +133,11 @@ mod tests {
             current: Some(version.clone()),
             ..admin::File::default()
         };
-        let mut list = List::begin(Some(&path), false).unwrap();
+        let mut list = ManifestWriter::create(Some(&path), false).unwrap();
         list.add(&file, &version).unwrap();
         list.add(&file, &Version { number: 2, ..version }).unwrap();
         assert!(!path.exists(), "it is there once it is whole");
-        list.end().unwrap();
+        list.finish().unwrap();
         fs::read_to_string(path).unwrap()
     }
 
@@ -154,9 +156,9 @@ mod tests {
         let file = admin::File { name: "=1+1;@a".to_owned(), ..admin::File::default() };
         for (name, expected) in [("a.csv", ",'=1+1;'@a,"), ("a.json", "\"=1+1;@a\"")] {
             let path = folder.path().join(name);
-            let mut list = List::begin(Some(&path), false).unwrap();
+            let mut list = ManifestWriter::create(Some(&path), false).unwrap();
             list.add(&file, &Version::default()).unwrap();
-            list.end().unwrap();
+            list.finish().unwrap();
             let text = fs::read_to_string(path).unwrap();
             assert!(text.contains(expected), "{text}");
         }

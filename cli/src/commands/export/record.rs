@@ -14,7 +14,7 @@ use blake3::Hash;
 use wcdn_proto::pb::admin::v1 as admin;
 
 /// The download journal of one export folder.
-pub(super) struct Record {
+pub(super) struct ExportJournal {
     known: HashMap<Hash, Hash>,
     /// Content digests of all recorded files.
     digests: HashSet<Hash>,
@@ -22,13 +22,16 @@ pub(super) struct Record {
 }
 
 /// The journal's file name in the export folder.
-const NAME: &str = ".wcdn-export";
+const JOURNAL_FILE: &str = ".wcdn-export";
 
-impl Record {
+impl ExportJournal {
     /// Loads the journal and opens it for appending. Truncated lines are ignored.
     pub(super) fn open(folder: &Path) -> io::Result<Self> {
-        let mut to =
-            OpenOptions::new().read(true).append(true).create(true).open(folder.join(NAME))?;
+        let mut to = OpenOptions::new()
+            .read(true)
+            .append(true)
+            .create(true)
+            .open(folder.join(JOURNAL_FILE))?;
         let mut text = String::new();
         to.read_to_string(&mut text)?;
         let pair = |line: &str| {
@@ -48,12 +51,12 @@ impl Record {
     }
 
     /// Returns whether any downloaded file had this digest.
-    pub(super) fn has(&self, digest: Hash) -> bool {
+    pub(super) fn contains_digest(&self, digest: Hash) -> bool {
         self.digests.contains(&digest)
     }
 
     /// Records a file that is about to be moved into place.
-    pub(super) fn note(&mut self, file: &admin::File, digest: Hash) -> io::Result<()> {
+    pub(super) fn append(&mut self, file: &admin::File, digest: Hash) -> io::Result<()> {
         let key = key(file);
         self.known.insert(key, digest);
         self.digests.insert(digest);
@@ -75,14 +78,14 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = |name: &str| admin::File { name: name.to_owned(), ..admin::File::default() };
         let digest = blake3::hash(b"its bytes");
-        let mut record = Record::open(folder.path()).unwrap();
-        record.note(&file("a"), digest).unwrap();
+        let mut record = ExportJournal::open(folder.path()).unwrap();
+        record.append(&file("a"), digest).unwrap();
         record.to.write_all(b"1234").unwrap();
-        let mut record = Record::open(folder.path()).unwrap();
-        record.note(&file("b"), digest).unwrap();
-        let record = Record::open(folder.path()).unwrap();
+        let mut record = ExportJournal::open(folder.path()).unwrap();
+        record.append(&file("b"), digest).unwrap();
+        let record = ExportJournal::open(folder.path()).unwrap();
         let known = ["a", "b", "c"].map(|name| record.digest(&file(name)));
         assert_eq!(known, [Some(digest), Some(digest), None]);
-        assert!(record.has(digest) && !record.has(blake3::hash(b"others")));
+        assert!(record.contains_digest(digest) && !record.contains_digest(blake3::hash(b"others")));
     }
 }

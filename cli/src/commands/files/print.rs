@@ -150,7 +150,7 @@ pub(super) fn versions(
 }
 
 /// Prints one file, or only its ID in quiet mode.
-pub(super) fn one(
+pub(super) fn file_details(
     output: &Output,
     file: File,
     change: Option<&Change>,
@@ -162,11 +162,11 @@ pub(super) fn one(
     } else if output.is_quiet() {
         output.line(&text::plain(&file.id))
     } else {
-        lines(output, &FileDocument::from(file), extras)
+        print_fields(output, &FileDocument::from(file), extras)
     }
 }
 
-fn lines(output: &Output, file: &FileDocument, extras: &Extras) -> io::Result<()> {
+fn print_fields(output: &Output, file: &FileDocument, extras: &Extras) -> io::Result<()> {
     let signed = extras.signed.as_deref();
     let time = |time: &Option<String>| time.clone().unwrap_or_default();
     let version = &file.current;
@@ -233,16 +233,16 @@ pub(in crate::commands) fn blob(version: &Version) -> &str {
 
 /// Returns a version's blob URL in one region.
 pub(in crate::commands) fn url(version: &Version) -> &str {
-    first(&version.urls).unwrap_or(NOTHING)
+    first_region_url(&version.urls).unwrap_or(NOTHING)
 }
 
 /// Returns a file's named URL in one region; empty if there is none.
 pub(in crate::commands) fn url_by_name(file: &File) -> &str {
-    first(&file.urls).unwrap_or_default()
+    first_region_url(&file.urls).unwrap_or_default()
 }
 
 /// Returns the URL of the alphabetically first region.
-pub(super) fn first(urls: &HashMap<String, String>) -> Option<&str> {
+pub(super) fn first_region_url(urls: &HashMap<String, String>) -> Option<&str> {
     urls.iter().min_by_key(|(region, _)| *region).map(|(_, url)| url.as_str())
 }
 
@@ -254,10 +254,10 @@ pub(in crate::commands) fn state(version: &Version) -> Cell {
         VersionState::Failed => Tone::Bad,
         VersionState::Unspecified | VersionState::Received | VersionState::Storing => Tone::Plain,
     };
-    Cell::toned(word(version.state()), tone)
+    Cell::toned(state_label(version.state()), tone)
 }
 
-pub(in crate::commands) fn word(state: VersionState) -> &'static str {
+pub(in crate::commands) fn state_label(state: VersionState) -> &'static str {
     match state {
         VersionState::Unspecified => "unknown",
         VersionState::Received => "received",
@@ -268,12 +268,12 @@ pub(in crate::commands) fn word(state: VersionState) -> &'static str {
     }
 }
 
-fn some(text: String) -> Option<String> {
+fn non_empty(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
 }
 
 /// Formats a Unix time in milliseconds; `None` for 0.
-fn moment(unix_ms: u64) -> Option<String> {
+fn format_time(unix_ms: u64) -> Option<String> {
     text::time(unix_ms).filter(|_| unix_ms > 0)
 }
 
@@ -289,9 +289,9 @@ impl From<File> for FileDocument {
             current: file.current.unwrap_or_default().into(),
             versions: file.versions,
             urls_by_name: file.urls.into_iter().collect(),
-            created_at: moment(file.created_at_ms),
-            changed_at: moment(file.changed_at_ms),
-            trashed_at: moment(file.trashed_at_ms),
+            created_at: format_time(file.created_at_ms),
+            changed_at: format_time(file.changed_at_ms),
+            trashed_at: format_time(file.trashed_at_ms),
         }
     }
 }
@@ -300,22 +300,22 @@ impl From<Version> for VersionDocument {
     fn from(version: Version) -> Self {
         Self {
             version: version.number,
-            status: word(version.state()),
-            blob_id: some(version.content_id),
-            problem: some(version.problem),
-            next_try_at: moment(version.next_try_at_ms),
+            status: state_label(version.state()),
+            blob_id: non_empty(version.content_id),
+            problem: non_empty(version.problem),
+            next_try_at: format_time(version.next_try_at_ms),
             needs_operator: version.needs_operator,
             size: version.size,
             content_type: version.media_type,
-            cid: some(version.cid),
+            cid: non_empty(version.cid),
             urls: version.urls.into_iter().collect(),
             served: version.served,
             end_epoch: Some(version.end_epoch).filter(|epoch| *epoch > 0),
-            ends_at: moment(version.ends_at_ms),
+            ends_at: format_time(version.ends_at_ms),
             cost_frost: version.cost_frost,
             estimated_cost_frost: Some(version.estimated_cost_frost).filter(|frost| *frost > 0),
-            publisher: some(version.publisher),
-            uploaded_at: moment(version.created_at_ms),
+            publisher: non_empty(version.publisher),
+            uploaded_at: format_time(version.created_at_ms),
             uploaded_by: version.created_by,
         }
     }

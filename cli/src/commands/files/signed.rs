@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::{CreateLinkRequest, File, GetVaultRequest, Vault, VaultAccess};
 
-use super::print::{first, path};
+use super::print::{first_region_url, path};
 use crate::{
     client::{Admin, Client},
     failure::Failure,
@@ -13,10 +13,11 @@ use crate::{
 pub(in crate::commands) const BLOB_URLS: &str = "public and permanent on Walrus: anyone can use them; `wcdn block` stops them on your edges only";
 
 pub(in crate::commands) async fn vault(client: &mut Client, vault: &str) -> Result<Vault, Failure> {
-    const WHAT: &str = "the vault";
+    const CALL_LABEL: &str = "the vault";
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
-    let response = client.call(WHAT, GetVaultRequest { vault: vault.to_owned() }, rpc).await?;
-    client.present(WHAT, response.vault, "no vault")
+    let response =
+        client.call(CALL_LABEL, GetVaultRequest { vault: vault.to_owned() }, rpc).await?;
+    client.present(CALL_LABEL, response.vault, "no vault")
 }
 
 pub(in crate::commands) fn is_needed(access: VaultAccess) -> bool {
@@ -28,20 +29,23 @@ pub(super) async fn for_file(client: &mut Client, file: &File) -> Option<String>
     let access = vault(client, &file.vault_id).await.ok()?.access();
     match is_needed(access) {
         true if file.trashed_at_ms > 0 => Some("none while the file is in the trash".to_owned()),
-        true => Some(offer(client, std::slice::from_ref(file)).await),
+        true => Some(url_or_hint(client, std::slice::from_ref(file)).await),
         false => None,
     }
 }
 
 /// Returns a signed URL for a single file. For several files, or if the key may not sign, returns the command that creates one.
-pub(in crate::commands) async fn offer(client: &mut Client, files: &[File]) -> String {
+pub(in crate::commands) async fn url_or_hint(client: &mut Client, files: &[File]) -> String {
     if let [file] = files {
         let (vault, path) = (file.vault.clone(), file.name.clone());
         let request = CreateLinkRequest { vault, path, ..CreateLinkRequest::default() };
         let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
         if let Ok(link) = client.call("the signed URL", request, rpc).await {
             let until = text::time(link.until_ms).unwrap_or_default();
-            return format!("{} (expires {until})", first(&link.urls).unwrap_or(&link.path));
+            return format!(
+                "{} (expires {until})",
+                first_region_url(&link.urls).unwrap_or(&link.path)
+            );
         }
     }
     let example = files.first().map(path).unwrap_or_default();

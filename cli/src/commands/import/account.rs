@@ -20,14 +20,14 @@ use crate::{
     text::{self, count},
 };
 
-const WHAT: &str = "the import";
+const CALL_LABEL: &str = "the import";
 
 /// Interval between progress polls.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Files per page, and the maximum number of failed files to report.
-const PAGE: u32 = 1_000;
-const MAX_TOLD: usize = 10_000;
+const PAGE_SIZE: u32 = 1_000;
+const MAX_REPORTED_FAILURES: usize = 10_000;
 
 #[derive(Debug, Serialize)]
 struct Document<'a> {
@@ -76,8 +76,8 @@ pub(super) async fn import(
     let AccountArgs { publisher, dry_run, vault_prefix } = args;
     let question = BeginImportRequest { publisher, vault_prefix, dry_run };
     let rpc = async |admin: &mut Admin, request| admin.imports.begin_import(request).await;
-    let begun = client.call(WHAT, question, rpc).await?;
-    let mut import = client.present(WHAT, begun.import, "no import")?;
+    let begun = client.call(CALL_LABEL, question, rpc).await?;
+    let mut import = client.present(CALL_LABEL, begun.import, "no import")?;
     if dry_run && !import.dry_run {
         complain(
             "an import of this account is already running; showing its progress instead of a dry run",
@@ -106,8 +106,8 @@ pub(super) async fn stop(
     id: String,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.imports.stop_import(request).await;
-    let told = client.call(WHAT, StopImportRequest { id }, rpc).await?;
-    let import = client.present(WHAT, told.import, "no import")?;
+    let told = client.call(CALL_LABEL, StopImportRequest { id }, rpc).await?;
+    let import = client.present(CALL_LABEL, told.import, "no import")?;
     print(output, &import, &[])?;
     Ok(Outcome::Done)
 }
@@ -119,12 +119,12 @@ async fn follow(
     progress: &Progress,
 ) -> Result<(), Failure> {
     while matches!(import.state(), ImportState::Reading | ImportState::Moving) {
-        progress.elapsed(&line(import));
-        sleep(LOOK).await;
+        progress.elapsed(&progress_line(import));
+        sleep(POLL_INTERVAL).await;
         let question = GetImportRequest { id: import.id.clone() };
         let rpc = async |admin: &mut Admin, request| admin.imports.get_import(request).await;
-        match client.call(WHAT, question, rpc).await {
-            Ok(told) => *import = client.present(WHAT, told.import, "no import")?,
+        match client.call(CALL_LABEL, question, rpc).await {
+            Ok(told) => *import = client.present(CALL_LABEL, told.import, "no import")?,
             Err(failure) if failure.may_heal() => client.turn().await,
             Err(failure) => return Err(failure),
         }
@@ -132,7 +132,7 @@ async fn follow(
     Ok(())
 }
 
-fn line(import: &Import) -> String {
+fn progress_line(import: &Import) -> String {
     let files = |count: Option<ImportCount>| count.map_or(0, |count| count.files);
     let failed = files(import.failed);
     let done = files(import.linked) + files(import.copied) + files(import.known) + failed;
@@ -171,15 +171,15 @@ async fn report(client: &mut Client, output: &Output, import: &Import) -> Result
 /// Lists the files that failed, or that would fail in a dry run.
 async fn failures(client: &mut Client, id: &str) -> Result<Vec<ImportFile>, Failure> {
     let (mut files, mut page_token) = (Vec::new(), String::new());
-    while files.len() < MAX_TOLD {
+    while files.len() < MAX_REPORTED_FAILURES {
         let question = ListImportFilesRequest {
             id: id.to_owned(),
-            page_size: PAGE,
+            page_size: PAGE_SIZE,
             page_token,
             outcome: ImportOutcome::Failed.into(),
         };
         let rpc = async |admin: &mut Admin, request| admin.imports.list_import_files(request).await;
-        let page = client.call(WHAT, question, rpc).await?;
+        let page = client.call(CALL_LABEL, question, rpc).await?;
         files.extend(page.files);
         page_token = page.next_page_token;
         if page_token.is_empty() {
@@ -232,7 +232,7 @@ fn print(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Resul
     }
 }
 
-fn word(state: ImportState) -> &'static str {
+fn state_label(state: ImportState) -> &'static str {
     match state {
         ImportState::Unspecified => "unknown",
         ImportState::Reading => "reading",
@@ -250,7 +250,7 @@ impl<'a> From<&'a Import> for ImportDocument<'a> {
             publisher: &import.publisher,
             vault_prefix: &import.vault_prefix,
             dry_run: import.dry_run,
-            state: word(import.state()),
+            state: state_label(import.state()),
             problem: Some(import.problem.as_str()).filter(|problem| !problem.is_empty()),
             linked: import.linked.into(),
             copied: import.copied.into(),

@@ -11,7 +11,7 @@ use wcdn_proto::{
     pb::admin::v1::{ImportFilesRequest, ImportFilesResponse, ListedFile, ListedResult},
 };
 
-use super::table::{self, Damaged, Row};
+use super::table::{self, InvalidRow, Row};
 use crate::{
     args::ListedArgs,
     client::{Admin, Client},
@@ -25,19 +25,19 @@ use crate::{
     text::{NOTHING, count, wal},
 };
 
-const WHAT: &str = "the import";
+const CALL_LABEL: &str = "the import";
 
 /// Files per request; the API's limit.
-const PIECE: usize = 100;
+const BATCH_SIZE: usize = 100;
 
 /// Maximum size of a list, in bytes.
-const MAX_LIST: u64 = 256 << 20;
+const MAX_LIST_BYTES: u64 = 256 << 20;
 
 /// Maximum number of invalid lines or warnings to print.
-const MAX_TOLD: usize = 100;
+const MAX_REPORTED_LINES: usize = 100;
 
 /// A parsed list, ready to import.
-pub(in crate::commands) struct Listed {
+pub(in crate::commands) struct ListImport {
     rows: Vec<Row>,
     args: ListedArgs,
 }
@@ -65,23 +65,23 @@ struct FailureDocument<'a> {
     problem: &'a str,
 }
 
-impl Listed {
+impl ListImport {
     pub(super) fn read(args: ListedArgs) -> Result<Self, InvalidList> {
         let path = || args.file.clone();
         let unreadable = |cause| InvalidList::Unreadable { path: path(), cause };
-        let text = files::text(&args.file, MAX_LIST + 1).map_err(unreadable)?;
-        if text.len() as u64 > MAX_LIST {
+        let text = files::text(&args.file, MAX_LIST_BYTES + 1).map_err(unreadable)?;
+        if text.len() as u64 > MAX_LIST_BYTES {
             return Err(unreadable(io::ErrorKind::FileTooLarge.into()));
         }
         let table::List { rows, damaged, warnings } = table::read(&text);
-        for warning in warnings.iter().take(MAX_TOLD) {
+        for warning in warnings.iter().take(MAX_REPORTED_LINES) {
             complain(warning);
         }
-        if warnings.len() > MAX_TOLD {
-            complain(&format!("and {} more warnings", warnings.len() - MAX_TOLD));
+        if warnings.len() > MAX_REPORTED_LINES {
+            complain(&format!("and {} more warnings", warnings.len() - MAX_REPORTED_LINES));
         }
         if !damaged.is_empty() {
-            let told = told(&damaged);
+            let told = describe_invalid_rows(&damaged);
             match args.lenient {
                 true => complain(&format!("skipped: {told}")),
                 false => return Err(InvalidList::Rows { wrong: damaged.len(), told }),
@@ -94,7 +94,7 @@ impl Listed {
     }
 
     /// Imports the list and prints the results.
-    pub(super) async fn make(
+    pub(super) async fn execute(
         self,
         client: &mut Client,
         output: &Output,
@@ -103,7 +103,7 @@ impl Listed {
         client.raise_call_timeout(std::time::Duration::from_secs(30));
         let (mut results, of) = (Vec::with_capacity(self.rows.len()), self.rows.len());
         let progress = Progress::new(output.is_quiet());
-        for rows in self.rows.chunks(PIECE) {
+        for rows in self.rows.chunks(BATCH_SIZE) {
             let sent = results.len();
             let answer = self.send(client, rows).await.inspect_err(|_| progress.clear());
             results.extend(answer.map_err(|failure| failure.partly(sent, of))?.results);
@@ -139,10 +139,10 @@ impl Listed {
             dry_run: self.args.dry_run,
         };
         let rpc = async |admin: &mut Admin, request| admin.imports.import_files(request).await;
-        match client.call(WHAT, request.clone(), rpc).await {
+        match client.call(CALL_LABEL, request.clone(), rpc).await {
             Err(failure) if failure.may_heal() => {
                 client.turn().await;
-                client.call(WHAT, request, rpc).await
+                client.call(CALL_LABEL, request, rpc).await
             }
             answer => answer,
         }
@@ -197,10 +197,10 @@ fn renewal_cost(rows: &[Row], results: &[ListedResult]) -> Option<u64> {
     by_blob.into_values().reduce(u64::saturating_add)
 }
 
-fn told(damaged: &[Damaged]) -> String {
-    let line = |it: &Damaged| format!("line {} ({})", it.line, it.problem);
-    let lines: Vec<String> = damaged.iter().take(MAX_TOLD).map(line).collect();
-    match damaged.len().saturating_sub(MAX_TOLD) {
+fn describe_invalid_rows(damaged: &[InvalidRow]) -> String {
+    let line = |it: &InvalidRow| format!("line {} ({})", it.line, it.problem);
+    let lines: Vec<String> = damaged.iter().take(MAX_REPORTED_LINES).map(line).collect();
+    match damaged.len().saturating_sub(MAX_REPORTED_LINES) {
         0 => lines.join("; "),
         more => format!("{}; and {more} more", lines.join("; ")),
     }

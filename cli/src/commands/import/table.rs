@@ -15,7 +15,7 @@ use self::columns::{Columns, has_id, is_header};
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct List {
     pub(super) rows: Vec<Row>,
-    pub(super) damaged: Vec<Damaged>,
+    pub(super) damaged: Vec<InvalidRow>,
     /// Notes on lines that could also have been read in another way.
     pub(super) warnings: Vec<String>,
 }
@@ -31,7 +31,7 @@ pub(super) struct Row {
 
 /// A line that could not be parsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Damaged {
+pub(super) struct InvalidRow {
     /// 1-based line number.
     pub(super) line: u64,
     pub(super) problem: String,
@@ -70,7 +70,7 @@ pub(super) fn read(text: &str) -> List {
                         .to_owned(),
                     false => problem.to_string(),
                 };
-                list.damaged.push(Damaged { line: line_of(&record), problem });
+                list.damaged.push(InvalidRow { line: line_of(&record), problem });
             }
         }
     }

@@ -8,30 +8,30 @@ use std::{
 };
 
 use crate::{
-    failure::{Failure, SecrecyError},
-    secrecy::PrivateKey,
+    encryption::PrivateKey,
+    failure::{EncryptionError, Failure},
 };
 
 /// The prefix of every code, and the length of each group of characters after it.
-const BEGIN: &str = "AGE-SECRET-KEY-1";
-const GROUP: usize = 6;
+const CODE_PREFIX: &str = "AGE-SECRET-KEY-1";
+const GROUP_LEN: usize = 6;
 
 /// Attempts that the user gets to confirm the code.
-const TRIES: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 /// Writes the code to a new file if one is given. Otherwise shows it on the terminal, and has the user confirm it.
 ///
 /// # Errors
-/// If the code was neither saved nor confirmed; [`SecrecyError::NoTerminal`] without a file or a terminal.
-pub(super) fn tell(key: &PrivateKey, file: Option<&Path>) -> Result<(), Failure> {
+/// If the code was neither saved nor confirmed; [`EncryptionError::NoTerminal`] without a file or a terminal.
+pub(super) fn deliver_code(key: &PrivateKey, file: Option<&Path>) -> Result<(), Failure> {
     if let Some(path) = file {
         let written = write(key, path);
         let path = path.to_owned();
-        return Ok(written.map_err(|cause| SecrecyError::NotWritten { path, cause })?);
+        return Ok(written.map_err(|cause| EncryptionError::NotWritten { path, cause })?);
     }
     let mut stderr = io::stderr();
     if !io::stdin().is_terminal() || !stderr.is_terminal() {
-        return Err(SecrecyError::NoTerminal.into());
+        return Err(EncryptionError::NoTerminal.into());
     }
     let code = grouped(&key.expose());
     write!(
@@ -41,8 +41,10 @@ pub(super) fn tell(key: &PrivateKey, file: Option<&Path>) -> Result<(), Failure>
          cannot recover them.\n"
     )?;
     let last = code.rsplit(' ').next().unwrap_or_default();
-    for _ in 0..TRIES {
-        if line("To confirm, type the last group of the code: ")?.trim().eq_ignore_ascii_case(last)
+    for _ in 0..MAX_ATTEMPTS {
+        if prompt_line("To confirm, type the last group of the code: ")?
+            .trim()
+            .eq_ignore_ascii_case(last)
         {
             return Ok(());
         }
@@ -53,9 +55,9 @@ pub(super) fn tell(key: &PrivateKey, file: Option<&Path>) -> Result<(), Failure>
 }
 
 /// Reads a code from standard input, with a prompt on a terminal.
-pub(super) fn ask() -> Result<PrivateKey, Failure> {
-    let code = line("Recovery code: ")?;
-    Ok(code.parse().map_err(|_| SecrecyError::NoCode)?)
+pub(super) fn read_code() -> Result<PrivateKey, Failure> {
+    let code = prompt_line("Recovery code: ")?;
+    Ok(code.parse().map_err(|_| EncryptionError::NoCode)?)
 }
 
 fn write(key: &PrivateKey, path: &Path) -> io::Result<()> {
@@ -65,7 +67,7 @@ fn write(key: &PrivateKey, path: &Path) -> io::Result<()> {
 }
 
 /// Reads a line from standard input. The prompt is shown only on a terminal.
-fn line(question: &str) -> io::Result<String> {
+fn prompt_line(question: &str) -> io::Result<String> {
     let stdin = io::stdin();
     if stdin.is_terminal() {
         let mut stderr = io::stderr();
@@ -79,9 +81,9 @@ fn line(question: &str) -> io::Result<String> {
 
 /// Splits a code into groups that are easy to copy by hand.
 fn grouped(code: &str) -> String {
-    let digits: Vec<char> = code.strip_prefix(BEGIN).unwrap_or(code).chars().collect();
-    let groups = digits.chunks(GROUP).map(|group| group.iter().collect::<String>());
-    std::iter::once(BEGIN.to_owned()).chain(groups).collect::<Vec<_>>().join(" ")
+    let digits: Vec<char> = code.strip_prefix(CODE_PREFIX).unwrap_or(code).chars().collect();
+    let groups = digits.chunks(GROUP_LEN).map(|group| group.iter().collect::<String>());
+    std::iter::once(CODE_PREFIX.to_owned()).chain(groups).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use wcdn_proto::pb::admin::v1::Figures;
 
 /// Formats a count with thousands separators.
-pub(super) fn grouped(count: u64) -> String {
+pub(super) fn format_count(count: u64) -> String {
     let digits = count.to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3);
     for (n, digit) in digits.chars().enumerate() {
@@ -16,7 +16,7 @@ pub(super) fn grouped(count: u64) -> String {
 }
 
 /// Formats a percentage, rounded down to a tenth so that only the whole is 100 %. `None` if `whole` is 0.
-pub(super) fn share(part: u64, whole: u64) -> Option<String> {
+pub(super) fn percentage(part: u64, whole: u64) -> Option<String> {
     let tenths = (u128::from(part.min(whole)) * 1_000).checked_div(u128::from(whole))?;
     Some(format!("{}.{} %", tenths / 10, tenths % 10))
 }
@@ -24,11 +24,11 @@ pub(super) fn share(part: u64, whole: u64) -> Option<String> {
 /// Formats the share of cache lookups that were hits.
 pub(super) fn hit_rate(figures: &Figures) -> Option<String> {
     let hits = figures.memory_hits.saturating_add(figures.redis_hits);
-    share(hits, hits.saturating_add(figures.misses))
+    percentage(hits, hits.saturating_add(figures.misses))
 }
 
 /// Describes the percentage change from the previous period; `None` if that was 0.
-pub(super) fn change(now: u64, before: u64) -> Option<String> {
+pub(super) fn describe_change(now: u64, before: u64) -> Option<String> {
     let percent = (u128::from(now.abs_diff(before)) * 100).checked_div(u128::from(before))?;
     Some(match percent {
         0 => "as before".to_owned(),
@@ -38,7 +38,7 @@ pub(super) fn change(now: u64, before: u64) -> Option<String> {
 }
 
 /// Draws a sparkline of at most `most` characters, oldest value first.
-pub(super) fn spark(counts: &[u64], most: usize) -> String {
+pub(super) fn sparkline(counts: &[u64], most: usize) -> String {
     const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let each = counts.len().div_ceil(most.max(1)).max(1);
     let sums: Vec<u128> =
@@ -70,31 +70,39 @@ mod tests {
         ] {
             assert_eq!(bytes(count), text);
         }
-        assert_eq!([0, 999, 1_000, 1_234_567].map(grouped), ["0", "999", "1,000", "1,234,567"]);
-        assert_eq!(share(999_999, 1_000_000).as_deref(), Some("99.9 %"));
-        assert_eq!((share(7, 7).as_deref(), share(0, 0)), (Some("100.0 %"), None));
-        let changes = [change(150, 100), change(10, 100), change(100, 100), change(5, 0)];
+        assert_eq!(
+            [0, 999, 1_000, 1_234_567].map(format_count),
+            ["0", "999", "1,000", "1,234,567"]
+        );
+        assert_eq!(percentage(999_999, 1_000_000).as_deref(), Some("99.9 %"));
+        assert_eq!((percentage(7, 7).as_deref(), percentage(0, 0)), (Some("100.0 %"), None));
+        let changes = [
+            describe_change(150, 100),
+            describe_change(10, 100),
+            describe_change(100, 100),
+            describe_change(5, 0),
+        ];
         let told = ["50 % more than before", "90 % less than before", "as before"];
         assert_eq!(changes.map(Option::unwrap_or_default), [told[0], told[1], told[2], ""]);
     }
 
     #[test]
     fn a_line_of_blocks_is_as_high_as_its_parts() {
-        assert_eq!(spark(&[0, 1, 50, 100], 10), "·▁▄█");
-        assert_eq!(spark(&[1, 1, 2, 2, 0, 0], 3), "▄█·");
-        assert_eq!((spark(&[], 10), spark(&[0, 0], 10)), (String::new(), "··".to_owned()));
+        assert_eq!(sparkline(&[0, 1, 50, 100], 10), "·▁▄█");
+        assert_eq!(sparkline(&[1, 1, 2, 2, 0, 0], 3), "▄█·");
+        assert_eq!((sparkline(&[], 10), sparkline(&[0, 0], 10)), (String::new(), "··".to_owned()));
     }
 
     proptest! {
         #[test]
         fn whatever_the_counts_a_line_has_its_room(counts: Vec<u64>, most in 1..100_usize) {
-            prop_assert!(spark(&counts, most).chars().count() <= most);
+            prop_assert!(sparkline(&counts, most).chars().count() <= most);
         }
 
         #[test]
         fn any_amount_is_written(count: u64, other: u64) {
             prop_assert!(bytes(count).len() < 20);
-            let _text_or_none = (share(count, other), change(count, other));
+            let _text_or_none = (percentage(count, other), describe_change(count, other));
         }
     }
 }

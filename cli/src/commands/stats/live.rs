@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use wcdn_proto::pb::admin::v1::{Figures, LiveNode, WatchTrafficRequest, WatchTrafficResponse};
 
 use super::{
-    amounts::{grouped, hit_rate},
+    amounts::{format_count, hit_rate},
     tables,
 };
 use crate::{
@@ -23,13 +23,13 @@ use crate::{
     text::{self, NOTHING, bytes},
 };
 
-const WHAT: &str = "live traffic";
+const CALL_LABEL: &str = "live traffic";
 
 /// Time to keep reconnecting to the control plane. Long enough for a slow restart.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Screen lines reserved for the header and footer.
-const AROUND: usize = 4;
+const RESERVED_LINES: usize = 4;
 
 #[derive(Debug, Serialize)]
 struct Document {
@@ -51,7 +51,7 @@ pub(super) async fn watch(
     output: &Output,
     of: &StatsOfArgs,
 ) -> Result<Outcome, Failure> {
-    let screen = Screen::begin(output)?;
+    let screen = Screen::enter(output)?;
     let watched = tokio::select! {
         watched = follow(client, output, of, &screen) => watched,
         signal = tokio::signal::ctrl_c() => signal.map_err(Failure::from),
@@ -68,13 +68,13 @@ async fn follow(
 ) -> Result<(), Failure> {
     let mut heard = Instant::now();
     loop {
-        let failure = match seconds(client, output, of, screen, &mut heard).await {
+        let failure = match show_stream(client, output, of, screen, &mut heard).await {
             // A control plane closes its streams on shutdown; continue with the next one.
             Ok(()) => None,
             Err(failure) if !failure.may_heal() => return Err(failure),
             Err(failure) => Some(failure),
         };
-        if heard.elapsed() > PATIENCE {
+        if heard.elapsed() > RECONNECT_TIMEOUT {
             return failure.map_or(Ok(()), Err);
         }
         client.turn().await;
@@ -82,7 +82,7 @@ async fn follow(
 }
 
 /// Displays the updates of one stream until it ends.
-async fn seconds(
+async fn show_stream(
     client: &mut Client,
     output: &Output,
     of: &StatsOfArgs,
@@ -90,14 +90,14 @@ async fn seconds(
     heard: &mut Instant,
 ) -> Result<(), Failure> {
     let rpc = async |admin: &mut Admin, request| admin.analytics.watch_traffic(request).await;
-    let mut stream = client.open(WHAT, WatchTrafficRequest {}, rpc).await?;
-    while let Some(mut second) = client.next(WHAT, &mut stream).await? {
+    let mut stream = client.open(CALL_LABEL, WatchTrafficRequest {}, rpc).await?;
+    while let Some(mut second) = client.next(CALL_LABEL, &mut stream).await? {
         *heard = Instant::now();
         let (region, node) = (of.region.as_deref(), of.node.as_deref());
         if region.is_some() || node.is_some() {
             let is_one = |wanted: Option<&str>, name: &str| wanted.is_none_or(|it| it == name);
             second.nodes.retain(|it| is_one(region, &it.region) && is_one(node, &it.node));
-            second.total = Some(together(&second.nodes));
+            second.total = Some(sum_metrics(&second.nodes));
         }
         screen.show(output, second)?;
     }
@@ -105,7 +105,7 @@ async fn seconds(
 }
 
 /// Sums the nodes' metrics. The latency is that of the slowest node.
-fn together(nodes: &[LiveNode]) -> Figures {
+fn sum_metrics(nodes: &[LiveNode]) -> Figures {
     let figures = nodes.iter().map(|node| node.figures.unwrap_or_default());
     figures.fold(Figures::default(), |sum, more| Figures {
         requests: sum.requests.saturating_add(more.requests),
@@ -126,13 +126,13 @@ struct Screen {
 }
 
 impl Screen {
-    fn begin(output: &Output) -> io::Result<Self> {
+    fn enter(output: &Output) -> io::Result<Self> {
         let is_drawn = io::stdout().is_terminal() && !output.is_json() && !output.is_quiet();
         if !is_drawn {
             return Ok(Self { height: None });
         }
         let size = rustix::termios::tcgetwinsize(io::stdout());
-        let height = size.map_or(24, |size| usize::from(size.ws_row)).max(AROUND + 2);
+        let height = size.map_or(24, |size| usize::from(size.ws_row)).max(RESERVED_LINES + 2);
         output.write("\x1b[?1049h")?;
         Ok(Self { height: Some(height) })
     }
@@ -143,7 +143,7 @@ impl Screen {
         output.line(&summary(&second))?;
         let mut table =
             Table::new(["NODE", "REGION", "REQUESTS", "HIT RATE", "BYTES", "P95", "5XX", "CPU"]);
-        let room = height - AROUND;
+        let room = height - RESERVED_LINES;
         for node in second.nodes.iter().take(room) {
             table.row(row(node));
         }
@@ -184,7 +184,7 @@ fn line(output: &Output, second: WatchTrafficResponse) -> io::Result<()> {
 fn summary(second: &WatchTrafficResponse) -> String {
     let total = second.total.unwrap_or_default();
     let at = text::time(second.at_ms).unwrap_or_default();
-    let [requests, errors] = [total.requests, total.server_errors].map(grouped);
+    let [requests, errors] = [total.requests, total.server_errors].map(format_count);
     format!(
         "{at}  {requests} requests, {} hits, {}, 95 % within {}, {errors} errors",
         hits(&total),
@@ -204,11 +204,11 @@ fn row(node: &LiveNode) -> [Cell; 8] {
     [
         (&node.node).into(),
         (&node.region).into(),
-        grouped(figures.requests).into(),
+        format_count(figures.requests).into(),
         hits(&figures).into(),
         bytes(figures.bytes).into(),
         text::after(figures.p95_us).into(),
-        Cell::toned(&grouped(figures.server_errors), errors),
+        Cell::toned(&format_count(figures.server_errors), errors),
         format!("{} %", cpu / 10).into(),
     ]
 }

@@ -8,7 +8,7 @@ use wcdn_proto::{
     written::without_formulas,
 };
 
-use super::amounts::grouped;
+use super::amounts::format_count;
 use crate::{
     output::Output,
     table::Table,
@@ -17,7 +17,7 @@ use crate::{
 
 /// The output format of a report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum ReportFormat {
     People,
     Json,
     /// CSV.
@@ -104,7 +104,7 @@ struct Usage {
     stored_bytes: u64,
 }
 
-impl Form {
+impl ReportFormat {
     pub(super) fn new(output: &Output, is_sheet: bool) -> Self {
         match (output.is_json(), is_sheet) {
             (true, _) => Self::Json,
@@ -115,13 +115,17 @@ impl Form {
 }
 
 /// Prints the time series as JSON, or as CSV with one row per interval.
-pub(super) fn traffic(output: &Output, form: Form, told: GetTrafficResponse) -> io::Result<()> {
+pub(super) fn traffic(
+    output: &Output,
+    form: ReportFormat,
+    told: GetTrafficResponse,
+) -> io::Result<()> {
     let point = |point: admin::TrafficPoint| Point {
         at: text::time(point.at_ms),
         figures: point.figures.unwrap_or_default().into(),
     };
     let points: Vec<Point> = told.points.into_iter().map(point).collect();
-    if form == Form::Json {
+    if form == ReportFormat::Json {
         return output.document(&Traffic {
             total: told.total.unwrap_or_default().into(),
             before: told.before.unwrap_or_default().into(),
@@ -134,14 +138,14 @@ pub(super) fn traffic(output: &Output, form: Form, told: GetTrafficResponse) -> 
         let at = point.at.unwrap_or_default();
         [vec![at], point.figures.cells()].concat()
     };
-    sheet(&[&["at"][..], Figures::NAMES].concat(), points.into_iter().map(line))
+    write_csv(&[&["at"][..], Figures::NAMES].concat(), points.into_iter().map(line))
 }
 
 /// Prints a top list.
-pub(super) fn top(output: &Output, form: Form, told: &[admin::Top]) -> io::Result<()> {
+pub(super) fn top(output: &Output, form: ReportFormat, told: &[admin::Top]) -> io::Result<()> {
     let file = |it: &admin::Top| Some(it.file.clone()).filter(|file| !file.is_empty());
     match form {
-        Form::Json => {
+        ReportFormat::Json => {
             let top = told.iter().map(|it| Top {
                 name: it.name.clone(),
                 requests: it.requests,
@@ -150,17 +154,17 @@ pub(super) fn top(output: &Output, form: Form, told: &[admin::Top]) -> io::Resul
             });
             output.document(&Tops { top: top.collect() })
         }
-        Form::Sheet => {
+        ReportFormat::Sheet => {
             let line = |it: &admin::Top| {
                 let counts = [it.requests, it.bytes].map(|count| count.to_string());
                 [vec![it.name.clone()], counts.to_vec(), vec![it.file.clone()]].concat()
             };
-            sheet(&["name", "requests", "bytes", "file"], told.iter().map(line))
+            write_csv(&["name", "requests", "bytes", "file"], told.iter().map(line))
         }
-        Form::People => {
+        ReportFormat::People => {
             let mut table = Table::new(["REQUESTS", "BYTES", "NAME", "FILE"]);
             for it in told {
-                let (requests, bytes) = (grouped(it.requests), bytes(it.bytes));
+                let (requests, bytes) = (format_count(it.requests), bytes(it.bytes));
                 table.row([requests.into(), bytes.into(), (&it.name).into(), (&it.file).into()]);
             }
             output.table(&table)?;
@@ -170,10 +174,10 @@ pub(super) fn top(output: &Output, form: Form, told: &[admin::Top]) -> io::Resul
 }
 
 /// Prints each vault's monthly usage.
-pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::Result<()> {
+pub(super) fn usage(output: &Output, form: ReportFormat, told: GetUsageResponse) -> io::Result<()> {
     let complete_until = text::time(told.complete_until_ms);
     match form {
-        Form::Json => {
+        ReportFormat::Json => {
             let usage = |it: admin::Usage| Usage {
                 owner: it.owner,
                 vault: it.vault,
@@ -188,7 +192,7 @@ pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::
             let usages = told.usages.into_iter().map(usage).collect();
             output.document(&Month { month: told.month, usages, complete_until })
         }
-        Form::Sheet => {
+        ReportFormat::Sheet => {
             let names =
                 ["requests", "bytes", "uploads", "upload_bytes", "cost_frost", "stored_bytes"];
             let line = |it: admin::Usage| {
@@ -204,18 +208,18 @@ pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::
                 [vec![told.month.clone(), it.owner, it.vault], counts].concat()
             };
             let names = [&["month", "owner", "vault"][..], &names].concat();
-            sheet(&names, told.usages.into_iter().map(line))
+            write_csv(&names, told.usages.into_iter().map(line))
         }
-        Form::People => {
+        ReportFormat::People => {
             let mut table =
                 Table::new(["OWNER", "VAULT", "REQUESTS", "BYTES", "UPLOADS", "STORED", "COST"]);
             for it in &told.usages {
                 table.row([
                     (&it.owner).into(),
                     (&it.vault).into(),
-                    grouped(it.requests).into(),
+                    format_count(it.requests).into(),
                     bytes(it.bytes).into(),
-                    format!("{} ({})", grouped(it.uploads), bytes(it.upload_bytes)).into(),
+                    format!("{} ({})", format_count(it.uploads), bytes(it.upload_bytes)).into(),
                     bytes(it.stored_bytes).into(),
                     text::cost(it.cost_frost, it.estimated_cost_frost).into(),
                 ]);
@@ -228,7 +232,7 @@ pub(super) fn usage(output: &Output, form: Form, told: GetUsageResponse) -> io::
 }
 
 /// Writes CSV, escaping cells that a spreadsheet would run as formulas.
-fn sheet(names: &[&str], lines: impl Iterator<Item = Vec<String>>) -> io::Result<()> {
+fn write_csv(names: &[&str], lines: impl Iterator<Item = Vec<String>>) -> io::Result<()> {
     let mut table = csv::Writer::from_writer(crate::output::data());
     table.write_record(names)?;
     for line in lines {

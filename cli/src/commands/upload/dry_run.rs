@@ -5,7 +5,7 @@ use std::{borrow::Cow, io};
 use serde::Serialize;
 use wcdn_proto::composed;
 
-use super::{Upload, prune::Stale};
+use super::{Upload, prune::StaleFile};
 use crate::{
     output::{Output, complain},
     table::Table,
@@ -18,7 +18,7 @@ struct Document<'a> {
     dry_run: bool,
     files: Vec<FileDocument<'a>>,
     excluded: Vec<Cow<'a, str>>,
-    deleted: &'a [Stale],
+    deleted: &'a [StaleFile],
 }
 
 #[derive(Debug, Serialize)]
@@ -29,7 +29,7 @@ struct FileDocument<'a> {
     size: Option<u64>,
 }
 
-pub(super) fn print(output: &Output, upload: &Upload, deleted: &[Stale]) -> io::Result<()> {
+pub(super) fn print(output: &Output, upload: &Upload, deleted: &[StaleFile]) -> io::Result<()> {
     let files = upload.inspection.assets.iter().chain(&upload.inspection.pages);
     let files = files.map(|found| FileDocument {
         name: composed(&found.name),

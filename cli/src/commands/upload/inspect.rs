@@ -2,29 +2,30 @@
 
 use std::{collections::BTreeSet, fs, io::Read as _, path::Path};
 
-use super::{found::Found, sensitive, site_rules};
+use super::{scan::LocalFile, sensitive, site_rules};
 
 /// Bytes at the start of a file that are inspected.
-const HEAD: u64 = 64 << 10;
+const INSPECT_BYTES: u64 = 64 << 10;
 
 /// The files in upload order, and the warnings about them.
 #[derive(Debug, Default)]
 pub(super) struct Inspection {
     /// Everything but the pages.
-    pub(super) assets: Vec<Found>,
+    pub(super) assets: Vec<LocalFile>,
     /// HTML and rule files, which may refer to the assets.
-    pub(super) pages: Vec<Found>,
+    pub(super) pages: Vec<LocalFile>,
     /// A path and a reason for each sensitive file or folder.
     pub(super) sensitive: BTreeSet<String>,
     /// A warning for each ignored line of a rule file.
     pub(super) ignored_rules: Vec<String>,
 }
 
-pub(super) fn inspect<'a>(files: impl Iterator<Item = &'a Found>) -> Inspection {
+pub(super) fn inspect<'a>(files: impl Iterator<Item = &'a LocalFile>) -> Inspection {
     let mut inspection = Inspection::default();
     for found in files {
         let is_rules = is_rule_file(&found.name);
-        let head = head(found, if is_rules { 16 * wcdn_site::MAX_FILE as u64 } else { HEAD });
+        let head =
+            head(found, if is_rules { 16 * wcdn_site::MAX_FILE as u64 } else { INSPECT_BYTES });
         inspection.ignored_rules.extend(site_rules::warnings(&found.name, &head));
         if found.name.rsplit_once('/').is_some_and(|(_, name)| is_rule_file(name)) {
             let problem = "ignored: rule files apply only at the top level of the vault";
@@ -40,7 +41,7 @@ pub(super) fn inspect<'a>(files: impl Iterator<Item = &'a Found>) -> Inspection 
 }
 
 /// Reads the start of a file. An unreadable file is reported when it is uploaded.
-fn head(found: &Found, limit: u64) -> Vec<u8> {
+fn head(found: &LocalFile, limit: u64) -> Vec<u8> {
     let mut head = Vec::new();
     if let Ok(file) = found.open(0) {
         drop(file.take(limit).read_to_end(&mut head));
@@ -49,7 +50,7 @@ fn head(found: &Found, limit: u64) -> Vec<u8> {
 }
 
 /// Checks the local path, the name in the vault, the target of a symbolic link, and the content.
-fn describe_secret(found: &Found, head: &[u8]) -> Option<String> {
+fn describe_secret(found: &LocalFile, head: &[u8]) -> Option<String> {
     let path = found.path.to_string_lossy();
     let target = fs::read_link(&found.path).unwrap_or_default();
     let (place, reason) = sensitive::by_name(&path, head)

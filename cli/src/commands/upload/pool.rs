@@ -10,10 +10,10 @@ use tokio::time::{MissedTickBehavior, interval};
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{
-    Done,
-    found::Found,
-    sending::{Job, Sent},
-    source::Target,
+    UploadResults,
+    scan::LocalFile,
+    sending::{AcceptedUpload, Job},
+    source::EncryptionKeys,
 };
 use crate::{
     args::UploadArgs,
@@ -24,14 +24,14 @@ use crate::{
 };
 
 /// Interval between updates of the progress line on a terminal.
-const LOOK: Duration = Duration::from_millis(200);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The settings that all uploads of a command share.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Pool<'a> {
     pub(super) args: &'a UploadArgs,
     /// The keys to encrypt for, if the vault is encrypted.
-    pub(super) target: Option<&'a Target>,
+    pub(super) target: Option<&'a EncryptionKeys>,
     /// Whether small files get an upload token too.
     pub(super) needs_tokens: bool,
     pub(super) progress: &'a Progress,
@@ -41,8 +41,8 @@ pub(super) struct Pool<'a> {
 
 /// The state that the jobs share.
 struct Shared<'a> {
-    left: RefCell<std::slice::Iter<'a, Found>>,
-    done: RefCell<&'a mut Done>,
+    left: RefCell<std::slice::Iter<'a, LocalFile>>,
+    done: RefCell<&'a mut UploadResults>,
     /// A failure that every other file would get too.
     fatal: RefCell<Option<Failure>>,
     /// Bytes that each job has sent of its current file.
@@ -60,8 +60,8 @@ impl Pool<'_> {
     pub(super) async fn send(
         &self,
         client: &Client,
-        files: &[Found],
-        done: &mut Done,
+        files: &[LocalFile],
+        done: &mut UploadResults,
     ) -> Result<(), Failure> {
         let shared = Shared {
             left: RefCell::new(files.iter()),
@@ -81,29 +81,29 @@ impl Pool<'_> {
     async fn work(&self, client: &Client, shared: &Shared<'_>, at: &Cell<u64>) {
         let mut job = match client.another().await {
             Ok(client) => Job { client, pool: *self, at },
-            Err(failure) => return shared.end(failure),
+            Err(failure) => return shared.abort(failure),
         };
         while let Some(found) = shared.next() {
             let sent = job.send(found).await;
             at.set(0);
-            shared.take(found, sent);
+            shared.record_result(found, sent);
         }
     }
 
     /// Reports progress until it is cancelled.
     async fn watch(&self, shared: &Shared<'_>) {
-        let mut looks = interval(LOOK);
+        let mut looks = interval(PROGRESS_INTERVAL);
         looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         for look in 0_u64.. {
             looks.tick().await;
             match look % 5 {
-                0 if look > 0 => self.progress.elapsed(&self.line(shared)),
-                _ => self.progress.changed(&self.line(shared)),
+                0 if look > 0 => self.progress.elapsed(&self.progress_line(shared)),
+                _ => self.progress.changed(&self.progress_line(shared)),
             }
         }
     }
 
-    fn line(&self, shared: &Shared<'_>) -> String {
+    fn progress_line(&self, shared: &Shared<'_>) -> String {
         let (done, (files, size)) = (shared.done.borrow(), self.total);
         let sent = shared.at.iter().fold(done.passed, |sum, at| sum + at.get());
         let failed = match done.failed.len() {
@@ -121,15 +121,15 @@ impl Pool<'_> {
 }
 
 impl<'a> Shared<'a> {
-    fn next(&self) -> Option<&'a Found> {
+    fn next(&self) -> Option<&'a LocalFile> {
         if self.fatal.borrow().is_some() { None } else { self.left.borrow_mut().next() }
     }
 
-    fn take(&self, found: &Found, sent: Result<Sent, Failure>) {
+    fn record_result(&self, found: &LocalFile, sent: Result<AcceptedUpload, Failure>) {
         let mut done = self.done.borrow_mut();
         done.passed += found.size();
         match sent {
-            Ok(Sent { file, terms, token }) => {
+            Ok(AcceptedUpload { file, terms, token }) => {
                 if file.current.as_ref().is_some_and(|it| it.state() == VersionState::Certified) {
                     done.stored_before.insert(file.id.clone());
                 }
@@ -137,21 +137,21 @@ impl<'a> Shared<'a> {
                 done.terms = terms.or(done.terms);
                 done.files.push(file);
             }
-            Err(failure) if is_of_one_file(&failure) => {
+            Err(failure) if is_file_specific(&failure) => {
                 done.failed.push((found.name.clone(), failure))
             }
-            Err(failure) => self.end(failure),
+            Err(failure) => self.abort(failure),
         }
     }
 
     /// Records a fatal failure, after which no new file is started.
-    fn end(&self, failure: Failure) {
+    fn abort(&self, failure: Failure) {
         self.fatal.borrow_mut().get_or_insert(failure);
     }
 }
 
 /// Returns whether a failure affects only one file, so that the other uploads can continue.
-fn is_of_one_file(failure: &Failure) -> bool {
+fn is_file_specific(failure: &Failure) -> bool {
     const REASONS: [&str; 4] =
         ["FILE_TOO_LARGE", "MEDIA_TYPE_REFUSED", "FILE_INFECTED", "FILE_UNSCANNABLE"];
     matches!(failure, Failure::Upload(_))

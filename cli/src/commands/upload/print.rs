@@ -6,7 +6,7 @@ use serde::Serialize;
 use unicode_width::UnicodeWidthStr as _;
 use wcdn_proto::pb::admin::v1::File;
 
-use super::{Done, is_failed, prune::Stale};
+use super::{UploadResults, is_failed, prune::StaleFile};
 use crate::{
     commands::files::print::{FileDocument, blob, path, state, url, url_by_name},
     output::{Output, complain},
@@ -26,7 +26,7 @@ struct Document<'a> {
     failed: Vec<FailedDocument<'a>>,
     /// Present with `--delete`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    deleted: Option<&'a [Stale]>,
+    deleted: Option<&'a [StaleFile]>,
 }
 
 #[derive(Debug, Serialize)]
@@ -36,8 +36,8 @@ struct FailedDocument<'a> {
 }
 
 /// Prints each file with its blob URL and named URL in one region.
-pub(super) fn done(output: &Output, done: &Done) -> io::Result<()> {
-    let Done { files, failed, .. } = done;
+pub(super) fn results(output: &Output, done: &UploadResults) -> io::Result<()> {
+    let UploadResults { files, failed, .. } = done;
     for (name, failure) in failed {
         complain(&format!("{name}: {}", failure.line()));
     }

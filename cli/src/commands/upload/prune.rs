@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::{File, ListFilesRequest, TrashFilesRequest};
 
-use super::{exclude::IGNORE_FILE, found::Selection};
+use super::{exclude::IGNORE_FILE, scan::Selection};
 use crate::{
     client::{Admin, Client},
     failure::Failure,
@@ -10,14 +10,14 @@ use crate::{
 };
 
 /// Files in one page of the list.
-const PAGE: u32 = 1_000;
+const PAGE_SIZE: u32 = 1_000;
 
 /// Files that one request moves to the trash, each in a transaction of its own.
 const BATCH: usize = 100;
 
 /// A file of the vault that is absent locally.
 #[derive(Debug, Clone, serde::Serialize)]
-pub(super) struct Stale {
+pub(super) struct StaleFile {
     pub(super) id: String,
     pub(super) name: String,
 }
@@ -27,19 +27,20 @@ pub(super) async fn stale(
     client: &mut Client,
     vault: &str,
     selection: &Selection,
-) -> Result<Vec<Stale>, Failure> {
+) -> Result<Vec<StaleFile>, Failure> {
     let mut prefixes: Vec<&str> = selection.folders.iter().map(|it| it.prefix.as_str()).collect();
     prefixes.sort_unstable();
     prefixes.dedup_by(|inner, outer| inner.starts_with(*outer));
     let mut stale = Vec::new();
     for prefix in prefixes {
         let (vault, prefix) = (vault.to_owned(), prefix.to_owned());
-        let mut request = ListFilesRequest { vault, prefix, page_size: PAGE, ..Default::default() };
+        let mut request =
+            ListFilesRequest { vault, prefix, page_size: PAGE_SIZE, ..Default::default() };
         loop {
             let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
             let page = client.call("the list of files", request.clone(), rpc).await?;
             let absent = page.files.into_iter().filter(|file| is_stale(selection, &file.name));
-            stale.extend(absent.map(|File { id, name, .. }| Stale { id, name }));
+            stale.extend(absent.map(|File { id, name, .. }| StaleFile { id, name }));
             if page.next_page_token.is_empty() {
                 break;
             }
@@ -52,8 +53,8 @@ pub(super) async fn stale(
 /// Moves files to the trash, and adds each one that was moved to `trashed`.
 pub(super) async fn trash(
     client: &mut Client,
-    stale: &[Stale],
-    trashed: &mut Vec<Stale>,
+    stale: &[StaleFile],
+    trashed: &mut Vec<StaleFile>,
 ) -> Result<(), Failure> {
     let mut failed = 0;
     for batch in stale.chunks(BATCH) {

@@ -12,28 +12,28 @@ use wcdn_proto::pb::admin::v1::{
     File, GetUploadRequest, UploadFileRequest, UploadHead, UploadTerms, upload_file_request::Part,
 };
 
-use super::{found::Found, pool::Pool, source::Source};
+use super::{pool::Pool, scan::LocalFile, source::Source};
 use crate::{
     client::{Admin, Client, Throttle},
     failure::{Failure, UploadError},
 };
 
-const WHAT: &str = "the upload";
+const CALL_LABEL: &str = "the upload";
 
 /// Content bytes per gRPC message.
-const PIECE: u64 = 1 << 20;
+const CHUNK_SIZE: u64 = 1 << 20;
 
 /// Chunks to read ahead.
-const AHEAD: usize = 2;
+const READ_AHEAD_CHUNKS: usize = 2;
 
 /// Timeout for sending one chunk. A connection slower than 17 kB/s counts as dropped.
-const STALL: Duration = Duration::from_secs(60);
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Timeout for the response after the last chunk. The control plane hashes the file then, and may scan it.
-const ANSWER: Duration = Duration::from_secs(600);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Time to keep retrying a file that makes no progress. Long enough for a slow control plane restart.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A worker that uploads files one at a time over its own connection.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ pub(super) struct Job<'a> {
 
 /// An upload that the control plane has acknowledged.
 #[derive(Debug)]
-pub(super) struct Sent {
+pub(super) struct AcceptedUpload {
     pub(super) file: File,
     /// Absent if an earlier command uploaded the file, or if the control plane is older.
     pub(super) terms: Option<UploadTerms>,
@@ -55,18 +55,18 @@ pub(super) struct Sent {
 }
 
 /// The control plane's progress on a resumable upload.
-pub(super) enum Standing {
+pub(super) enum UploadProgress {
     At(u64),
     Done(Box<File>),
 }
 
 impl Job<'_> {
     /// Uploads a file, and resumes it after transient failures.
-    pub(super) async fn send(&mut self, found: &Found) -> Result<Sent, Failure> {
+    pub(super) async fn send(&mut self, found: &LocalFile) -> Result<AcceptedUpload, Failure> {
         let (mut source, mut furthest, mut trouble) = (None, 0, None);
         let mut throttle = Throttle::default();
         loop {
-            let sent = self.once(found, &mut source, &mut furthest, &mut trouble).await;
+            let sent = self.attempt(found, &mut source, &mut furthest, &mut trouble).await;
             let failure = match sent {
                 Ok(file) => return Ok(file),
                 Err(failure) => failure,
@@ -77,14 +77,14 @@ impl Job<'_> {
             }
             let since = *trouble.get_or_insert_with(Instant::now);
             // Input from a pipe cannot be read again.
-            let is_over = found.stamp.is_none() || since.elapsed() > PATIENCE;
+            let is_over = found.stamp.is_none() || since.elapsed() > RETRY_TIMEOUT;
             // The control plane has more or fewer bytes than expected.
             let goes_on =
                 ["UPLOAD_OFFSET", "UPLOAD_BROKEN"].iter().any(|it| failure.is_refused_for(it));
             match failure.retry_after() {
                 _ if is_over => return Err(failure),
                 _ if failure.may_heal() || goes_on => self.client.turn().await,
-                Some(wait) => sleep(wait.min(PATIENCE)).await,
+                Some(wait) => sleep(wait.min(RETRY_TIMEOUT)).await,
                 None => return Err(failure),
             }
         }
@@ -92,13 +92,13 @@ impl Job<'_> {
 
     /// Makes one attempt, creating `source` if needed. Resets the retry timer if the upload is further along than ever
     /// before.
-    async fn once<'f>(
+    async fn attempt<'f>(
         &mut self,
-        found: &'f Found,
+        found: &'f LocalFile,
         source: &mut Option<Source<'f>>,
         furthest: &mut u64,
         trouble: &mut Option<Instant>,
-    ) -> Result<Sent, Failure> {
+    ) -> Result<AcceptedUpload, Failure> {
         let is_first = source.is_none();
         let known = match source.take() {
             Some(known) => known,
@@ -106,11 +106,15 @@ impl Job<'_> {
         };
         let source = &*source.insert(known);
         let token = if is_first && found.is_small() { "" } else { &source.token };
-        let offset = match standing(&mut self.client, token).await? {
-            Standing::Done(file) => {
-                return Ok(Sent { file: *file, terms: None, token: source.token.clone() });
+        let offset = match query_progress(&mut self.client, token).await? {
+            UploadProgress::Done(file) => {
+                return Ok(AcceptedUpload {
+                    file: *file,
+                    terms: None,
+                    token: source.token.clone(),
+                });
             }
-            Standing::At(offset) => offset,
+            UploadProgress::At(offset) => offset,
         };
         if offset > *furthest {
             (*furthest, *trouble) = (offset, None);
@@ -129,54 +133,62 @@ impl Job<'_> {
     }
 
     /// Streams a file from the offset in `head`.
-    async fn stream(&mut self, source: &Source<'_>, head: UploadHead) -> Result<Sent, Failure> {
+    async fn stream(
+        &mut self,
+        source: &Source<'_>,
+        head: UploadHead,
+    ) -> Result<AcceptedUpload, Failure> {
         // Open first, so that the control plane does not wait for it.
         let bytes = source.open(head.offset).await?;
-        let (parts, taken) = mpsc::channel::<UploadFileRequest>(AHEAD);
+        let (parts, taken) = mpsc::channel::<UploadFileRequest>(READ_AHEAD_CHUNKS);
         let taken = stream::unfold(taken, |mut taken| async move {
             taken.recv().await.map(|part| (part, taken))
         });
         let rpc = async |admin: &mut Admin, request| admin.files.upload_file(request).await;
         let address = self.client.address().to_owned();
-        let overdue = |waited| Failure::Overdue { what: WHAT, address: address.clone(), waited };
-        let mut sent = pin!(self.client.send(WHAT, taken, rpc));
+        let overdue =
+            |waited| Failure::Overdue { what: CALL_LABEL, address: address.clone(), waited };
+        let mut sent = pin!(self.client.send(CALL_LABEL, taken, rpc));
         let answer = tokio::select! {
             // The upload may be rejected before it is fully sent.
             answer = &mut sent => answer?,
-            given = give(source, bytes, head, &parts, self.at) => {
+            given = send_parts(source, bytes, head, &parts, self.at) => {
                 if !given? {
-                    return Err(overdue(STALL));
+                    return Err(overdue(STALL_TIMEOUT));
                 }
                 // Closing the stream marks the end of the file.
                 drop(parts);
-                timeout(ANSWER, sent).await.map_err(|_elapsed| overdue(ANSWER))??
+                timeout(RESPONSE_TIMEOUT, sent).await.map_err(|_elapsed| overdue(RESPONSE_TIMEOUT))??
             }
         };
         let file =
-            answer.file.ok_or(Failure::Nonsense { what: WHAT, address, wrong: "no file" })?;
-        Ok(Sent { file, terms: answer.terms, token: source.token.clone() })
+            answer.file.ok_or(Failure::Nonsense { what: CALL_LABEL, address, wrong: "no file" })?;
+        Ok(AcceptedUpload { file, terms: answer.terms, token: source.token.clone() })
     }
 }
 
 /// Queries how much of the upload with this token the control plane has received.
-pub(super) async fn standing(client: &mut Client, token: &str) -> Result<Standing, Failure> {
+pub(super) async fn query_progress(
+    client: &mut Client,
+    token: &str,
+) -> Result<UploadProgress, Failure> {
     if token.is_empty() {
-        return Ok(Standing::At(0));
+        return Ok(UploadProgress::At(0));
     }
     let rpc = async |admin: &mut Admin, request| admin.files.get_upload(request).await;
     let question = GetUploadRequest { token: token.to_owned() };
-    match client.call(WHAT, question, rpc).await {
+    match client.call(CALL_LABEL, question, rpc).await {
         Ok(told) => Ok(match told.file {
-            Some(file) => Standing::Done(file.into()),
-            None => Standing::At(told.received),
+            Some(file) => UploadProgress::Done(file.into()),
+            None => UploadProgress::At(told.received),
         }),
-        Err(failure) if failure.is_refused_for("UPLOAD_UNKNOWN") => Ok(Standing::At(0)),
+        Err(failure) if failure.is_refused_for("UPLOAD_UNKNOWN") => Ok(UploadProgress::At(0)),
         Err(failure) => Err(failure),
     }
 }
 
 /// Sends the header, then the content from its offset. Returns `false` if a send times out.
-async fn give(
+async fn send_parts(
     source: &Source<'_>,
     mut bytes: Box<dyn Read + Send>,
     head: UploadHead,
@@ -185,7 +197,7 @@ async fn give(
 ) -> Result<bool, Failure> {
     let send = async |part| {
         let sent = parts.send(UploadFileRequest { part: Some(part) });
-        match timeout(STALL, sent).await {
+        match timeout(STALL_TIMEOUT, sent).await {
             Ok(Ok(())) => true,
             // The call has ended, and its response has the reason.
             Ok(Err(_closed)) => pending().await,
@@ -198,11 +210,11 @@ async fn give(
     }
     loop {
         progress.set(at);
-        let left = size.map_or(PIECE, |size| size.saturating_sub(at)).min(PIECE);
+        let left = size.map_or(CHUNK_SIZE, |size| size.saturating_sub(at)).min(CHUNK_SIZE);
         if left == 0 {
             return Ok(true);
         }
-        let (rest, piece) = next(bytes, left, source.found).await?;
+        let (rest, piece) = read_chunk(bytes, left, source.found).await?;
         bytes = rest;
         at += piece.len() as u64;
         let is_short = (piece.len() as u64) < left;
@@ -221,10 +233,10 @@ async fn give(
 }
 
 /// Reads up to `most` bytes on a blocking thread; fewer only at the end of the file.
-async fn next(
+async fn read_chunk(
     mut source: Box<dyn Read + Send>,
     most: u64,
-    found: &Found,
+    found: &LocalFile,
 ) -> Result<(Box<dyn Read + Send>, Vec<u8>), UploadError> {
     let read = spawn_blocking(move || {
         let mut piece = Vec::new();

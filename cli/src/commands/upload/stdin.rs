@@ -6,9 +6,9 @@ use std::{
 };
 
 /// Bytes that are kept. An upload is rejected before it has read this many.
-const KEPT: usize = 32 << 20;
+const REPLAY_BUFFER_BYTES: usize = 32 << 20;
 
-/// The bytes read so far, up to [`KEPT`], and their total number.
+/// The bytes read so far, up to [`REPLAY_BUFFER_BYTES`], and their total number.
 static SEEN: Mutex<(Vec<u8>, usize)> = Mutex::new((Vec::new(), 0));
 
 /// A reader that starts at the first byte of standard input.
@@ -25,7 +25,7 @@ impl Read for Stdin {
             (&kept[self.at..]).read(into)?
         } else if self.at == *total {
             let read = io::stdin().read(into)?;
-            if *total < KEPT {
+            if *total < REPLAY_BUFFER_BYTES {
                 kept.extend_from_slice(&into[..read]);
             }
             *total += read;

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::{File, VersionState};
 
-use super::{Done, cost::Purchases, waiting};
+use super::{UploadResults, cost::Purchases, waiting};
 use crate::{
     commands::files::{
         print::{path, url_by_name},
@@ -16,7 +16,7 @@ use crate::{
 const WIDTH: usize = 94;
 
 /// Offers the signed URL before the table shows the public ones, for a vault that is not public.
-pub(super) fn offer(output: &Output, done: &Done) {
+pub(super) fn print_signed_url(output: &Output, done: &UploadResults) {
     if let Some((first, offer)) = done.files.first().zip(done.signed.as_ref()) {
         // On a terminal the table has no URLs, and the summary ends with the signed one.
         if !output.is_interactive() {
@@ -27,7 +27,7 @@ pub(super) fn offer(output: &Output, done: &Done) {
 }
 
 /// Prints the files, bytes, cost, expiry date and URL.
-pub(super) fn print(output: &Output, done: &Done, excluded: usize) {
+pub(super) fn print(output: &Output, done: &UploadResults, excluded: usize) {
     let Some(first) = done.files.first() else { return };
     let show = |line: &str| match output.is_interactive() && line.len() > WIDTH {
         true => line.split("; ").for_each(complain),
@@ -74,10 +74,10 @@ pub(super) fn print(output: &Output, done: &Done, excluded: usize) {
 }
 
 /// Describes the earliest expiry of the files.
-fn expiry(done: &Done) -> String {
+fn expiry(done: &UploadResults) -> String {
     let versions = done.files.iter().filter_map(|file| file.current.as_ref());
     let stored: Vec<_> = versions.filter(|it| it.state() == VersionState::Certified).collect();
-    let is_pending = done.files.iter().any(waiting::is_on_its_way);
+    let is_pending = done.files.iter().any(waiting::is_in_progress);
     let forecast = done.terms.map(|terms| terms.ends_at_ms).filter(|_| is_pending);
     let earliest = stored.iter().map(|it| it.ends_at_ms).chain(forecast).filter(|ms| *ms > 0).min();
     let time = earliest.and_then(text::time);
@@ -90,11 +90,11 @@ fn expiry(done: &Done) -> String {
     }
 }
 
-fn url(done: &Done, first: &File) -> String {
+fn url(done: &UploadResults, first: &File) -> String {
     if let Some(offer) = &done.signed {
         return format!("signed URL: {offer}");
     }
-    let is_pending = done.files.iter().any(waiting::is_on_its_way);
+    let is_pending = done.files.iter().any(waiting::is_in_progress);
     let later = if is_pending { " (live once stored)" } else { "" };
     let named = url_by_name(first);
     if named.is_empty() {
@@ -113,7 +113,7 @@ fn url(done: &Done, first: &File) -> String {
 }
 
 /// Returns the URL of the folder with the topmost uploaded `index.html`, or else of the vault.
-fn site<'a>(done: &'a Done, first: &'a File) -> &'a str {
+fn site<'a>(done: &'a UploadResults, first: &'a File) -> &'a str {
     let folders = done.files.iter().filter_map(|file| url_by_name(file).strip_suffix("index.html"));
     let named = url_by_name(first);
     let root = named.rmatch_indices('/').nth(first.name.matches('/').count());

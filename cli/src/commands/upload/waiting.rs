@@ -5,7 +5,7 @@ use std::{cell::RefCell, collections::HashMap, time::Duration};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use wcdn_proto::pb::admin::v1::{File, ListFilesRequest, VersionState, WatchFileRequest};
 
-use super::sending::{Standing, standing};
+use super::sending::{UploadProgress, query_progress};
 use crate::{
     client::{Admin, Client},
     commands::files::print::path,
@@ -14,13 +14,13 @@ use crate::{
     text::count,
 };
 
-const WHAT: &str = "the file";
+const CALL_LABEL: &str = "the file";
 
 /// Files whose state one request returns.
 const BATCH: usize = 500;
 
 /// First and longest interval between two polls of the same files.
-const POLL: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
+const POLL_INTERVALS: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 
 /// Interval between checks of the deadlines; progress is reported at every fifth.
 const TICK: Duration = Duration::from_millis(200);
@@ -37,7 +37,7 @@ pub(super) struct Wait<'a> {
 }
 
 /// The files with their latest known state.
-struct Tracked<'a> {
+struct TrackedFiles<'a> {
     files: &'a mut [File],
     /// Indexes of the files that may still change.
     pending: Vec<usize>,
@@ -55,7 +55,7 @@ impl Wait<'_> {
         files: &mut [File],
     ) -> Result<bool, Failure> {
         let pending = (0..files.len()).filter(|at| !is_settled(&files[*at])).collect();
-        let tracked = RefCell::new(Tracked { files, pending, progressed_at: Instant::now() });
+        let tracked = RefCell::new(TrackedFiles { files, pending, progressed_at: Instant::now() });
         let ended = tokio::select! {
             biased;
             followed = self.follow(client, &tracked) => followed.map(|()| true),
@@ -66,7 +66,7 @@ impl Wait<'_> {
     }
 
     /// Reports progress, and returns when the time is up.
-    async fn expire(&self, tracked: &RefCell<Tracked<'_>>) {
+    async fn expire(&self, tracked: &RefCell<TrackedFiles<'_>>) {
         let (began, mut ticks) = (Instant::now(), interval(TICK));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut healthy_at = began;
@@ -81,8 +81,8 @@ impl Wait<'_> {
                 return;
             }
             match tick % 5 {
-                0 if tick > 0 => self.progress.elapsed(&tracked.line()),
-                _ => self.progress.changed(&tracked.line()),
+                0 if tick > 0 => self.progress.elapsed(&tracked.progress_line()),
+                _ => self.progress.changed(&tracked.progress_line()),
             }
         }
     }
@@ -91,14 +91,14 @@ impl Wait<'_> {
     async fn follow(
         &self,
         client: &mut Client,
-        tracked: &RefCell<Tracked<'_>>,
+        tracked: &RefCell<TrackedFiles<'_>>,
     ) -> Result<(), Failure> {
-        let (mut can_list, mut pause) = (true, POLL[0]);
+        let (mut can_list, mut pause) = (true, POLL_INTERVALS[0]);
         loop {
             let batch = tracked.borrow().batch();
             let Some((at, id)) = batch.first() else { return Ok(()) };
             let step = match self.tokens {
-                Some(tokens) => by_token(client, tracked, *at, tokens.get(id)).await,
+                Some(tokens) => poll_by_token(client, tracked, *at, tokens.get(id)).await,
                 None if can_list && batch.len() > 1 => {
                     poll(client, tracked, &batch).await.map(|is_listed| can_list = is_listed)
                 }
@@ -109,7 +109,7 @@ impl Wait<'_> {
                 Err(failure) => return Err(failure),
                 Ok(()) if tracked.borrow().pending.first() == Some(at) => {
                     sleep(pause).await;
-                    pause = POLL[1].min(pause * 3 / 2);
+                    pause = POLL_INTERVALS[1].min(pause * 3 / 2);
                 }
                 Ok(()) => {}
             }
@@ -120,7 +120,7 @@ impl Wait<'_> {
 /// Refreshes many files with one request. Returns false if the control plane is too old to list files by ID.
 async fn poll(
     client: &mut Client,
-    tracked: &RefCell<Tracked<'_>>,
+    tracked: &RefCell<TrackedFiles<'_>>,
     batch: &[(usize, String)],
 ) -> Result<bool, Failure> {
     let mut wanted: HashMap<&String, usize> = batch.iter().map(|(at, id)| (id, *at)).collect();
@@ -131,7 +131,7 @@ async fn poll(
         ..ListFilesRequest::default()
     };
     let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
-    let page = client.call(WHAT, request, rpc).await?;
+    let page = client.call(CALL_LABEL, request, rpc).await?;
     for file in page.files {
         let Some(at) = wanted.remove(&file.id) else { return Ok(false) };
         tracked.borrow_mut().update(at, file);
@@ -146,38 +146,38 @@ async fn poll(
 /// Follows one file until its stream ends.
 async fn watch(
     client: &mut Client,
-    tracked: &RefCell<Tracked<'_>>,
+    tracked: &RefCell<TrackedFiles<'_>>,
     at: usize,
     id: &str,
 ) -> Result<(), Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.watch_file(request).await;
-    let mut stream = client.open(WHAT, WatchFileRequest { file: id.to_owned() }, rpc).await?;
-    while let Some(message) = client.next(WHAT, &mut stream).await? {
-        tracked.borrow_mut().update(at, client.present(WHAT, message.file, "no file")?);
+    let mut stream = client.open(CALL_LABEL, WatchFileRequest { file: id.to_owned() }, rpc).await?;
+    while let Some(message) = client.next(CALL_LABEL, &mut stream).await? {
+        tracked.borrow_mut().update(at, client.present(CALL_LABEL, message.file, "no file")?);
     }
     let mut tracked = tracked.borrow_mut();
-    if !is_on_its_way(&tracked.files[at]) {
+    if !is_in_progress(&tracked.files[at]) {
         tracked.settle(at);
     }
     Ok(())
 }
 
 /// Refreshes one file through its upload, which the key that uploaded it may read.
-async fn by_token(
+async fn poll_by_token(
     client: &mut Client,
-    tracked: &RefCell<Tracked<'_>>,
+    tracked: &RefCell<TrackedFiles<'_>>,
     at: usize,
     token: Option<&String>,
 ) -> Result<(), Failure> {
-    match standing(client, token.map_or("", String::as_str)).await? {
-        Standing::Done(file) => tracked.borrow_mut().update(at, *file),
+    match query_progress(client, token.map_or("", String::as_str)).await? {
+        UploadProgress::Done(file) => tracked.borrow_mut().update(at, *file),
         // It has failed or was replaced.
-        Standing::At(_) => tracked.borrow_mut().settle(at),
+        UploadProgress::At(_) => tracked.borrow_mut().settle(at),
     }
     Ok(())
 }
 
-impl Tracked<'_> {
+impl TrackedFiles<'_> {
     /// Returns the indexes and IDs of the oldest pending files.
     fn batch(&self) -> Vec<(usize, String)> {
         self.pending.iter().take(BATCH).map(|at| (*at, self.files[*at].id.clone())).collect()
@@ -191,7 +191,7 @@ impl Tracked<'_> {
     fn update(&mut self, at: usize, file: File) {
         if is_settled(&file) {
             self.settle(at);
-        } else if is_on_its_way(&self.files[at]) && !is_on_its_way(&file) {
+        } else if is_in_progress(&self.files[at]) && !is_in_progress(&file) {
             self.progressed_at = Instant::now();
         }
         self.files[at] = file;
@@ -204,7 +204,7 @@ impl Tracked<'_> {
         }
     }
 
-    fn line(&self) -> String {
+    fn progress_line(&self) -> String {
         let (settled, of) = (self.files.len() - self.pending.len(), self.files.len() as u64);
         let line = format!("{settled} of {} finished", count(of, "file"));
         let Some(file) = self.pending.first().map(|at| &self.files[*at]) else { return line };
@@ -225,7 +225,7 @@ pub(super) fn state(file: &File) -> VersionState {
     file.current.as_ref().map_or(VersionState::Unspecified, |current| current.state())
 }
 
-pub(super) fn is_on_its_way(file: &File) -> bool {
+pub(super) fn is_in_progress(file: &File) -> bool {
     matches!(state(file), VersionState::Received | VersionState::Storing)
 }
 
@@ -233,7 +233,7 @@ pub(super) fn is_on_its_way(file: &File) -> bool {
 pub(super) fn is_settled(file: &File) -> bool {
     match file.current.as_ref().filter(|it| it.state() == VersionState::Certified) {
         Some(current) => current.urls.keys().all(|region| current.served.contains(region)),
-        None => !is_on_its_way(file),
+        None => !is_in_progress(file),
     }
 }
 
@@ -251,7 +251,8 @@ mod tests {
             let current = Version { state, problem: problem.to_owned(), ..Version::default() };
             let files = &mut [File { current: Some(current), ..File::default() }];
             let began = Instant::now();
-            let tracked = RefCell::new(Tracked { files, pending: vec![0], progressed_at: began });
+            let tracked =
+                RefCell::new(TrackedFiles { files, pending: vec![0], progressed_at: began });
             Wait { tokens: None, progress: &progress, limit, stall }.expire(&tracked).await;
             assert_eq!(began.elapsed() >= limit, problem.is_empty(), "{problem}");
         }

@@ -17,7 +17,7 @@ use crate::{
 const LIST: &str = "the list of reserved names";
 
 /// The largest page size, and a bound on the number of pages.
-const PAGE: u32 = 1_000;
+const PAGE_SIZE: u32 = 1_000;
 const MAX_PAGES: usize = 10_000;
 
 pub(super) async fn list(
@@ -25,7 +25,7 @@ pub(super) async fn list(
     output: &Output,
     owner: String,
 ) -> Result<Outcome, Failure> {
-    let names = all(client, owner).await?;
+    let names = fetch_all(client, owner).await?;
     if output.is_json() {
         let document = |it: &ReservedName| {
             let at = text::time(it.reserved_at_ms);
@@ -67,11 +67,11 @@ pub(super) async fn release(
     Ok(Outcome::Done)
 }
 
-async fn all(client: &mut Client, owner: String) -> Result<Vec<ReservedName>, Failure> {
+async fn fetch_all(client: &mut Client, owner: String) -> Result<Vec<ReservedName>, Failure> {
     let (mut names, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
         let request =
-            ListReservedNamesRequest { page_size: PAGE, page_token, owner: owner.clone() };
+            ListReservedNamesRequest { page_size: PAGE_SIZE, page_token, owner: owner.clone() };
         let rpc =
             async |admin: &mut Admin, request| admin.vaults.list_reserved_names(request).await;
         let page = client.call(LIST, request, rpc).await?;

@@ -2,26 +2,26 @@
 
 use serde_json::{Value, json};
 
-use super::{Message, cut};
+use super::{Message, escape_and_truncate};
 use crate::model::webhook::Url;
 
 /// Maximum characters per message, and per alert.
 const MAX_CONTENT: usize = 2_000;
-const MAX_EACH: usize = 600;
+const MAX_ALERT_CHARS: usize = 600;
 
 /// Adds `wait=true` to the URL. Without it, Discord reports success even if it does not save the message.
-pub(super) fn confirmed(url: Url) -> Url {
+pub(super) fn with_confirmation(url: Url) -> Url {
     let join = if url.uri().query().is_some() { '&' } else { '?' };
     format!("{url}{join}wait=true").parse().unwrap_or(url)
 }
 
 pub(super) fn body(message: &Message) -> Value {
     // Characters reserved for the "and N more" line.
-    const ROOM: usize = 100;
+    const FOOTER_CHARS: usize = 100;
     let (mut content, mut told) = (String::new(), 0);
     for item in &message.items {
-        let text = cut(&item.text(), MAX_EACH, escaped);
-        if content.chars().count() + text.chars().count() > MAX_CONTENT - ROOM {
+        let text = escape_and_truncate(&item.text(), MAX_ALERT_CHARS, escaped);
+        if content.chars().count() + text.chars().count() > MAX_CONTENT - FOOTER_CHARS {
             break;
         }
         (content, told) = (content + &text + "\n", told + 1);

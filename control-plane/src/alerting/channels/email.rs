@@ -22,7 +22,7 @@ use lettre::{
 use tokio::time::timeout;
 use wcdn_walrus::{DnsOptions, Resolver, Unresolved, is_public};
 
-use super::{Failure, Message, settings::Read};
+use super::{Failure, Message, settings::SettingsReader};
 
 /// Address resolution for SMTP servers, with the policy on private addresses.
 #[derive(Debug, Clone)]
@@ -60,7 +60,7 @@ pub(crate) enum MailError {
         "the mail server {host} has a private address; set alerts.private_relay = true to allow it"
     )]
     Private { host: String },
-    #[error("the mail server {host} timed out after {} s", PATIENCE.as_secs())]
+    #[error("the mail server {host} timed out after {} s", SEND_TIMEOUT.as_secs())]
     Silent { host: String },
     #[error("the mail server sent the unexpected reply code {code}")]
     UnexpectedReply { code: String },
@@ -70,11 +70,11 @@ pub(crate) enum MailError {
 }
 
 /// Timeouts for the whole transaction, and for each connection attempt.
-const PATIENCE: Duration = Duration::from_secs(30);
-const CONNECT: Duration = Duration::from_secs(5);
+const SEND_TIMEOUT: Duration = Duration::from_secs(30);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Maximum number of a server's addresses to try.
-const ADDRESSES: usize = 4;
+const MAX_ADDRESSES: usize = 4;
 
 /// Maximum recipients per channel.
 const MAX_RECIPIENTS: usize = 50;
@@ -97,37 +97,37 @@ impl Relay {
         if found.is_empty() {
             return Err(MailError::Private { host: host.to_owned() });
         }
-        let with_port = found.into_iter().take(ADDRESSES);
+        let with_port = found.into_iter().take(MAX_ADDRESSES);
         Ok(with_port.map(|address| SocketAddr::new(address, port)).collect())
     }
 }
 
 impl Mail {
-    pub(super) fn read(read: &mut Read<'_>) -> Option<Self> {
-        let server = read.needed("smtp")?.parse::<Authority>().ok();
+    pub(super) fn read(read: &mut SettingsReader<'_>) -> Option<Self> {
+        let server = read.required("smtp")?.parse::<Authority>().ok();
         let Some(server) = server.filter(|server| !server.as_str().contains('@')) else {
-            read.wrong("smtp", "must be a host, such as mail.example.com:587");
+            read.reject("smtp", "must be a host, such as mail.example.com:587");
             return None;
         };
         let host = server.host().trim_matches(['[', ']']).to_owned();
         let (encryption, port) = Encryption::read(read, &host)?;
-        let to = addresses(read.needed("to")?);
+        let to = addresses(read.required("to")?);
         if to.is_empty() || to.len() > MAX_RECIPIENTS {
             let problem =
                 format!("must be a comma-separated list of 1 to {MAX_RECIPIENTS} email addresses");
-            read.wrong("to", problem);
+            read.reject("to", problem);
         }
-        let Some(from) = addresses(read.needed("from")?).pop() else {
-            read.wrong("from", "must be an email address, such as wcdn@example.com");
+        let Some(from) = addresses(read.required("from")?).pop() else {
+            read.reject("from", "must be an email address, such as wcdn@example.com");
             return None;
         };
-        let credentials = match (read.text("user"), read.text("password")) {
+        let credentials = match (read.optional("user"), read.optional("password")) {
             (Some(user), Some(password)) => {
                 Some(Credentials::new(user.to_owned(), password.to_owned()))
             }
             (None, None) => None,
             _ => {
-                read.wrong("password", "and \"user\" must be set together");
+                read.reject("password", "and \"user\" must be set together");
                 None
             }
         };
@@ -153,12 +153,12 @@ impl Mail {
             let reply = self.transmit(&mut smtp, message, recipients, &mut rejected).await?;
             Ok((smtp, reply))
         });
-        let sent = timeout(PATIENCE, sending).await;
+        let sent = timeout(SEND_TIMEOUT, sending).await;
         let result =
             match sent.unwrap_or_else(|_| Err(MailError::Silent { host: self.host.clone() })) {
                 Ok((mut smtp, reply)) => {
                     // The transaction is over, so a failed or slow QUIT must not cause a retry.
-                    drop(timeout(CONNECT, smtp.quit()).await);
+                    drop(timeout(CONNECT_TIMEOUT, smtp.quit()).await);
                     Ok(reply)
                 }
                 Err(error) => Err(Failure::from(error)),
@@ -209,8 +209,13 @@ impl Mail {
                 Encryption::Tls(tls) => Some(tls.clone()),
                 Encryption::StartTls(_) | Encryption::None => None,
             };
-            let connecting =
-                AsyncSmtpConnection::connect_tokio1(address, Some(CONNECT), &hello, wrapped, None);
+            let connecting = AsyncSmtpConnection::connect_tokio1(
+                address,
+                Some(CONNECT_TIMEOUT),
+                &hello,
+                wrapped,
+                None,
+            );
             connected = Some(connecting.await);
             if matches!(connected, Some(Ok(_))) {
                 break;
@@ -239,11 +244,11 @@ fn expect_reply(reply: &Response, severity: Severity) -> Result<(), MailError> {
 
 impl Encryption {
     /// Parses the TLS mode, and returns it with its default port.
-    fn read(read: &mut Read<'_>, host: &str) -> Option<(Self, u16)> {
-        let kind = read.text("tls").unwrap_or("starttls");
+    fn read(read: &mut SettingsReader<'_>, host: &str) -> Option<(Self, u16)> {
+        let kind = read.optional("tls").unwrap_or("starttls");
         if kind == "none" {
-            if read.text("password").is_some() {
-                read.wrong(
+            if read.optional("password").is_some() {
+                read.reject(
                     "tls",
                     "is none, which would send the password unencrypted; use starttls or tls",
                 );
@@ -251,21 +256,21 @@ impl Encryption {
             return Some((Self::None, 25));
         }
         let mut tls = TlsParameters::builder(host.to_owned());
-        if let Some(pem) = read.text("ca") {
+        if let Some(pem) = read.optional("ca") {
             match Certificate::from_pem(pem.as_bytes()) {
                 Ok(authority) => tls = tls.add_root_certificate(authority),
-                Err(_) => read.wrong("ca", "is not a PEM certificate"),
+                Err(_) => read.reject("ca", "is not a PEM certificate"),
             }
         }
         let Ok(tls) = tls.build() else {
-            read.wrong("ca", "cannot be used as a CA certificate");
+            read.reject("ca", "cannot be used as a CA certificate");
             return None;
         };
         match kind {
             "starttls" => Some((Self::StartTls(tls), 587)),
             "tls" => Some((Self::Tls(tls), 465)),
             _ => {
-                read.wrong("tls", "must be starttls, tls or none");
+                read.reject("tls", "must be starttls, tls or none");
                 None
             }
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use http::StatusCode;
 
 use super::email::MailError;
-use crate::sending::{Answer, SendError};
+use crate::sending::{OutboundResponse, SendError};
 
 /// Why a recipient did not get a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,7 +39,7 @@ impl Failure {
 
 impl Retry {
     /// Classifies an unsuccessful HTTP response.
-    pub(super) fn of(answer: &Answer) -> Self {
+    pub(super) fn from_response(answer: &OutboundResponse) -> Self {
         match (answer.status, answer.retry_after) {
             (StatusCode::TOO_MANY_REQUESTS, delay) => Self::Throttled(delay),
             (status, _) if !status.is_server_error() => Self::Never,

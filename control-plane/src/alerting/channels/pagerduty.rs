@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use wcdn_proto::pb::admin::v1::Severity;
 
-use super::{Letter, settings::Read};
+use super::{ProviderRequest, settings::SettingsReader};
 use crate::{alerting::message::Item, model::webhook::Url};
 
 /// A PagerDuty service integration.
@@ -21,35 +21,35 @@ const URL: &str = "https://events.pagerduty.com/v2/enqueue";
 pub(super) const EVENT_INTERVAL: Duration = Duration::from_millis(600);
 
 /// Length of a routing key.
-const KEY: usize = 32;
+const ROUTING_KEY_LEN: usize = 32;
 
 /// Maximum characters in a summary.
 const MAX_SUMMARY: usize = 1_024;
 
 impl Service {
-    pub(super) fn read(read: &mut Read<'_>) -> Option<Self> {
-        let key = read.needed("routing_key")?;
-        if key.len() != KEY || !key.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-            read.wrong(
+    pub(super) fn read(read: &mut SettingsReader<'_>) -> Option<Self> {
+        let key = read.required("routing_key")?;
+        if key.len() != ROUTING_KEY_LEN || !key.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+            read.reject(
                 "routing_key",
                 "must be the 32-character integration key of a PagerDuty Events API v2 integration",
             );
         }
-        let url = match read.text("url") {
+        let url = match read.optional("url") {
             Some(_) => read.url("url")?,
             None => URL.parse().expect("it is a URL"),
         };
         Some(Self { routing_key: key.to_owned(), url })
     }
 
-    pub(super) fn letter(&self, item: &Item) -> Letter {
-        Letter::json(&self.url, &self.event(item))
+    pub(super) fn build_request(&self, item: &Item) -> ProviderRequest {
+        ProviderRequest::json(&self.url, &self.event(item))
     }
 
     /// Builds the event for an alert. The alert ID is the deduplication key, so resending is harmless.
     fn event(&self, item: &Item) -> Value {
         let alert = &item.alert;
-        if item.is_over() {
+        if item.is_resolved() {
             return json!({
                 "routing_key": self.routing_key, "event_action": "resolve", "dedup_key": alert.id,
             });

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use wcdn_proto::pb::admin::v1::ChannelKind;
 
-use super::Way;
+use super::Notifier;
 use crate::{model::webhook::Url, refusal::Violation};
 
 /// A channel's settings by name. `Debug` shows only the names.
@@ -13,25 +13,25 @@ use crate::{model::webhook::Url, refusal::Violation};
 pub(crate) struct Settings(BTreeMap<String, String>);
 
 /// A reader of settings that collects validation failures.
-pub(super) struct Read<'a> {
+pub(super) struct SettingsReader<'a> {
     settings: &'a Settings,
     problems: Vec<Violation>,
 }
 
 /// The settings that a kind of channel accepts: each name, and whether it is secret.
-type Known = &'static [(&'static str, bool)];
+type SettingSpecs = &'static [(&'static str, bool)];
 
 /// Mask shown in place of a secret.
-const HIDDEN: &str = "…";
+const SECRET_MASK: &str = "…";
 
 /// Settings that determine where and how secrets are sent. Changing one requires entering the secrets again; otherwise
 /// a caller who can edit the channel could redirect them to their own server.
-const WHITHER: [&str; 4] = ["url", "smtp", "tls", "ca"];
+const DESTINATION_SETTINGS: [&str; 4] = ["url", "smtp", "tls", "ca"];
 
 /// Maximum size of one setting, in bytes.
 const MAX_SETTING: usize = 16 << 10;
 
-fn known(kind: ChannelKind) -> Known {
+fn setting_specs(kind: ChannelKind) -> SettingSpecs {
     match kind {
         ChannelKind::Unspecified => &[],
         ChannelKind::Slack | ChannelKind::Discord => &[("url", true)],
@@ -62,8 +62,9 @@ impl Settings {
     ) -> Result<Self, Vec<Violation>> {
         let (mut all, mut problems, mut kept) = (BTreeMap::new(), Vec::new(), Vec::new());
         for (name, value) in sent {
-            let Some((_, is_secret)) = known(kind).iter().find(|(known, _)| *known == name) else {
-                let names: Vec<&str> = known(kind).iter().map(|(name, _)| *name).collect();
+            let Some((_, is_secret)) = setting_specs(kind).iter().find(|(known, _)| *known == name)
+            else {
+                let names: Vec<&str> = setting_specs(kind).iter().map(|(name, _)| *name).collect();
                 let name: String = name.chars().take(60).collect();
                 let problem = format!(
                     "is not a setting of this channel type; valid settings are {}",
@@ -74,7 +75,7 @@ impl Settings {
             };
             if value.len() > MAX_SETTING || value.contains('\0') {
                 problems.push(violation(&name, "is too long or contains a NUL character"));
-            } else if !(*is_secret && value.ends_with(HIDDEN)) {
+            } else if !(*is_secret && value.ends_with(SECRET_MASK)) {
                 all.insert(name, value);
             } else if let Some(value) = before.and_then(|before| before.0.get(&name)) {
                 kept.push(name.clone());
@@ -85,7 +86,7 @@ impl Settings {
         }
         let is_other =
             |name: &&str| before.is_some_and(|before| before.0.get(*name) != all.get(*name));
-        if let Some(whither) = WHITHER.into_iter().find(is_other) {
+        if let Some(whither) = DESTINATION_SETTINGS.into_iter().find(is_other) {
             let problem = format!(
                 "must be provided again because {whither:?} changed, so the secret would go to a different \
                 destination"
@@ -96,14 +97,14 @@ impl Settings {
     }
 
     /// Returns the settings with secrets masked. A secret URL keeps its origin.
-    pub(crate) fn shown(&self, kind: ChannelKind) -> HashMap<String, String> {
+    pub(crate) fn masked(&self, kind: ChannelKind) -> HashMap<String, String> {
         let shown = |(name, value): (&String, &String)| {
             let is_secret =
-                known(kind).iter().any(|(known, is_secret)| known == name && *is_secret);
+                setting_specs(kind).iter().any(|(known, is_secret)| known == name && *is_secret);
             let shown = match value.parse::<Url>() {
                 _ if !is_secret => value.clone(),
-                Ok(url) if name == "url" => format!("{}/{HIDDEN}", origin(&url)),
-                _ => HIDDEN.to_owned(),
+                Ok(url) if name == "url" => format!("{}/{SECRET_MASK}", origin(&url)),
+                _ => SECRET_MASK.to_owned(),
             };
             (name.clone(), shown)
         };
@@ -116,7 +117,7 @@ impl Settings {
     }
 
     /// Parses the output of [`to_bytes`](Self::to_bytes).
-    pub(crate) fn of_bytes(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes).ok().map(Self)
     }
 }
@@ -134,7 +135,7 @@ impl std::fmt::Debug for Settings {
     }
 }
 
-impl<'a> Read<'a> {
+impl<'a> SettingsReader<'a> {
     pub(super) fn new(kind: ChannelKind, settings: &'a Settings) -> Self {
         let problems = match kind {
             ChannelKind::Unspecified => {
@@ -147,30 +148,30 @@ impl<'a> Read<'a> {
     }
 
     /// Returns an optional setting, trimmed; `None` if it is missing or empty.
-    pub(super) fn text(&self, name: &str) -> Option<&'a str> {
+    pub(super) fn optional(&self, name: &str) -> Option<&'a str> {
         self.settings.0.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
     /// Returns a required setting, and records a violation if it is missing.
-    pub(super) fn needed(&mut self, name: &str) -> Option<&'a str> {
-        let value = self.text(name);
+    pub(super) fn required(&mut self, name: &str) -> Option<&'a str> {
+        let value = self.optional(name);
         if value.is_none() {
-            self.wrong(name, "is required");
+            self.reject(name, "is required");
         }
         value
     }
 
     pub(super) fn url(&mut self, name: &str) -> Option<Url> {
-        let url = self.needed(name)?.parse::<Url>();
-        url.map_err(|error| self.wrong(name, format!("is not a valid URL: {error}"))).ok()
+        let url = self.required(name)?.parse::<Url>();
+        url.map_err(|error| self.reject(name, format!("is not a valid URL: {error}"))).ok()
     }
 
-    pub(super) fn wrong(&mut self, name: &str, problem: impl Into<String>) {
+    pub(super) fn reject(&mut self, name: &str, problem: impl Into<String>) {
         self.problems.push(violation(name, problem));
     }
 
     /// Returns the parsed channel, or the recorded violations.
-    pub(super) fn done(self, way: Option<Way>) -> Result<Way, Vec<Violation>> {
+    pub(super) fn finish(self, way: Option<Notifier>) -> Result<Notifier, Vec<Violation>> {
         way.filter(|_| self.problems.is_empty()).ok_or(self.problems)
     }
 }
@@ -199,12 +200,12 @@ mod tests {
         let kind = ChannelKind::Slack;
         let url = "https://hooks.slack.com/services/T0/B0/secret";
         let settings = Settings::read(kind, sent(&[("url", url)]), None).unwrap();
-        let shown = settings.shown(kind);
+        let shown = settings.masked(kind);
         assert_eq!(shown["url"], "https://hooks.slack.com/…");
         assert!(!format!("{settings:?}").contains("secret"));
         assert_eq!(Settings::read(kind, shown.clone(), Some(&settings)).as_ref(), Ok(&settings));
         assert_eq!(fields(Settings::read(kind, shown, None)), ["channel.settings.url"]);
-        assert_eq!(Settings::of_bytes(&settings.to_bytes()).as_ref(), Some(&settings));
+        assert_eq!(Settings::from_bytes(&settings.to_bytes()).as_ref(), Some(&settings));
     }
 
     #[test]
@@ -216,7 +217,7 @@ mod tests {
         let to = sent(&[("smtp", "mail.example.com:587"), ("user", "b"), hidden]);
         assert!(Settings::read(kind, to, Some(&before)).is_ok());
         for (name, value) in [("smtp", "mail.example.org:587"), ("tls", "none")] {
-            let mut moved = before.shown(kind);
+            let mut moved = before.masked(kind);
             moved.insert(name.to_owned(), value.to_owned());
             let told = fields(Settings::read(kind, moved.clone(), Some(&before)));
             assert_eq!(told, ["channel.settings.password"]);

@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Message, cut};
+use super::{Message, escape_and_truncate};
 
 /// Maximum characters in a header and in a section.
 const MAX_HEADER: usize = 150;
@@ -13,7 +13,7 @@ const MAX_SECTION: usize = 3_000;
 
 /// Maximum sections per message and characters per alert, which keep a message within Slack's limits.
 const MAX_SECTIONS: usize = 20;
-const MAX_EACH: usize = 500;
+const MAX_ALERT_CHARS: usize = 500;
 
 pub(super) fn body(message: &Message) -> Value {
     let title = message.title();
@@ -22,25 +22,27 @@ pub(super) fn body(message: &Message) -> Value {
     match &message.items[..] {
         [one] => {
             // The body repeats the title only if the header had to cut it.
-            let fits = cut(&title, MAX_HEADER, escaped) == cut(&title, usize::MAX, escaped);
+            let fits = escape_and_truncate(&title, MAX_HEADER, escaped)
+                == escape_and_truncate(&title, usize::MAX, escaped);
             let text = if fits { one.details() } else { one.text() };
             blocks.push(section(&text, MAX_SECTION));
         }
         all => {
-            blocks
-                .extend(all.iter().take(MAX_SECTIONS).map(|item| section(&item.text(), MAX_EACH)));
+            blocks.extend(
+                all.iter().take(MAX_SECTIONS).map(|item| section(&item.text(), MAX_ALERT_CHARS)),
+            );
             if let Some(more @ 1..) = all.len().checked_sub(MAX_SECTIONS) {
                 let more = format!("and {more} more; run `wcdn alerts` to list them");
-                blocks.push(section(&more, MAX_EACH));
+                blocks.push(section(&more, MAX_ALERT_CHARS));
             }
         }
     }
     // Slack shows `text` in notifications.
-    json!({"text": cut(&title, MAX_EACH, escaped), "blocks": blocks})
+    json!({"text": escape_and_truncate(&title, MAX_ALERT_CHARS, escaped), "blocks": blocks})
 }
 
 fn plain(text: &str, most: usize) -> Value {
-    json!({"type": "plain_text", "text": cut(text, most, escaped), "emoji": false})
+    json!({"type": "plain_text", "text": escape_and_truncate(text, most, escaped), "emoji": false})
 }
 
 fn escaped(c: char) -> String {

@@ -10,7 +10,7 @@ use http::{
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
-use super::{Letter, Message, cut, settings::Read};
+use super::{Message, ProviderRequest, escape_and_truncate, settings::SettingsReader};
 use crate::model::webhook::Url;
 
 /// An SMS gateway and the phone numbers to notify.
@@ -30,28 +30,30 @@ const MAX_NUMBERS: usize = 10;
 const MAX_TEXT: usize = 300;
 
 /// Headers that settings may not override, so that the framing matches the actual body.
-const OURS: [&str; 3] = ["content-length", "transfer-encoding", "connection"];
+const RESERVED_HEADERS: [&str; 3] = ["content-length", "transfer-encoding", "connection"];
 
 impl Gateway {
-    pub(super) fn read(read: &mut Read<'_>) -> Option<Self> {
-        let (url, to) = (read.url("url"), read.needed("to").map(numbers));
-        let body = read.needed("body")?;
+    pub(super) fn read(read: &mut SettingsReader<'_>) -> Option<Self> {
+        let (url, to) = (read.url("url"), read.required("to").map(numbers));
+        let body = read.required("body")?;
         let is_json = body.starts_with(['{', '[']);
         if !body.contains("{text}") {
-            read.wrong("body", "must contain {text}, the placeholder for the message");
-        } else if is_json && serde_json::from_str::<Value>(&filled(body, true, "1", "a")).is_err() {
-            read.wrong("body", "is not valid JSON; put \"{to}\" and \"{text}\" in quotes");
+            read.reject("body", "must contain {text}, the placeholder for the message");
+        } else if is_json
+            && serde_json::from_str::<Value>(&render_template(body, true, "1", "a")).is_err()
+        {
+            read.reject("body", "is not valid JSON; put \"{to}\" and \"{text}\" in quotes");
         }
-        let headers = read.text("headers").map_or_else(|| Some(HeaderMap::new()), headers);
+        let headers = read.optional("headers").map_or_else(|| Some(HeaderMap::new()), headers);
         if headers.is_none() {
-            read.wrong(
+            read.reject(
                 "headers",
                 "must have one header per line, such as \"Authorization: Bearer …\"",
             );
         }
         let to = to?;
         if to.is_empty() || to.len() > MAX_NUMBERS {
-            read.wrong(
+            read.reject(
                 "to",
                 format!("must be 1 to {MAX_NUMBERS} phone numbers, such as +15550100"),
             );
@@ -67,7 +69,7 @@ impl Gateway {
     }
 
     /// Builds the request for one number.
-    pub(super) fn letter(&self, message: &Message, to: &str) -> Letter {
+    pub(super) fn build_request(&self, message: &Message, to: &str) -> ProviderRequest {
         let visible = |c: char| (if c.is_control() { ' ' } else { c }).to_string();
         // The title of a group already names its rules.
         let rule = match &message.items[..] {
@@ -75,11 +77,12 @@ impl Gateway {
             _ => String::new(),
         };
         let most = MAX_TEXT.saturating_sub(rule.len());
-        let text = cut(&format!("WCDN: {}", message.title()), most, visible) + &rule;
-        Letter {
+        let text =
+            escape_and_truncate(&format!("WCDN: {}", message.title()), most, visible) + &rule;
+        ProviderRequest {
             url: self.url.clone(),
             headers: self.headers.clone(),
-            body: filled(&self.body, self.is_json, to, &text).into(),
+            body: render_template(&self.body, self.is_json, to, &text).into(),
         }
     }
 }
@@ -100,7 +103,7 @@ fn headers(text: &str) -> Option<HeaderMap> {
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
         let (name, value) = line.split_once(':')?;
         let name: HeaderName = name.trim().parse().ok()?;
-        if name == HOST || OURS.contains(&name.as_str()) {
+        if name == HOST || RESERVED_HEADERS.contains(&name.as_str()) {
             return None;
         }
         let mut value = HeaderValue::from_str(value.trim()).ok()?;
@@ -111,7 +114,7 @@ fn headers(text: &str) -> Option<HeaderMap> {
 }
 
 /// Fills in the template. Substituted text is not scanned again, so a literal "{to}" in it is preserved.
-fn filled(body: &str, is_json: bool, to: &str, text: &str) -> String {
+fn render_template(body: &str, is_json: bool, to: &str, text: &str) -> String {
     let written = |value: &str| match is_json {
         true => {
             let quoted = Value::from(value).to_string();

@@ -48,14 +48,14 @@ impl Provider {
     }
 }
 
-fn way(kind: ChannelKind, settings: &[(&str, &str)]) -> Result<Way, Vec<Violation>> {
+fn way(kind: ChannelKind, settings: &[(&str, &str)]) -> Result<Notifier, Vec<Violation>> {
     let sent = settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     let settings = Settings::read(kind, sent.collect::<HashMap<_, _>>(), None)?;
-    Way::parse(kind, &settings)
+    Notifier::parse(kind, &settings)
 }
 
-async fn send(way: &Way, message: &Message) -> Result<String, String> {
-    let courier = Courier::new(&Outgoing { allow_private: true });
+async fn send(way: &Notifier, message: &Message) -> Result<String, String> {
+    let courier = OutboundClient::new(&Outgoing { allow_private: true });
     way.send(message, &courier, &Relay::new(true)).await
 }
 
@@ -234,7 +234,9 @@ fn only_429_5xx_and_network_errors_are_retried() {
     let retry = |status, retry_after| {
         let status = StatusCode::from_u16(status).unwrap();
         let (body, took) = (String::new(), Duration::ZERO);
-        accepted(&Answer { status, body, took, retry_after, location: None }).unwrap_err().retry
+        accepted(&OutboundResponse { status, body, took, retry_after, location: None })
+            .unwrap_err()
+            .retry
     };
     let minute = Some(Duration::from_secs(60));
     for status in [301, 400, 401, 403, 404, 410] {
@@ -243,7 +245,7 @@ fn only_429_5xx_and_network_errors_are_retried() {
     assert_eq!(retry(500, None), Retry::Backoff);
     assert_eq!(retry(429, None), Retry::Throttled(None));
     assert_eq!([retry(429, minute), retry(503, minute)], [Retry::Throttled(minute); 2]);
-    let timeout = SendError::Silent { host: "a".to_owned(), waited: PATIENCE };
+    let timeout = SendError::Silent { host: "a".to_owned(), waited: REQUEST_TIMEOUT };
     assert_eq!(Failure::from(timeout).retry, Retry::Backoff);
     assert_eq!(Failure::from(SendError::Plain).retry, Retry::Never);
 }

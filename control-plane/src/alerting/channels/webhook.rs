@@ -4,7 +4,7 @@ use http::{HeaderValue, header::AUTHORIZATION};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::{Letter, Message, settings::Read};
+use super::{Message, ProviderRequest, settings::SettingsReader};
 use crate::{alerting::message::Item, model::webhook::Url};
 
 /// The endpoint that receives the notifications.
@@ -15,26 +15,26 @@ pub(crate) struct Receiver {
 }
 
 impl Receiver {
-    pub(super) fn read(read: &mut Read<'_>) -> Option<Self> {
+    pub(super) fn read(read: &mut SettingsReader<'_>) -> Option<Self> {
         let url = read.url("url")?;
-        let authorization = match read.text("authorization").map(HeaderValue::from_str) {
+        let authorization = match read.optional("authorization").map(HeaderValue::from_str) {
             None => None,
             Some(Ok(mut value)) => {
                 value.set_sensitive(true);
                 Some(value)
             }
             Some(Err(_)) => {
-                read.wrong("authorization", "must be a valid header value, such as \"Bearer …\"");
+                read.reject("authorization", "must be a valid header value, such as \"Bearer …\"");
                 None
             }
         };
         Some(Self { url, authorization })
     }
 
-    pub(super) fn letter(&self, message: &Message) -> Letter {
-        let alerts: Vec<Value> = message.items.iter().map(told).collect();
+    pub(super) fn build_request(&self, message: &Message) -> ProviderRequest {
+        let alerts: Vec<Value> = message.items.iter().map(alert_json).collect();
         let body = json!({"title": message.title(), "alerts": alerts});
-        let mut letter = Letter::json(&self.url, &body);
+        let mut letter = ProviderRequest::json(&self.url, &body);
         if let Some(authorization) = &self.authorization {
             letter.headers.insert(AUTHORIZATION, authorization.clone());
         }
@@ -42,7 +42,7 @@ impl Receiver {
     }
 }
 
-fn told(item: &Item) -> Value {
+fn alert_json(item: &Item) -> Value {
     let time = |unix_ms: u64| {
         let time = Timestamp::from_millisecond(i64::try_from(unix_ms).ok()?).ok()?;
         (unix_ms > 0).then(|| format!("{time:.3}"))

@@ -49,12 +49,15 @@ fn a_retry_skips_recipients_that_have_the_alert_or_rejected_it() {
     let (first, to) = (notice("a", false, 0), ["ann", "bob", "cy"]);
     let mut outbox = load(std::slice::from_ref(&first), &to, &[]);
     let stored = send(&mut outbox, &[Some(Retry::Never), Some(Retry::Backoff), None], 0);
-    assert_eq!(outbox.fates(0), [(first.clone(), Fate::Later(30_000))]);
+    assert_eq!(outbox.dispositions(0), [(first.clone(), NoticeDisposition::Later(30_000))]);
 
     let mut outbox = load(&[first, notice("b", false, 0)], &to, &stored);
     assert_eq!(pending(&outbox, 1), ["ann b", "bob a b", "cy b"]);
     send(&mut outbox, &[Some(Retry::Never), None, None], 1);
-    assert_eq!(outbox.fates(1).iter().map(|it| it.1).collect::<Vec<_>>(), [Fate::Done; 2]);
+    assert_eq!(
+        outbox.dispositions(1).iter().map(|it| it.1).collect::<Vec<_>>(),
+        [NoticeDisposition::Done; 2]
+    );
     assert!(!outbox.has_delivered_alert_queued_since(0));
 }
 
@@ -96,6 +99,6 @@ proptest! {
             (now_ms, retries) = (next + jitter, retries + 1);
         }
         prop_assert!((5..=12).contains(&retries) && now_ms >= RETRY_WINDOW_MS);
-        prop_assert_eq!(outbox.fates(now_ms)[0].1, Fate::Done);
+        prop_assert_eq!(outbox.dispositions(now_ms)[0].1, NoticeDisposition::Done);
     }
 }

@@ -2,16 +2,16 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn used() -> Draft {
-    let author = Author { key_id: "0123456789".to_owned(), ..Author::program("ci") };
-    Draft::done(Class::Authentication, "key.used", author)
+fn used() -> AuditDraft {
+    let author = Author { key_id: "0123456789".to_owned(), ..Author::internal("ci") };
+    AuditDraft::done(Class::Authentication, "key.used", author)
 }
 
 /// A call without a key that was refused.
-fn refused(reason: &str, address: IpAddr) -> Draft {
+fn refused(reason: &str, address: IpAddr) -> AuditDraft {
     let author = Author { address: address.to_string(), ..Author::default() };
-    let done = Draft::done(Class::Authentication, "key.refused", author);
-    Draft { outcome: Outcome::Refused, target: reason.to_owned(), ..done }
+    let done = AuditDraft::done(Class::Authentication, "key.refused", author);
+    AuditDraft { outcome: Outcome::Refused, target: reason.to_owned(), ..done }
 }
 
 /// An address of the network of this number.
@@ -21,7 +21,7 @@ fn address(network: u32, host: u16) -> IpAddr {
     Ipv6Addr::new(0x2001, 0xdb8, high, low, 0, 0, 0, host).into()
 }
 
-fn count(drafts: &[Draft]) -> u64 {
+fn count(drafts: &[AuditDraft]) -> u64 {
     drafts.iter().map(|draft| draft.count).sum()
 }
 
@@ -35,7 +35,7 @@ async fn what_happens_often_is_told_at_once_and_then_once_a_minute() {
     assert_eq!(recorder.take(begin, false), [used()]);
     assert_eq!(recorder.take(begin + MINUTE / 2, false), []);
     let told = recorder.take(begin + MINUTE, false);
-    assert_eq!(told, [Draft { count: 99, ..used() }]);
+    assert_eq!(told, [AuditDraft { count: 99, ..used() }]);
     assert_eq!(recorder.take(begin + 3 * MINUTE, true), []);
     recorder.note_often(used(), begin);
     recorder.note_often(used(), begin);
@@ -85,7 +85,7 @@ async fn a_flood_of_strangers_is_some_entries_and_takes_nobody_the_room() {
     for network in 0..flood {
         recorder.note_often(refused("API_KEY_UNKNOWN", address(network, 1)), now);
     }
-    let operation = Draft::done(Class::Operation, "audit.export", used().author);
+    let operation = AuditDraft::done(Class::Operation, "audit.export", used().author);
     recorder.note_often(used(), now);
     recorder.note(operation.clone());
     let told = recorder.take(now, true);
@@ -108,7 +108,7 @@ async fn while_nothing_can_be_written_noise_leaves_room_for_operations() {
         waiting.extend(recorder.take(begin + (minute + 1) * MINUTE, false));
         waiting.drain(..).for_each(|draft| recorder.0.lock().push(draft, MAX_WAITING_ANONYMOUS));
     }
-    let operation = Draft::done(Class::Operation, "audit.export", used().author);
+    let operation = AuditDraft::done(Class::Operation, "audit.export", used().author);
     recorder.note(operation.clone());
     assert!(recorder.take(begin, true).contains(&operation));
 }

@@ -3,13 +3,13 @@
 use wcdn_proto::pb::admin::v1::{self as admin, ChannelKind, Severity};
 
 use crate::{
-    alerting::{Alerting, channels::Settings, rule::is_name},
+    alerting::{Alerting, channels::Settings, rule::is_valid_name},
     auth::Caller,
     records::Records,
     refusal::Refusal,
     store::{
         StoreError,
-        alerts::{Channel, Full},
+        alerts::{Channel, RowLimitReached},
     },
 };
 
@@ -33,7 +33,7 @@ pub(crate) async fn set(
     let asked = request.channel.ok_or_else(|| Refusal::invalid("channel", "is missing"))?;
     let (kind, least) = (asked.kind(), asked.least());
     let admin::AlertChannel { name, settings, enabled, .. } = asked;
-    if !is_name(&name) {
+    if !is_valid_name(&name) {
         let problem = "must be 1 to 60 characters from a-z, 0-9 and \"-\"";
         return Err(Refusal::invalid("channel.name", problem));
     }
@@ -57,7 +57,7 @@ pub(crate) async fn set(
         Channel { name, kind, settings, least, enabled, failing_since_ms, problem, created_by };
     let by = caller.author();
     let set = records.store.in_time(records.store.set_channel(&channel, &by)).await?;
-    set.map_err(|Full(most)| Refusal::LimitReached { what: "alert channels", most })?;
+    set.map_err(|RowLimitReached(most)| Refusal::LimitReached { what: "alert channels", most })?;
     Ok(admin::SetChannelResponse { channel: Some(to_wire(alerting, &channel)) })
 }
 
@@ -93,7 +93,7 @@ async fn find(records: &Records, name: &str) -> Result<Option<Channel>, StoreErr
 }
 
 fn to_wire(alerting: &Alerting, channel: &Channel) -> admin::AlertChannel {
-    let settings = alerting.settings(channel).map(|settings| settings.shown(channel.kind));
+    let settings = alerting.settings(channel).map(|settings| settings.masked(channel.kind));
     admin::AlertChannel {
         name: channel.name.clone(),
         kind: channel.kind.into(),

@@ -7,30 +7,30 @@ use wcdn_proto::{
     pb::admin::v1::{self as admin, TopKind},
 };
 
-use super::asked::{Of, Past, Range};
+use super::query::{QueryFilter, Range, RetainedHistory};
 use crate::{
     auth::Caller,
     config,
-    model::vault::Reach,
+    model::vault::VaultScope,
     nodes::Nodes,
     records::Records,
     refusal::Refusal,
     store::{
         now_ms,
-        traffic::{Asked, Line, Owned, Step, Subject, Taken, Tally},
+        traffic::{Attribution, ContentTraffic, Step, Subject, Tally, TrafficFilter, TrafficRow},
     },
 };
 
 /// Default and maximum number of entries.
-const SHOWN: u32 = 20;
-const MOST: u32 = 1_000;
+const DEFAULT_LIMIT: u32 = 20;
+const MAX_LIMIT: u32 = 1_000;
 
 /// Number of files whose names are looked up. It exceeds the limit because some may be deleted or share a name.
-const LOOKED_AT: usize = 2 * MOST as usize;
+const MAX_NAME_LOOKUPS: usize = 2 * MAX_LIMIT as usize;
 
 /// Longest range read from hourly data. Longer ones use daily data: hourly rows include names and sketches, and would
 /// total hundreds of megabytes.
-const LONG_MS: u64 = 7 * 86_400_000;
+const MAX_HOURLY_RANGE_MS: u64 = 7 * 86_400_000;
 
 /// A name with its request and byte counts.
 type Sum = (String, (u64, u64));
@@ -43,36 +43,37 @@ pub(crate) async fn list(
     request: admin::ListTopRequest,
 ) -> Result<admin::ListTopResponse, Refusal> {
     let (kind, by_bytes) = (request.kind(), request.by_bytes);
-    let of = Of::read(records, nodes, caller, request.filter).await?;
+    let of = QueryFilter::resolve(records, nodes, caller, request.filter).await?;
     let subject = subject(kind, &of, caller)?;
-    let past = Past { keeps, now_ms: now_ms() };
+    let past = RetainedHistory { keeps, now_ms: now_ms() };
     let times = (request.from_ms, request.until_ms);
-    let hours = Range::read(times, Step::Hour.millis(), subject, past)?;
-    let range = match hours.until_ms - hours.from_ms > LONG_MS {
-        true => Range::read(times, Step::Day.millis(), subject, past)?,
+    let hours = Range::parse(times, Step::Hour.millis(), subject, past)?;
+    let range = match hours.until_ms - hours.from_ms > MAX_HOURLY_RANGE_MS {
+        true => Range::parse(times, Step::Day.millis(), subject, past)?,
         false => hours,
     };
-    let asked = Asked { subject, ..of.within(range) };
-    let most = if request.limit == 0 { SHOWN } else { request.limit.min(MOST) } as usize;
+    let asked = TrafficFilter { subject, ..of.to_query(range) };
+    let most =
+        if request.limit == 0 { DEFAULT_LIMIT } else { request.limit.min(MAX_LIMIT) } as usize;
     let store = &records.store;
     let sums = if matches!(kind, TopKind::Content | TopKind::Name) {
-        let mut taken = store.in_time(store.contents(&asked, by_bytes)).await?;
+        let mut taken = store.in_time(store.top_contents(&asked, by_bytes)).await?;
         taken.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
         if kind == TopKind::Content {
             taken.truncate(most);
             let top = with_files(records, taken, &of.reach).await?;
             return Ok(admin::ListTopResponse { top });
         }
-        taken.truncate(LOOKED_AT);
-        by_name(records, taken, &of.reach).await?
+        taken.truncate(MAX_NAME_LOOKUPS);
+        sum_by_file_name(records, taken, &of.reach).await?
     } else {
         // A node's rows have its region as their owner.
         let asked = match (kind, asked.name) {
-            (TopKind::Node, region) => Asked { name: None, owner: region, ..asked },
-            (_, name) => Asked { name, ..asked },
+            (TopKind::Node, region) => TrafficFilter { name: None, owner: region, ..asked },
+            (_, name) => TrafficFilter { name, ..asked },
         };
-        let lines = store.in_time(store.figures(&asked)).await?;
-        if is_sampled(kind) { sampled(lines, kind) } else { named(lines) }
+        let lines = store.in_time(store.traffic_rows(&asked)).await?;
+        if is_sampled(kind) { sum_samples(lines, kind) } else { sum_by_label(lines) }
     };
     let top = |(name, (requests, bytes))| admin::Top { name, requests, bytes, file: String::new() };
     let mut top: Vec<admin::Top> = sums.into_iter().map(top).collect();
@@ -82,7 +83,7 @@ pub(crate) async fn list(
 }
 
 /// Returns the subject whose metrics produce this kind of list, or an error if the filter does not apply to it.
-fn subject(kind: TopKind, of: &Of, caller: &Caller) -> Result<Subject, Refusal> {
+fn subject(kind: TopKind, of: &QueryFilter, caller: &Caller) -> Result<Subject, Refusal> {
     let subject = match (kind, of.subject) {
         (TopKind::Unspecified, _) => {
             let problem = format!("is missing or unknown; use one of {}", kinds());
@@ -121,9 +122,9 @@ fn is_sampled(kind: TopKind) -> bool {
 }
 
 /// Sums rows by name, showing the label where there is one. Skips control-plane activity, which has no name.
-fn named(lines: Vec<Line<Tally>>) -> Vec<Sum> {
+fn sum_by_label(lines: Vec<TrafficRow<Tally>>) -> Vec<Sum> {
     let mut labels: BTreeMap<String, (String, u64, u64)> = BTreeMap::new();
-    for Line { name, figures, .. } in lines.into_iter().filter(|line| !line.name.is_empty()) {
+    for TrafficRow { name, figures, .. } in lines.into_iter().filter(|line| !line.name.is_empty()) {
         let (label, requests, bytes) = labels.entry(name).or_default();
         *requests = requests.saturating_add(figures.requests);
         *bytes = bytes.saturating_add(figures.bytes);
@@ -137,7 +138,7 @@ fn named(lines: Vec<Line<Tally>>) -> Vec<Sum> {
     labels.into_iter().map(named).filter(|(_, (requests, _))| *requests > 0).collect()
 }
 
-fn sampled(lines: Vec<Line<Tally>>, kind: TopKind) -> Vec<Sum> {
+fn sum_samples(lines: Vec<TrafficRow<Tally>>, kind: TopKind) -> Vec<Sum> {
     let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
     let samples = lines.into_iter().flat_map(|line| line.figures.samples);
     for sample in samples.filter(|sample| sample.kind == i32::from(kind)) {
@@ -151,20 +152,20 @@ fn sampled(lines: Vec<Line<Tally>>, kind: TopKind) -> Vec<Sum> {
 /// the content most.
 async fn with_files(
     records: &Records,
-    taken: Vec<Taken>,
-    reach: &Reach,
+    taken: Vec<ContentTraffic>,
+    reach: &VaultScope,
 ) -> Result<Vec<admin::Top>, Refusal> {
     let contents: Vec<Vec<u8>> = taken.iter().map(|taken| taken.content.clone()).collect();
-    let whose = records.store.in_time(records.store.whose(&contents)).await?;
+    let whose = records.store.in_time(records.store.content_owners(&contents)).await?;
     let mut top = Vec::with_capacity(taken.len());
-    for Taken { content, requests, bytes, vault } in taken {
+    for ContentTraffic { content, requests, bytes, vault } in taken {
         let of = match whose.get(&content) {
             Some(of) if !vault.is_empty() && of.vault != vault => {
                 records.store.in_time(records.store.file_with_content(&vault, &content)).await?
             }
             of => of.cloned(),
         };
-        let file = of.and_then(|of| name_within(reach, &of)).unwrap_or_default();
+        let file = of.and_then(|of| visible_name(reach, &of)).unwrap_or_default();
         let name = ContentId::try_from(&content[..]).map(|id| id.to_string()).unwrap_or_default();
         top.push(admin::Top { name, requests, bytes, file });
     }
@@ -172,13 +173,17 @@ async fn with_files(
 }
 
 /// Sums traffic by current file name, for files that the caller may see. Deleted files have no name and are skipped.
-async fn by_name(records: &Records, taken: Vec<Taken>, reach: &Reach) -> Result<Vec<Sum>, Refusal> {
+async fn sum_by_file_name(
+    records: &Records,
+    taken: Vec<ContentTraffic>,
+    reach: &VaultScope,
+) -> Result<Vec<Sum>, Refusal> {
     let files: Vec<Vec<u8>> = taken.iter().map(|taken| taken.content.clone()).collect();
-    let places = records.store.in_time(records.store.places_of(&files)).await?;
+    let places = records.store.in_time(records.store.file_owners(&files)).await?;
     let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
-    for Taken { content, requests, bytes, .. } in taken {
+    for ContentTraffic { content, requests, bytes, .. } in taken {
         // The file may have moved to another tenant's vault.
-        if let Some(name) = places.get(&content).and_then(|of| name_within(reach, of)) {
+        if let Some(name) = places.get(&content).and_then(|of| visible_name(reach, of)) {
             let sum = sums.entry(name).or_default();
             *sum = (sum.0.saturating_add(requests), sum.1.saturating_add(bytes));
         }
@@ -187,10 +192,10 @@ async fn by_name(records: &Records, taken: Vec<Taken>, reach: &Reach) -> Result<
 }
 
 /// Returns "vault/path" if `reach` includes the vault.
-fn name_within(reach: &Reach, of: &Owned) -> Option<String> {
+fn visible_name(reach: &VaultScope, of: &Attribution) -> Option<String> {
     let is_within = match reach {
-        Reach::All => true,
-        Reach::Only { owners, vaults } => {
+        VaultScope::All => true,
+        VaultScope::Only { owners, vaults } => {
             owners.contains(&of.owner) || vaults.iter().any(|vault| vault.as_str() == of.vault)
         }
     };

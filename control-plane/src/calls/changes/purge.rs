@@ -55,16 +55,16 @@ async fn execute(
 ) -> Result<admin::PurgeResponse, Refusal> {
     let refused = |refusal: &Refusal| note_refused(records, "purge", caller.author(), refusal);
     if request.all {
-        everything(caller).inspect_err(refused)?;
+        check_purge_all(caller).inspect_err(refused)?;
     }
     if let Some(files) = request.files.take() {
-        return of_files(records, caller, request, files).await;
+        return purge_files(records, caller, request, files).await;
     }
     let token = parse::token(std::mem::take(&mut request.idempotency_token))?;
     urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let action = match parse::purge(&request)? {
         Some(content) if caller.key.settings.is_bound() => {
-            return of_own_ids(records, caller, &request, sent, content, token).await;
+            return purge_tenant_ids(records, caller, &request, sent, content, token).await;
         }
         Some(content) => Action::purge(content, request.force),
         None if request.force => Action::ForcedPurge(Purge::All),
@@ -82,7 +82,7 @@ async fn execute(
 /// # Errors
 /// A field is present but empty. It would match everything, so a script with an unset variable would purge too much. An
 /// empty field is ignored if `ids` or `all` is set.
-pub(crate) fn named(
+pub(crate) fn selector_from_fields(
     ids: &[String],
     all: bool,
     of_files: [Option<String>; 5],
@@ -99,7 +99,7 @@ pub(crate) fn named(
 }
 
 /// Checks that the caller may purge the whole cache.
-fn everything(caller: &Caller) -> Result<(), Refusal> {
+fn check_purge_all(caller: &Caller) -> Result<(), Refusal> {
     caller.needs(Scope::CachePurgeAll)?;
     match caller.key.settings.is_bound() {
         true => Err(Refusal::VaultsOnly { key: caller.key.name.clone() }),
@@ -108,7 +108,7 @@ fn everything(caller: &Caller) -> Result<(), Refusal> {
 }
 
 /// Purges IDs for a tenant. Blobs that it shares with other tenants stay cached, and the response does not show which.
-async fn of_own_ids(
+async fn purge_tenant_ids(
     records: &Records,
     caller: &Caller,
     request: &admin::PurgeRequest,
@@ -117,7 +117,7 @@ async fn of_own_ids(
     token: Option<String>,
 ) -> Result<admin::PurgeResponse, Refusal> {
     let (store, ids) = (&records.store, Removable::kept_under(&content));
-    let own = Selector::all(caller.reach(store).await?);
+    let own = Selector::all(caller.accessible_vaults(store).await?);
     let claims = store.claims(&own, &ids).await?;
     let is_foreign = |text: &String| {
         Removable::named(text).is_ok_and(|it| !claims.contains_key(&it.id().blob()))
@@ -126,8 +126,10 @@ async fn of_own_ids(
         let problem = "was not uploaded to a vault that this API key can access";
         let refusal = match sent.get(n) {
             Some(sent) => {
-                let shown = VaultUrl::parse(sent)
-                    .map_or_else(|| text.chars().take(80).collect(), |url| urls::shown(&url));
+                let shown = VaultUrl::parse(sent).map_or_else(
+                    || text.chars().take(80).collect(),
+                    |url| urls::redacted_url(&url),
+                );
                 Refusal::invalid(
                     format!("ids[{n}]"),
                     format!("is {shown:?}, whose content {problem}"),
@@ -148,12 +150,12 @@ async fn of_own_ids(
     let job = Job::new(caller.author(), summary, Task::Flush, now_ms());
     let blobs = store.evictable(&own.reach, &claims).await?;
     let job = Job { token, force: request.force, blobs, ..job };
-    let change = resolved(records, caller, job, ids).await?;
+    let change = purge_resolved(records, caller, job, ids).await?;
     Ok(admin::PurgeResponse { change: Some(change), matched: 0 })
 }
 
 /// Purges the content of the files that a selector matches.
-async fn of_files(
+async fn purge_files(
     records: &Records,
     caller: &Caller,
     request: admin::PurgeRequest,
@@ -165,13 +167,13 @@ async fn of_files(
             return Err(Refusal::invalid(field, problem));
         }
     }
-    let files = parse::selector(files, caller.reach(&records.store).await?)?;
+    let files = parse::selector(files, caller.accessible_vaults(&records.store).await?)?;
     let token = parse::token(request.idempotency_token)?;
     if request.dry_run {
         let matched = records.store.in_time(records.store.count_selected(&files)).await?;
         return Ok(admin::PurgeResponse { change: None, matched });
     }
-    let change = selected(records, caller, files, request.force, token).await?;
+    let change = purge_selector(records, caller, files, request.force, token).await?;
     match change.ids {
         0 if change.id.is_empty() || !bulk::is_running(&change) => {
             note_refused(records, "purge", caller.author(), &Refusal::NoFiles);
@@ -182,7 +184,7 @@ async fn of_files(
 }
 
 /// Resolves a selector on a reader. If that takes more than a few pages, a bulk job does it instead.
-async fn selected(
+async fn purge_selector(
     records: &Records,
     caller: &Caller,
     selector: Selector,
@@ -193,7 +195,7 @@ async fn selected(
     let detail = json!({"files": selector.to_string(), "force": force});
     let summary = Summary { is_deletion: false, digest, detail, ids: 0 };
     let mut job = Job { token, force, ..Job::new(caller.author(), summary, Task::Flush, now_ms()) };
-    if let Some(done) = repeated(records, &job).await? {
+    if let Some(done) = find_idempotent_change(records, &job).await? {
         return Ok(done);
     }
     let (mut claims, mut cursor) = (BTreeMap::new(), Cursor::Start);
@@ -216,11 +218,11 @@ async fn selected(
     }
     job.summary.ids = claims.len() as u64;
     job.blobs = store.evictable(&selector.reach, &claims).await?;
-    resolved(records, caller, job, claims.into_keys().collect()).await
+    purge_resolved(records, caller, job, claims.into_keys().collect()).await
 }
 
 /// Purges the pending blobs of `job`, directly if they fit in one batch. `requested` also has the blobs that stay cached.
-async fn resolved(
+async fn purge_resolved(
     records: &Records,
     caller: &Caller,
     job: Job,
@@ -237,7 +239,7 @@ async fn resolved(
         };
         return append(records, Action::Batch(batch.into()), caller, job.token).await;
     }
-    if let Some(done) = repeated(records, &job).await? {
+    if let Some(done) = find_idempotent_change(records, &job).await? {
         return Ok(done);
     }
     reject_pinned(records, caller, unless_pinned)?;
@@ -245,7 +247,10 @@ async fn resolved(
 }
 
 /// Returns the change that an earlier request committed under the job's idempotency token.
-async fn repeated(records: &Records, job: &Job) -> Result<Option<admin::Change>, Refusal> {
+async fn find_idempotent_change(
+    records: &Records,
+    job: &Job,
+) -> Result<Option<admin::Change>, Refusal> {
     let (store, Some(token)) = (&records.store, &job.token) else { return Ok(None) };
     match store.in_time(store.change_by_token(&job.by.name, token)).await? {
         Some((change, digest)) if digest != job.summary.digest => {

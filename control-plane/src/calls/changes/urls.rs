@@ -106,12 +106,12 @@ pub(crate) async fn resolve_one(
 }
 
 /// Returns a URL as error messages quote it: shortened, and without its signature.
-pub(crate) fn shown(url: &VaultUrl) -> String {
+pub(crate) fn redacted_url(url: &VaultUrl) -> String {
     url.to_string().chars().take(200).collect()
 }
 
 fn violation(field: String, url: &VaultUrl, problem: &str) -> Violation {
-    Violation { field, problem: format!("is {:?}, which {problem}", shown(url)) }
+    Violation { field, problem: format!("is {:?}, which {problem}", redacted_url(url)) }
 }
 
 impl<'a> Resolver<'a> {

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::{View, ids};
+use super::{FileView, parse_ids};
 use crate::{
     auth::Caller,
     calls::{
@@ -12,7 +12,7 @@ use crate::{
     records::Records,
     refusal::Refusal,
     store::{
-        files::{Entry, FileQuery, Last},
+        files::{Entry, FileQuery, ListPosition},
         vaults::{composed, folded},
     },
 };
@@ -20,16 +20,16 @@ use crate::{
 /// Returns a page of the files that match every filter of the request.
 pub(crate) async fn list(
     records: &Records,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     request: admin::ListFilesRequest,
 ) -> Result<admin::ListFilesResponse, Refusal> {
     let mut page = Page::new(request.page_size, &request.page_token)?;
     let query = file_query(records, caller, request).await?;
     while let Some(rows) = page.next_batch() {
-        let after = Last::decode(page.cursor()).ok_or_else(invalid_token)?;
+        let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_token)?;
         let batch = records.store.in_time(records.store.list_files(&query, &after, rows)).await?;
-        let mut files = batch.files.iter().map(Last::encode).zip(view.files(&batch.files));
+        let mut files = batch.files.iter().map(ListPosition::encode).zip(view.files(&batch.files));
         if let Some(resume) = batch.resume {
             if files.all(|(key, file)| page.push(key, file)) {
                 page.skip(resume.token());
@@ -45,7 +45,7 @@ pub(crate) async fn list(
 /// Returns a page of the files directly under the request's prefix, and the subfolders on that page.
 pub(crate) async fn list_level(
     records: &Records,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
     request: admin::ListFilesRequest,
 ) -> Result<(admin::ListFilesResponse, Vec<String>), Refusal> {
@@ -59,7 +59,7 @@ pub(crate) async fn list_level(
     let query = file_query(records, caller, request).await?;
     let regions = view.regions();
     while let Some(rows) = page.next_batch() {
-        let after = Last::decode(page.cursor()).ok_or_else(invalid_token)?;
+        let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_token)?;
         let batch = records.store.in_time(records.store.list_level(&query, after, rows)).await?;
         // A folder counts towards the page's limits as a file that has only a name.
         page.extend(batch.into_iter().map(|(position, entry)| match entry {
@@ -80,19 +80,19 @@ async fn file_query(
     request: admin::ListFilesRequest,
 ) -> Result<FileQuery, Refusal> {
     let words = [("query", &request.query), ("prefix", &request.prefix), ("tag", &request.tag)];
-    parse::searched(words)?;
+    parse::search_terms(words)?;
     let vault = match request.vault.is_empty() {
         true => None,
         false => Some(vaults::find(records, caller, &request.vault).await?.id),
     };
     Ok(FileQuery {
         vault,
-        reach: caller.reach(&records.store).await?,
+        reach: caller.accessible_vaults(&records.store).await?,
         prefix: composed(&request.prefix),
         text: folded(&request.query),
         tag: request.tag,
-        content: parse::sought(&request.content_id)?,
+        content: parse::content_filter(&request.content_id)?,
         trashed: request.trashed,
-        ids: ids(&request.ids)?,
+        ids: parse_ids(&request.ids)?,
     })
 }

@@ -9,7 +9,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, VersionState};
 use crate::{
     committee::Committees,
     config::Config,
-    intake::Head,
+    intake::UploadSpec,
     model::file::{File, Version},
     nodes::{Nodes, tracker::State},
     storing::Price,
@@ -17,7 +17,7 @@ use crate::{
 
 /// Region and epoch information needed to present files in the API.
 #[derive(Debug)]
-pub(crate) struct View {
+pub(crate) struct FileView {
     nodes: Arc<Nodes>,
     committees: Committees,
     n_shards: u16,
@@ -32,7 +32,7 @@ type Regions = BTreeMap<String, String>;
 /// Characters to percent-encode in a path segment: all except the unreserved ones.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-impl View {
+impl FileView {
     pub(crate) fn new(nodes: Arc<Nodes>, committees: Committees, config: &Config) -> Self {
         Self {
             nodes,
@@ -54,7 +54,7 @@ impl View {
     }
 
     /// Returns the vault settings, list price and expiry that apply to an upload.
-    pub(crate) fn terms(&self, head: &Head) -> admin::UploadTerms {
+    pub(crate) fn terms(&self, head: &UploadSpec) -> admin::UploadTerms {
         let vault = head.vault.to_wire();
         let epochs = [head.epochs, vault.epochs].into_iter().find(|epochs| *epochs > 0);
         let epochs = epochs.unwrap_or(self.default_epochs);
@@ -88,7 +88,7 @@ impl View {
     }
 
     pub(super) fn file_in(&self, file: &File, regions: &Regions) -> admin::File {
-        let path = address(file);
+        let path = named_url_path(file);
         let url = |(region, base): (&String, &String)| (region.clone(), format!("{base}{path}"));
         admin::File {
             id: file.id.to_string(),
@@ -167,7 +167,7 @@ impl View {
 }
 
 /// Builds the URL path for a name in a vault, percent-encoding each segment separately.
-pub(crate) fn encoded(vault: &str, name: &str) -> String {
+pub(crate) fn encode_path(vault: &str, name: &str) -> String {
     let mut path = String::new();
     for part in iter::once(vault).chain(name.split('/').filter(|part| !part.is_empty())) {
         path.push('/');
@@ -177,13 +177,13 @@ pub(crate) fn encoded(vault: &str, name: &str) -> String {
 }
 
 /// Returns the path of the file's named URL, which is the same on every edge.
-fn address(file: &File) -> String {
+fn named_url_path(file: &File) -> String {
     let vault = match file.vault_name.as_str() {
         // URL normalization removes these segments, even when encoded.
         "." | ".." => file.vault.as_str(),
         name => name,
     };
-    format!("/cdn/n{}", encoded(vault, file.name.as_str()))
+    format!("/cdn/n{}", encode_path(vault, file.name.as_str()))
 }
 
 #[cfg(test)]
@@ -248,14 +248,14 @@ mod tests {
             ("it's \"so\"", "it%27s%20%22so%22"),
             ("Gro\u{308}\u{df}e", "Gr%C3%B6%C3%9Fe"),
         ] {
-            assert_eq!(address(&file("my site", name)), format!("/cdn/n/my%20site/{path}"));
+            assert_eq!(named_url_path(&file("my site", name)), format!("/cdn/n/my%20site/{path}"));
         }
     }
 
     #[test]
     fn a_vault_whose_name_urls_leave_out_has_its_id_there() {
         let file = file("..", "a");
-        assert_eq!(address(&file), format!("/cdn/n/{}/a", file.vault));
+        assert_eq!(named_url_path(&file), format!("/cdn/n/{}/a", file.vault));
     }
 
     proptest! {
@@ -265,7 +265,7 @@ mod tests {
             name in "[^/\\pC]{3,20}(/[^/\\pC]{3,20}){0,3}",
         ) {
             let file = file(&vault, &name);
-            let path = address(&file);
+            let path = named_url_path(&file);
             let read: Uri = path.parse().unwrap();
             prop_assert_eq!((read.path(), read.query()), (path.as_str(), None));
             let parts = path.split('/').skip(3);

@@ -15,7 +15,7 @@ const MAX_DAYS: u32 = 3_650;
 ///
 /// # Errors
 /// The interval is too long, or expiry is requested without an interval.
-pub(super) fn applied(
+pub(super) fn apply_schedule(
     settings: Settings,
     given: &admin::KeySettings,
     before: Option<&Settings>,
@@ -54,17 +54,17 @@ mod tests {
     #[test]
     fn what_is_not_said_stays_and_a_schedule_goes_on() {
         let asked = Settings::unrestricted;
-        let made = applied(asked(), &given(Some(30), Some(true)), None).unwrap();
+        let made = apply_schedule(asked(), &given(Some(30), Some(true)), None).unwrap();
         let month_ms = 30 * 86_400_000;
         assert!(made.expires_at_ms.abs_diff(now_ms() + month_ms) < 60_000);
         let before = Settings { expires_at_ms: 7, ..made };
-        let same = applied(asked(), &given(None, None), Some(&before)).unwrap();
+        let same = apply_schedule(asked(), &given(None, None), Some(&before)).unwrap();
         assert_eq!((same.rotation, same.expires_at_ms), (before.rotation, 7));
-        let longer = applied(asked(), &given(Some(60), None), Some(&before)).unwrap();
+        let longer = apply_schedule(asked(), &given(Some(60), None), Some(&before)).unwrap();
         assert!(longer.rotation.ends && longer.expires_at_ms > now_ms() + month_ms);
-        let never = applied(asked(), &given(Some(0), None), Some(&before)).unwrap();
+        let never = apply_schedule(asked(), &given(Some(0), None), Some(&before)).unwrap();
         assert_eq!((never.rotation, never.expires_at_ms), (Rotation::default(), 0));
-        assert!(applied(asked(), &given(None, Some(true)), None).is_err());
-        assert!(applied(asked(), &given(Some(9_999), None), None).is_err());
+        assert!(apply_schedule(asked(), &given(None, Some(true)), None).is_err());
+        assert!(apply_schedule(asked(), &given(Some(9_999), None), None).is_err());
     }
 }

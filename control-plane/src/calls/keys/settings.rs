@@ -43,8 +43,8 @@ pub(super) fn parse(given: Option<admin::KeySettings>) -> Result<Settings, Refus
     }
     Ok(Settings {
         scopes,
-        vaults: names("vaults", "vault", given.vaults)?,
-        owners: names("owners", "owner", given.owners)?,
+        vaults: parse_names("vaults", "vault", given.vaults)?,
+        owners: parse_names("owners", "owner", given.owners)?,
         networks: networks(&given.networks)?,
         per_minute: given.per_minute,
         expires_at_ms: given.expires_at_ms,
@@ -56,8 +56,8 @@ pub(super) fn parse(given: Option<admin::KeySettings>) -> Result<Settings, Refus
 }
 
 /// Validates and deduplicates vault or owner names.
-fn names(list: &str, one: &str, names: Vec<String>) -> Result<Vec<String>, Refusal> {
-    at_most(list, names.len(), MAX_NAMES)?;
+fn parse_names(list: &str, one: &str, names: Vec<String>) -> Result<Vec<String>, Refusal> {
+    check_count(list, names.len(), MAX_NAMES)?;
     let mut once = BTreeSet::new();
     for (n, name) in names.into_iter().enumerate() {
         let field = format!("{list}[{n}]");
@@ -71,7 +71,7 @@ fn names(list: &str, one: &str, names: Vec<String>) -> Result<Vec<String>, Refus
 }
 
 fn networks(texts: &[String]) -> Result<Vec<IpNet>, Refusal> {
-    at_most("networks", texts.len(), MAX_NETWORKS)?;
+    check_count("networks", texts.len(), MAX_NETWORKS)?;
     let texts = texts.iter().enumerate();
     texts.map(|(n, text)| network(&format!("networks[{n}]"), text)).collect()
 }
@@ -89,7 +89,7 @@ pub(in crate::calls) fn network(field: &str, text: &str) -> Result<IpNet, Refusa
     Ok(proxy::plain(&network).map_or(network, IpNet::V4).trunc())
 }
 
-fn at_most(field: &str, count: usize, most: usize) -> Result<(), Refusal> {
+fn check_count(field: &str, count: usize, most: usize) -> Result<(), Refusal> {
     if count <= most {
         return Ok(());
     }

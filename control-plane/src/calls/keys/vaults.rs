@@ -11,7 +11,7 @@ use crate::{model::key::Settings, records::Records, refusal::Refusal, store::vau
 ///
 /// # Errors
 /// A vault does not exist.
-pub(super) async fn by_id(
+pub(super) async fn resolve_ids(
     records: &Records,
     settings: Settings,
     has: &[String],
@@ -19,7 +19,7 @@ pub(super) async fn by_id(
     // A name may be in either Unicode normalization form.
     let called = settings.vaults.iter().flat_map(|text| [text.clone(), composed(text)]);
     let called: Vec<String> = called.collect();
-    let there = records.store.in_time(records.store.vaults_called(&called)).await?;
+    let there = records.store.in_time(records.store.vaults_by_id_or_name(&called)).await?;
     let id = |text: &String| {
         let is_called = |name: &String| composed(name) == composed(text);
         let vault = there.iter().find(|(id, name)| id == text || is_called(name));
@@ -40,11 +40,11 @@ pub(super) async fn by_id(
 }
 
 /// Replaces vault IDs in `keys` with current names. If the lookup fails the IDs stay, and they work equally well.
-pub(super) async fn name(records: &Records, keys: &mut [admin::ApiKey]) {
+pub(super) async fn fill_names(records: &Records, keys: &mut [admin::ApiKey]) {
     let ids: BTreeSet<&String> = keys.iter().flat_map(|key| &key.vault_names).collect();
     let ids: Vec<String> = ids.into_iter().cloned().collect();
     let names: HashMap<String, String> =
-        match records.store.in_time(records.store.vaults_called(&ids)).await {
+        match records.store.in_time(records.store.vaults_by_id_or_name(&ids)).await {
             Ok(there) => there.into_iter().collect(),
             Err(error) => {
                 tracing::warn!(

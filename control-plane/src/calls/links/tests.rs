@@ -13,9 +13,9 @@ fn secret() -> LinkSecret {
 
 /// Where a link to this leads, which is good until 2,000.
 fn made(vault: &str, path: &str) -> String {
-    let (path, covers) = linked(path).unwrap();
+    let (path, covers) = parse_path(path).unwrap();
     let link = Link { until_s: 2_000, key: 1, covers, is_head_only: false, network: None };
-    address(&link.sign(&secret(), &path), vault, &path, covers)
+    signed_url_path(&link.sign(&secret(), &path), vault, &path, covers)
 }
 
 /// What an edge finds in a path: its parts are told apart before they are decoded.
@@ -75,27 +75,27 @@ fn a_link_to_a_folder_ends_where_names_go_on() {
 fn what_names_no_file_and_no_folder_is_refused() {
     let deep = "a/".repeat(256);
     for wrong in ["//", "a//", "/a", "a/../b", "../", "a\nb", &deep] {
-        let Err(Refusal::Invalid { violations }) = linked(wrong) else { panic!("{wrong}") };
+        let Err(Refusal::Invalid { violations }) = parse_path(wrong) else { panic!("{wrong}") };
         assert_eq!(violations[0].field, "path");
     }
-    assert!(linked(&"a/".repeat(255)).is_ok());
+    assert!(parse_path(&"a/".repeat(255)).is_ok());
 }
 
 #[test]
 fn a_link_ends_within_ten_years_and_within_a_day_if_its_maker_cannot_withdraw_it() {
     let (now, hour, day) = (1_000_500, 3_600_000, 86_400_000);
     for own_end in [None, Some(u64::MAX)] {
-        assert_eq!(end(now, 0, own_end).unwrap(), 4_600, "an hour if nothing is said");
-        assert_eq!(end(now, now + day, own_end).unwrap(), 87_400);
+        assert_eq!(url_expiry(now, 0, own_end).unwrap(), 4_600, "an hour if nothing is said");
+        assert_eq!(url_expiry(now, now + day, own_end).unwrap(), 87_400);
         for wrong in [1, now, now + 400, now + 4_000 * day, u64::MAX] {
-            let Err(Refusal::Invalid { violations }) = end(now, wrong, own_end) else {
+            let Err(Refusal::Invalid { violations }) = url_expiry(now, wrong, own_end) else {
                 panic!("{wrong}")
             };
             assert_eq!(violations[0].problem, "must be within the next ten years");
         }
     }
-    assert!(end(now, now + 3_652 * day, None).is_ok());
-    let refused = end(now, now + day + hour, Some(u64::MAX));
+    assert!(url_expiry(now, now + 3_652 * day, None).is_ok());
+    let refused = url_expiry(now, now + day + hour, Some(u64::MAX));
     assert!(matches!(refused, Err(Refusal::BeyondCaller { .. })));
 }
 
@@ -103,16 +103,16 @@ fn a_link_ends_within_ten_years_and_within_a_day_if_its_maker_cannot_withdraw_it
 fn a_link_ends_with_its_makers_right_to_read_if_its_maker_cannot_withdraw_it() {
     let (now, minute) = (1_000_500, 60_000);
     let own_end = Some(now + minute);
-    assert_eq!(end(now, 0, own_end).unwrap(), 1_060);
-    assert_eq!(end(now, now + minute, own_end).unwrap(), 1_060);
-    let refused = end(now, now + 2 * minute, own_end);
+    assert_eq!(url_expiry(now, 0, own_end).unwrap(), 1_060);
+    assert_eq!(url_expiry(now, now + minute, own_end).unwrap(), 1_060);
+    let refused = url_expiry(now, now + 2 * minute, own_end);
     assert!(matches!(refused, Err(Refusal::BeyondCaller { .. })));
 }
 
 proptest! {
     #[test]
     fn every_name_can_be_linked(path in "\\PC{1,20}(/\\PC{1,20}){0,3}/?", vault in "[^/\\pC]{1,20}") {
-        if linked(&path).is_ok() {
+        if parse_path(&path).is_ok() {
             let address = made(&vault, &path);
             let (link, named, path) = found(&address);
             prop_assert_eq!(named, vault);

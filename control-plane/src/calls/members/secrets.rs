@@ -22,7 +22,7 @@ const MAX_COPIES: usize = 2_000;
 const MAX_SEALED: usize = 4 << 10;
 
 /// Length of an age X25519 public key, in characters.
-const RECIPIENT: usize = 62;
+const RECIPIENT_LEN: usize = 62;
 
 pub(crate) async fn secrets(
     records: &Records,
@@ -53,15 +53,15 @@ pub(crate) async fn add_secret(
     caller: &Caller,
     request: admin::AddVaultSecretRequest,
 ) -> Result<admin::AddVaultSecretResponse, Refusal> {
-    let vault = encrypted(records, caller, &request.vault).await?;
+    let vault = find_encrypted_vault(records, caller, &request.vault).await?;
     let secret = VaultSecret {
         number: request.after.saturating_add(1),
-        recipient: recipient("recipient", request.recipient)?,
-        recovery: recipient("recovery", request.recovery)?,
+        recipient: parse_recipient("recipient", request.recipient)?,
+        recovery: parse_recipient("recovery", request.recovery)?,
         created_at_ms: now_ms(),
         created_by: caller.key.name.clone(),
     };
-    let copies = copies(request.copies)?;
+    let copies = parse_copies(request.copies)?;
     let copies: Vec<SealedCopy> =
         copies.into_iter().map(|copy| SealedCopy { number: secret.number, ..copy }).collect();
     // Without a recovery copy, losing a private key would lose every file.
@@ -80,8 +80,8 @@ pub(crate) async fn seal_secrets(
     caller: &Caller,
     request: admin::SealVaultSecretsRequest,
 ) -> Result<admin::SealVaultSecretsResponse, Refusal> {
-    let vault = encrypted(records, caller, &request.vault).await?;
-    let copies = copies(request.copies)?;
+    let vault = find_encrypted_vault(records, caller, &request.vault).await?;
+    let copies = parse_copies(request.copies)?;
     let is_owner = caller.is_owner(&records.store, &vault).await?;
     // Replacing needs an owner: the old copy may be the only way to decrypt the vault, and the new one may be invalid.
     let may_replace = is_owner && caller.needs(Scope::FilesWrite).is_ok();
@@ -102,7 +102,11 @@ pub(crate) async fn seal_secrets(
     Ok(admin::SealVaultSecretsResponse {})
 }
 
-async fn encrypted(records: &Records, caller: &Caller, vault: &str) -> Result<Vault, Refusal> {
+async fn find_encrypted_vault(
+    records: &Records,
+    caller: &Caller,
+    vault: &str,
+) -> Result<Vault, Refusal> {
     let vault = find(records, caller, vault).await?;
     match vault.settings.is_encrypted {
         true => Ok(vault),
@@ -111,9 +115,9 @@ async fn encrypted(records: &Records, caller: &Caller, vault: &str) -> Result<Va
 }
 
 /// Validates the format of an age public key.
-fn recipient(field: &str, text: String) -> Result<String, Refusal> {
+fn parse_recipient(field: &str, text: String) -> Result<String, Refusal> {
     let is_digit = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-    if text.len() == RECIPIENT && text.starts_with("age1") && text.bytes().all(is_digit) {
+    if text.len() == RECIPIENT_LEN && text.starts_with("age1") && text.bytes().all(is_digit) {
         return Ok(text);
     }
     // Do not echo the value: it may be a private key sent by mistake.
@@ -123,10 +127,10 @@ fn recipient(field: &str, text: String) -> Result<String, Refusal> {
 
 /// Validates the optional public key of a member or invitation.
 pub(super) fn recipient_or_none(text: String) -> Result<String, Refusal> {
-    if text.is_empty() { Ok(text) } else { recipient("recipient", text) }
+    if text.is_empty() { Ok(text) } else { parse_recipient("recipient", text) }
 }
 
-fn copies(given: Vec<admin::SealedCopy>) -> Result<Vec<SealedCopy>, Refusal> {
+fn parse_copies(given: Vec<admin::SealedCopy>) -> Result<Vec<SealedCopy>, Refusal> {
     if given.is_empty() || given.len() > MAX_COPIES {
         let problem = format!("has {} entries; expected 1 to {MAX_COPIES}", given.len());
         return Err(Refusal::invalid("copies", problem));
@@ -137,7 +141,7 @@ fn copies(given: Vec<admin::SealedCopy>) -> Result<Vec<SealedCopy>, Refusal> {
             let problem = format!("must be an age file of at most {MAX_SEALED} bytes");
             return Err(Refusal::invalid(format!("copies[{n}]"), problem));
         }
-        let recipient = recipient(&format!("copies[{n}]"), copy.recipient)?;
+        let recipient = parse_recipient(&format!("copies[{n}]"), copy.recipient)?;
         Ok(SealedCopy { number: copy.number, recipient, sealed: sealed.into() })
     };
     given.into_iter().enumerate().map(copy).collect()
@@ -150,11 +154,11 @@ mod tests {
     #[test]
     fn a_private_key_in_the_place_of_a_public_one_is_refused_and_not_repeated() {
         let private = format!("AGE-SECRET-KEY-1{}", "Q".repeat(58));
-        let Err(Refusal::Invalid { violations }) = recipient("recipient", private) else {
+        let Err(Refusal::Invalid { violations }) = parse_recipient("recipient", private) else {
             panic!("accepted")
         };
         assert!(!violations[0].problem.contains("QQQ"), "{violations:?}");
-        assert!(recipient("recipient", format!("age1{}", "q".repeat(58))).is_ok());
+        assert!(parse_recipient("recipient", format!("age1{}", "q".repeat(58))).is_ok());
     }
 
     #[test]
@@ -162,10 +166,10 @@ mod tests {
         let recipient = format!("age1{}", "q".repeat(58));
         let given = |sealed: &'static [u8]| {
             let (number, recipient) = (1, recipient.clone());
-            copies(vec![admin::SealedCopy { number, recipient, sealed: sealed.into() }])
+            parse_copies(vec![admin::SealedCopy { number, recipient, sealed: sealed.into() }])
         };
         assert!(given(b"age-encryption.org/v1\n-> X25519 a\n").is_ok());
         assert!(given(b"AGE-SECRET-KEY-1QQQ").is_err());
-        assert!(copies(Vec::new()).is_err());
+        assert!(parse_copies(Vec::new()).is_err());
     }
 }

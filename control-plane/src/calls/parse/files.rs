@@ -10,7 +10,7 @@ use crate::{
         file::{FileName, MAX_FIELDS, MAX_TAGS},
         file_change::Selector,
         key::is_legible,
-        vault::Reach,
+        vault::VaultScope,
     },
     refusal::Refusal,
     store::vaults::composed,
@@ -25,7 +25,7 @@ const MAX_VALUE: usize = 1_000;
 
 /// Maximum size of a search term in bytes, equal to the longest file name. A database rejects a much longer pattern,
 /// which also fails any writes batched with it.
-const MAX_SEARCHED: usize = 1_024;
+const MAX_SEARCH_BYTES: usize = 1_024;
 
 /// Maximum number of epochs for which Walrus stores a file.
 pub(crate) const MAX_EPOCHS: u32 = 53;
@@ -112,7 +112,7 @@ pub(crate) fn file_name(text: &str) -> Result<FileName, Refusal> {
 }
 
 /// Validates a display name, such as an owner's.
-pub(crate) fn named(field: &str, name: String) -> Result<String, Refusal> {
+pub(crate) fn display_name(field: &str, name: String) -> Result<String, Refusal> {
     if is_legible(&name) {
         return Ok(name);
     }
@@ -121,15 +121,15 @@ pub(crate) fn named(field: &str, name: String) -> Result<String, Refusal> {
 }
 
 /// Validates search terms, given as pairs of field name and value.
-pub(crate) fn searched<'a>(
+pub(crate) fn search_terms<'a>(
     words: impl IntoIterator<Item = (&'a str, &'a String)>,
 ) -> Result<(), Refusal> {
     for (field, text) in words {
         if text.contains('\0') {
             return Err(Refusal::invalid(field, "contains a NUL character"));
         }
-        if text.len() > MAX_SEARCHED {
-            let problem = format!("has {} bytes; the maximum is {MAX_SEARCHED}", text.len());
+        if text.len() > MAX_SEARCH_BYTES {
+            let problem = format!("has {} bytes; the maximum is {MAX_SEARCH_BYTES}", text.len());
             return Err(Refusal::invalid(field, problem));
         }
     }
@@ -137,7 +137,7 @@ pub(crate) fn searched<'a>(
 }
 
 /// Parses the content ID filter of a file list. An empty string means no filter.
-pub(crate) fn sought(text: &str) -> Result<Option<ContentId>, Refusal> {
+pub(crate) fn content_filter(text: &str) -> Result<Option<ContentId>, Refusal> {
     if text.is_empty() {
         return Ok(None);
     }
@@ -147,7 +147,7 @@ pub(crate) fn sought(text: &str) -> Result<Option<ContentId>, Refusal> {
 }
 
 /// Validates a file selector and limits it to `reach`.
-pub(crate) fn selector(given: admin::FileSelector, reach: Reach) -> Result<Selector, Refusal> {
+pub(crate) fn selector(given: admin::FileSelector, reach: VaultScope) -> Result<Selector, Refusal> {
     let admin::FileSelector { vault, owner, tag, prefix, pattern } = &given;
     let said = [
         ("vault", vault),
@@ -160,7 +160,7 @@ pub(crate) fn selector(given: admin::FileSelector, reach: Reach) -> Result<Selec
         let problem = "has no filter; specify a vault, owner, tag, prefix or pattern";
         return Err(Refusal::invalid("files", problem));
     }
-    searched(said)?;
+    search_terms(said)?;
     let some = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
     Ok(Selector {
         vault: some(vault),
@@ -180,9 +180,9 @@ mod tests {
     fn a_pattern_is_as_long_as_a_name_at_most_and_written_as_names_are() {
         let named = |pattern: String| {
             let given = admin::FileSelector { pattern, ..admin::FileSelector::default() };
-            selector(given, Reach::All)
+            selector(given, VaultScope::All)
         };
-        let longest = "*".repeat(MAX_SEARCHED);
+        let longest = "*".repeat(MAX_SEARCH_BYTES);
         assert_eq!(named(longest.clone()).unwrap().pattern, Some(longest.clone()));
         for wrong in [longest + "*", "a\0".to_owned()] {
             let Err(Refusal::Invalid { violations }) = named(wrong) else { panic!("accepted") };

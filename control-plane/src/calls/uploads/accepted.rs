@@ -5,17 +5,17 @@ use std::sync::Arc;
 use futures_util::{Stream, stream};
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::shown;
+use super::uploader_view;
 use crate::{
     auth::Caller,
     calls::{
-        files::{self, View},
+        files::{self, FileView},
         page,
     },
     model::file::File,
     records::Records,
     refusal::Refusal,
-    store::uploads::Became,
+    store::uploads::UploadedVersion,
 };
 
 /// The uploaded files, in request order.
@@ -23,19 +23,19 @@ use crate::{
 /// A one-byte part can name a file with hundreds of kilobytes of metadata. So only the first page of files stays in memory, and the
 /// others are loaded again, one at a time, while the response is sent.
 #[derive(Debug, Default)]
-pub(crate) struct Accepted {
-    pub(super) versions: Vec<Became>,
+pub(crate) struct AcceptedFiles {
+    pub(super) versions: Vec<UploadedVersion>,
     /// The first files, as they were when they were stored.
     snapshots: Vec<admin::File>,
     snapshot_bytes: usize,
 }
 
-impl Accepted {
+impl AcceptedFiles {
     /// Adds a file that was just stored.
-    pub(crate) fn push(&mut self, view: &View, caller: &Caller, file: &File) {
-        self.versions.push(Became::of(file));
+    pub(crate) fn push(&mut self, view: &FileView, caller: &Caller, file: &File) {
+        self.versions.push(UploadedVersion::of(file));
         if self.snapshot_bytes < page::MAX_BYTES {
-            let snapshot = shown(view, caller, file);
+            let snapshot = uploader_view(view, caller, file);
             self.snapshot_bytes += page::size_of(&snapshot);
             self.snapshots.push(snapshot);
         }
@@ -50,7 +50,7 @@ impl Accepted {
     pub(crate) fn into_stream(
         self,
         records: Records,
-        view: Arc<View>,
+        view: Arc<FileView>,
         caller: Caller,
         refresh: bool,
     ) -> impl Stream<Item = Result<admin::File, Refusal>> + Send + 'static {
@@ -69,10 +69,10 @@ impl Accepted {
 }
 
 struct Reader {
-    versions: std::vec::IntoIter<Became>,
+    versions: std::vec::IntoIter<UploadedVersion>,
     snapshots: std::vec::IntoIter<admin::File>,
     records: Records,
-    view: Arc<View>,
+    view: Arc<FileView>,
     caller: Caller,
     refresh: bool,
 }
@@ -85,7 +85,9 @@ impl Reader {
                 return snapshot.map(Ok);
             }
             match (load(&self.records, &self.caller, &version).await, snapshot) {
-                (Ok(Some(file)), _) => return Some(Ok(shown(&self.view, &self.caller, &file))),
+                (Ok(Some(file)), _) => {
+                    return Some(Ok(uploader_view(&self.view, &self.caller, &file)));
+                }
                 (Ok(None), None) => {}
                 (Ok(None), Some(snapshot)) => return Some(Ok(snapshot)),
                 (Err(_), Some(snapshot)) => {
@@ -104,7 +106,7 @@ impl Reader {
 pub(super) async fn load(
     records: &Records,
     caller: &Caller,
-    uploaded: &Became,
+    uploaded: &UploadedVersion,
 ) -> Result<Option<File>, Refusal> {
     let file = match files::find(records, caller, uploaded.file.as_str()).await {
         Err(Refusal::NoFile { .. }) => return Ok(None),

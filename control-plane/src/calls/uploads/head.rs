@@ -5,7 +5,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 use crate::{
     auth::Caller,
     calls::{parse, vaults},
-    intake::Head,
+    intake::UploadSpec,
     model::vault::Vault,
     records::Records,
     refusal::Refusal,
@@ -19,13 +19,13 @@ pub(crate) async fn read(
     records: &Records,
     caller: &Caller,
     said: admin::UploadHead,
-) -> Result<Head, Refusal> {
+) -> Result<UploadSpec, Refusal> {
     if said.vault.is_empty() {
         return Err(Refusal::invalid("vault", "is missing; specify a vault ID or name"));
     }
     let (name, tags) = (parse::file_name(&said.name)?, parse::tags(said.tags)?);
     let (metadata, epochs) = (parse::metadata(said.metadata)?, parse::epochs(said.epochs)?);
-    Ok(Head {
+    Ok(UploadSpec {
         vault: vaults::find(records, caller, &said.vault).await?,
         name,
         tags,
@@ -43,7 +43,7 @@ pub(crate) async fn read(
 ///
 /// # Errors
 /// [`Refusal::VaultFull`].
-pub(super) fn could_be_held(vault: &Vault, length: Option<u64>) -> Result<(), Refusal> {
+pub(super) fn check_fits_quota(vault: &Vault, length: Option<u64>) -> Result<(), Refusal> {
     let most = vault.settings.max_bytes;
     match length {
         Some(length) if most > 0 && length > most => Err(Refusal::VaultFull { most }),

@@ -6,20 +6,20 @@ use bytes::Bytes;
 use futures_util::stream;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::{head, note_refused, take};
+use super::{head, ingest, note_refused};
 use crate::{
     auth::Caller,
-    intake::{Bringing, Intake, NewUpload, Part, Writing},
+    intake::{Intake, NewUpload, Part, UploadStream, UploadWriter},
     model::file::File,
     records::Records,
     refusal::Refusal,
     spool::Spool,
-    store::uploads::{Became, Kind, Upload},
+    store::uploads::{Kind, Upload, UploadedVersion},
 };
 
 /// Parameters for creating a resumable upload.
 #[derive(Debug, Default)]
-pub(crate) struct Begun {
+pub(crate) struct UploadParams {
     pub(crate) head: admin::UploadHead,
     /// The metadata as it appeared in the request header.
     pub(crate) metadata: String,
@@ -36,16 +36,16 @@ pub(crate) async fn begin(
     records: &Records,
     intake: &Intake,
     caller: &Caller,
-    begun: Begun,
-) -> Result<Writing, Refusal> {
-    let Begun { head: said, metadata, length, is_part } = begun;
+    begun: UploadParams,
+) -> Result<UploadWriter, Refusal> {
+    let UploadParams { head: said, metadata, length, is_part } = begun;
     if !is_part {
         // Fail early, before the client sends any data.
         let vault = head::read(records, caller, said.clone()).await?.vault;
-        head::could_be_held(&vault, length)?;
+        head::check_fits_quota(&vault, length)?;
         intake.check_share(&vault, length.unwrap_or(0)).await?;
     }
-    let (id, key) = (Spool::name(), caller.key.id.to_string());
+    let (id, key) = (Spool::new_entry_name(), caller.key.id.to_string());
     let kind = if is_part { Kind::Part } else { Kind::Whole };
     let max_file = caller.key.settings.max_file;
     let new = NewUpload { id, key, head: said, metadata, length, kind, max_file };
@@ -56,18 +56,18 @@ pub(crate) async fn begin(
 ///
 /// # Errors
 /// The reason for the failure. Received bytes are kept unless the whole upload is rejected.
-pub(crate) async fn go_on(
+pub(crate) async fn append_part(
     records: &Records,
     caller: &Caller,
-    mut writing: Writing,
+    mut writing: UploadWriter,
     part: Part,
-    bytes: Bringing<'_>,
+    bytes: UploadStream<'_>,
 ) -> Result<(Upload, Option<File>), Refusal> {
     if writing.upload().became.is_some() {
-        return Ok((writing.leave().await?, None));
+        return Ok((writing.release().await?, None));
     }
     if let Err(refusal) = writing.receive(part, bytes).await {
-        writing.leave().await?;
+        writing.release().await?;
         return Err(refusal);
     }
     Box::pin(finish(records, caller, writing)).await
@@ -94,18 +94,18 @@ pub(crate) async fn find(
         let writing = taking.resume(&upload.id, caller.key.settings.max_file).await?;
         Box::pin(finish(&records, &caller, writing)).await.map(|(upload, _file)| upload)
     };
-    intake.to_its_end(work).await
+    intake.run_detached(work).await
 }
 
 /// Concatenates partial uploads into a file, then deletes them.
 ///
 /// # Errors
 /// A part is missing or incomplete, or the file is rejected.
-pub(crate) async fn join(
+pub(crate) async fn concatenate(
     records: &Records,
     intake: &Intake,
     caller: &Caller,
-    begun: Begun,
+    begun: UploadParams,
     ids: Vec<String>,
 ) -> Result<Upload, Refusal> {
     let (mut parts, mut length) = (Vec::new(), 0_u64);
@@ -121,10 +121,10 @@ pub(crate) async fn join(
     }
     let said = admin::UploadHead { size: Some(length), ..begun.head.clone() };
     let head = head::read(records, caller, said).await?;
-    let bytes = pin!(bytes_of(intake, &parts));
-    let file = take(records, intake, &head, bytes).await?;
+    let bytes = pin!(concat_stream(intake, &parts));
+    let file = ingest(records, intake, &head, bytes).await?;
     let joined = Upload {
-        id: Spool::name(),
+        id: Spool::new_entry_name(),
         key: caller.key.id.to_string(),
         head: begun.head,
         metadata: begun.metadata,
@@ -133,12 +133,12 @@ pub(crate) async fn join(
         kind: Kind::Joined(ids),
         spool: String::new(),
         expires_at_ms: 0,
-        became: Some(Became::of(&file)),
+        became: Some(UploadedVersion::of(&file)),
     };
-    let joined = intake.note_joined(joined).await?;
+    let joined = intake.record_concatenated(joined).await?;
     for part in &parts {
         // The file exists even if this fails, and leftover parts expire.
-        drop(intake.forget(&part.id).await);
+        drop(intake.delete_upload(&part.id).await);
     }
     Ok(joined)
 }
@@ -149,7 +149,7 @@ pub(crate) async fn join(
 /// [`Refusal::NoUpload`].
 pub(crate) async fn remove(intake: &Intake, caller: &Caller, id: &str) -> Result<(), Refusal> {
     match intake.upload(id, caller.key.id.as_str()).await {
-        Ok(upload) => intake.forget(&upload.id).await,
+        Ok(upload) => intake.delete_upload(&upload.id).await,
         Err(refusal) => Err(refusal),
     }
 }
@@ -157,11 +157,11 @@ pub(crate) async fn remove(intake: &Intake, caller: &Caller, id: &str) -> Result
 async fn finish(
     records: &Records,
     caller: &Caller,
-    writing: Writing,
+    writing: UploadWriter,
 ) -> Result<(Upload, Option<File>), Refusal> {
     let upload = writing.upload();
-    if !writing.is_whole() || upload.kind != Kind::Whole || upload.became.is_some() {
-        return Ok((writing.leave().await?, None));
+    if !writing.is_complete() || upload.kind != Kind::Whole || upload.became.is_some() {
+        return Ok((writing.release().await?, None));
     }
     let said = upload.head.clone();
     // The vault may have changed owner or been deleted since the upload began.
@@ -173,21 +173,21 @@ async fn finish(
             })
         }
         Err(refusal) => {
-            writing.leave().await?;
+            writing.release().await?;
             Err(refusal)
         }
     }
 }
 
 /// Streams the bytes of `parts` in order.
-fn bytes_of<'a>(
+fn concat_stream<'a>(
     intake: &'a Intake,
     parts: &'a [Upload],
 ) -> impl futures_util::Stream<Item = Result<Bytes, Refusal>> + Send + 'a {
     stream::unfold((parts, 0), move |(mut parts, mut at)| async move {
         loop {
             let (part, rest) = parts.split_first()?;
-            match intake.bytes_of(part, at).await {
+            match intake.read_chunk(part, at).await {
                 Ok(bytes) if bytes.is_empty() => (parts, at) = (rest, 0),
                 Ok(bytes) => {
                     at += bytes.len() as u64;

@@ -7,14 +7,14 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use wcdn_proto::{Position, pb::admin::v1::VersionState};
 
-use super::accepted::{Accepted, load};
+use super::accepted::{AcceptedFiles, load};
 use crate::{
     auth::Caller,
-    calls::files::View,
+    calls::files::FileView,
     nodes::{Nodes, tracker::State},
     records::Records,
     refusal::Refusal,
-    store::uploads::Became,
+    store::uploads::UploadedVersion,
 };
 
 /// Bounds of the poll interval, which is a tenth of the time waited so far.
@@ -33,12 +33,12 @@ enum Progress {
 pub(crate) async fn until_served(
     records: &Records,
     nodes: &Nodes,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
-    files: &Accepted,
+    files: &AcceptedFiles,
 ) -> Result<(), Refusal> {
     let start = Instant::now();
-    let mut pending: Vec<&Became> = files.versions.iter().collect();
+    let mut pending: Vec<&UploadedVersion> = files.versions.iter().collect();
     loop {
         let round = Instant::now();
         for version in std::mem::take(&mut pending) {
@@ -64,9 +64,9 @@ pub(crate) async fn until_served(
 
 async fn progress(
     records: &Records,
-    view: &View,
+    view: &FileView,
     caller: &Caller,
-    version: &Became,
+    version: &UploadedVersion,
 ) -> Result<Progress, Refusal> {
     let file = load(records, caller, version).await?;
     let Some(file) = file.filter(|file| file.trashed_at_ms == 0) else { return Ok(Progress::Done) };

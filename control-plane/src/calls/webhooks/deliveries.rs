@@ -5,24 +5,24 @@ use std::time::Duration;
 use serde_json::{json, value::to_raw_value};
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::{find, hears_as_much};
+use super::{check_event_scopes, find};
 use crate::{
     auth::Caller,
     calls::page::{Page, invalid_token},
-    model::webhook::{Delivery, DeliveryId, DeliveryState, Tried, events::TEST, message},
+    model::webhook::{AttemptRecord, Delivery, DeliveryId, DeliveryState, events::TEST, message},
     records::Records,
     refusal::Refusal,
-    sending::Sending,
+    sending::WebhookSender,
     store::now_ms,
 };
 
 /// Timeout of a test delivery, for which the caller waits.
-const PATIENCE: Duration = Duration::from_secs(8);
+const TEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Sends a test message immediately, bypassing the queue. Works for disabled webhooks too.
 pub(crate) async fn test(
     records: &Records,
-    sending: &Sending,
+    sending: &WebhookSender,
     caller: &Caller,
     request: admin::TestWebhookRequest,
 ) -> Result<admin::TestWebhookResponse, Refusal> {
@@ -40,16 +40,17 @@ pub(crate) async fn test(
         created_at_ms: now,
         next_at_ms: 0,
         body: message(TEST, now, &data),
-        last: Tried::default(),
+        last: AttemptRecord::default(),
     };
-    let (last, _) = Box::pin(sending.send(&webhook, &delivery, PATIENCE)).await;
+    let (last, _) = Box::pin(sending.send(&webhook, &delivery, TEST_TIMEOUT)).await;
     let state = match last.problem.is_empty() {
         true => DeliveryState::Delivered,
         false => DeliveryState::Failed,
     };
     let delivery = Delivery { state, tries: 1, last, ..delivery };
     // The message was sent, so failing to record it is not an error.
-    if let Err(error) = records.store.in_time(records.store.note_delivery(&delivery)).await {
+    if let Err(error) = records.store.in_time(records.store.record_direct_delivery(&delivery)).await
+    {
         tracing::warn!(
             error = &error as &dyn std::error::Error,
             "cannot record a webhook test delivery"
@@ -74,7 +75,7 @@ pub(crate) async fn list(
         number => Some(DeliveryState::of(number.into()).ok_or_else(wrong)?),
     };
     let webhook = find(records, caller, &request.webhook).await?;
-    hears_as_much(caller, &webhook)?;
+    check_event_scopes(caller, &webhook)?;
     while let Some(rows) = page.next_batch() {
         let before = page.text_cursor()?;
         let listing = records.store.deliveries(&webhook.id, state, &before, rows);
@@ -98,7 +99,7 @@ pub(crate) async fn resend(
         Err(Refusal::NoWebhook { .. }) => return Err(Refusal::NoDelivery),
         webhook => webhook?,
     };
-    hears_as_much(caller, &webhook)?;
+    check_event_scopes(caller, &webhook)?;
     records.store.in_time(records.store.resend(&id)).await?;
     let delivery = records.store.in_time(records.store.delivery(&id)).await?;
     Ok(admin::ResendDeliveryResponse { delivery: delivery.as_ref().map(Delivery::to_wire) })

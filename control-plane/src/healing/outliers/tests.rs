@@ -1,8 +1,8 @@
 use super::*;
 
 /// Nodes of one region, each with what viewers asked of it and how much of that failed.
-fn region(counts: &[(u64, u64)]) -> Vec<Seen> {
-    let node = |(n, (requests, errors)): (usize, &(u64, u64))| Seen {
+fn region(counts: &[(u64, u64)]) -> Vec<NodeObservation> {
+    let node = |(n, (requests, errors)): (usize, &(u64, u64))| NodeObservation {
         node: format!("eu-{n}").parse().unwrap(),
         region: "eu".parse().unwrap(),
         is_up: true,
@@ -17,9 +17,9 @@ fn region(counts: &[(u64, u64)]) -> Vec<Seen> {
 }
 
 /// What is done after each of so many looks, ten seconds apart.
-fn actions(nodes: &[Seen], looks: u64) -> Vec<Vec<Action>> {
+fn actions(nodes: &[NodeObservation], looks: u64) -> Vec<Vec<Action>> {
     let mut outliers = Outliers::default();
-    (0..looks).map(|look| outliers.look(nodes, look * 10_000)).collect()
+    (0..looks).map(|look| outliers.evaluate(nodes, look * 10_000)).collect()
 }
 
 fn is_cordoned(actions: &[Vec<Action>], id: &str) -> bool {
@@ -39,7 +39,7 @@ fn a_node_that_errs_for_half_a_minute_while_others_do_not_is_taken_out() {
 
 #[test]
 fn nobody_is_taken_out_where_the_others_could_not_do_its_work() {
-    let stays = |nodes: &[Seen]| !is_cordoned(&actions(nodes, 30), "eu-0");
+    let stays = |nodes: &[NodeObservation]| !is_cordoned(&actions(nodes, 30), "eu-0");
     let ill = (100, 90);
     assert!(!stays(&region(&[ill, (100, 0), (100, 0)])));
     assert!(stays(&region(&[ill, (100, 0)])), "more than a third of the region");
@@ -63,7 +63,7 @@ fn it_is_tried_again_after_five_minutes_and_then_after_twice_as_long() {
     let mut nodes = region(&[(100, 50), (100, 0), (100, 0)]);
     let (mut out_ms, mut spans) = (0, Vec::new());
     for now_ms in (0..6_000_000).step_by(10_000) {
-        for action in outliers.look(&nodes, now_ms) {
+        for action in outliers.evaluate(&nodes, now_ms) {
             let is_out = matches!(action, Action::Cordon { .. });
             if is_out {
                 out_ms = now_ms;
@@ -81,11 +81,11 @@ fn all_return_at_once_when_the_others_have_too_much_to_do() {
     let mut nodes = region(&[(0, 0), (100, 0), (100, 0)]);
     (nodes[0].is_out, nodes[0].erring_since_ms) = (true, Some(0));
     let mut outliers = Outliers::default();
-    assert!(outliers.look(&nodes, 10_000).is_empty());
+    assert!(outliers.evaluate(&nodes, 10_000).is_empty());
     nodes[1].cpu = 0.9;
-    let returned = outliers.look(&nodes, 20_000);
+    let returned = outliers.evaluate(&nodes, 20_000);
     assert!(matches!(&returned[..], [Action::Return { node, .. }] if node.as_str() == "eu-0"));
     nodes[1].is_up = false;
     nodes[2].is_up = false;
-    assert_eq!(outliers.look(&nodes, 30_000).len(), 1);
+    assert_eq!(outliers.evaluate(&nodes, 30_000).len(), 1);
 }

@@ -6,31 +6,31 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Number of maximum-size files that fit the budget. Each needs up to 1.5 times its size. The Helm chart sizes `/tmp`
 /// from this.
-const FILES: u64 = 4;
+const MAX_CONCURRENT_FILES: u64 = 4;
 
 /// A semaphore that counts file sizes in MiB.
 #[derive(Debug, Clone)]
-pub(super) struct Disk {
+pub(super) struct DiskBudget {
     free: Arc<Semaphore>,
     all: u32,
 }
 
-impl Disk {
+impl DiskBudget {
     pub(super) fn new(max_file: u64) -> Self {
-        let all = mebibytes(max_file).saturating_mul(FILES);
+        let all = mebibytes(max_file).saturating_mul(MAX_CONCURRENT_FILES);
         // The cap is effectively unlimited, and fits a semaphore on every platform.
         let all = u32::try_from(all).unwrap_or(u32::MAX).clamp(1, 1 << 28);
         Self { free: Arc::new(Semaphore::new(all as usize)), all }
     }
 
     /// Waits for space. A file larger than the whole budget, which a key's own limit may allow, takes all of it.
-    pub(super) async fn take(&self, length: u64) -> OwnedSemaphorePermit {
+    pub(super) async fn reserve(&self, length: u64) -> OwnedSemaphorePermit {
         let share = u32::try_from(mebibytes(length)).unwrap_or(u32::MAX).min(self.all);
         Arc::clone(&self.free).acquire_many_owned(share).await.expect("nobody closes it")
     }
 
     /// Reserves space if enough is free now.
-    pub(super) fn try_take(&self, length: u64) -> Option<OwnedSemaphorePermit> {
+    pub(super) fn try_reserve(&self, length: u64) -> Option<OwnedSemaphorePermit> {
         let share = u32::try_from(mebibytes(length)).ok().filter(|share| *share <= self.all)?;
         Arc::clone(&self.free).try_acquire_many_owned(share).ok()
     }
@@ -46,12 +46,12 @@ mod tests {
 
     #[tokio::test]
     async fn four_of_the_largest_have_room_and_a_larger_one_has_it_alone_when_it_must() {
-        let (largest, disk) = (100_000_000, Disk::new(100_000_000));
-        assert!(disk.try_take(5 * largest).is_none());
-        let four: Vec<_> = (0..5).filter_map(|_| disk.try_take(largest)).collect();
+        let (largest, disk) = (100_000_000, DiskBudget::new(100_000_000));
+        assert!(disk.try_reserve(5 * largest).is_none());
+        let four: Vec<_> = (0..5).filter_map(|_| disk.try_reserve(largest)).collect();
         assert_eq!(four.len(), 4);
         drop(four);
-        let _huge = disk.take(u64::MAX).await;
-        assert!(disk.try_take(1).is_none());
+        let _huge = disk.reserve(u64::MAX).await;
+        assert!(disk.try_reserve(1).is_none());
     }
 }

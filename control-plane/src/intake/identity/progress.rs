@@ -9,31 +9,31 @@ use std::{
 use tokio::sync::OwnedSemaphorePermit;
 use wcdn_walrus::{Encoding, Hashing};
 
-use super::{Identity, hashes, kept::Kept, pass::Pass, too_large};
+use super::{Identity, hashes, scratch::ScratchFiles, sequential::SequentialHasher, too_large};
 use crate::{
     refusal::Refusal,
     spool::{Spool, SpoolError, blocking},
 };
 
 /// Maximum bytes hashed per incremental step, so that waiting for a step takes only milliseconds.
-const STRIDE: u64 = 4 << 20;
+const MAX_STEP_BYTES: u64 = 4 << 20;
 
 /// Hash state for the part of a file that has been processed.
 #[derive(Debug)]
-pub(super) struct Progress {
+pub(super) struct HashProgress {
     spool: Spool,
     name: String,
     encoding: Encoding,
     bytes: Arc<File>,
     /// Boxed, because the hashers take a few kilobytes and move between threads.
-    pass: Box<Pass>,
+    pass: Box<SequentialHasher>,
     /// Blob ID state and the file length that it is for, once known. The length determines the row boundaries.
     hashing: Option<(u64, Arc<Hashing>)>,
     failed: Arc<OnceLock<io::Error>>,
     _disk: OwnedSemaphorePermit,
 }
 
-impl Progress {
+impl HashProgress {
     /// Starts on the spooled file `name`, holding the `disk` reservation.
     pub(super) async fn begin(
         spool: &Spool,
@@ -45,7 +45,7 @@ impl Progress {
             spool: spool.clone(),
             name: name.to_owned(),
             encoding,
-            bytes: Arc::new(spool.growing(name).await?),
+            bytes: Arc::new(spool.open_growing(name).await?),
             pass: Box::default(),
             hashing: None,
             failed: Arc::default(),
@@ -64,7 +64,7 @@ impl Progress {
         there: u64,
         length: Option<u64>,
     ) -> Result<Self, Refusal> {
-        let until = there.min(self.at() + STRIDE);
+        let until = there.min(self.at() + MAX_STEP_BYTES);
         self.fill(until).await?;
         let hashing = match length {
             Some(length) => Some(self.hashing(length).await?),
@@ -73,7 +73,7 @@ impl Progress {
         let advancing = blocking(move || {
             self.pass.read(&self.bytes, until)?;
             while hashing.as_ref().is_some_and(|hashing| hashing.turn_ahead(until)) {}
-            failure(&self.failed).map(|()| self)
+            check_io_error(&self.failed).map(|()| self)
         });
         Ok(advancing.await?)
     }
@@ -90,7 +90,7 @@ impl Progress {
         let Self { bytes, mut pass, failed, .. } = self;
         let passing = blocking(move || Ok(pass.read(&bytes, length).map(|()| pass)?));
         let (pass, hashes) = tokio::try_join!(passing, hashes(hashing, threads))?;
-        failure(&failed)?;
+        check_io_error(&failed)?;
         Ok(pass.finish(hashes.blob_id()))
     }
 
@@ -100,7 +100,7 @@ impl Progress {
             return Ok(Arc::clone(hashing));
         }
         let (bytes, failed) = (Arc::clone(&self.bytes), Arc::clone(&self.failed));
-        let kept = Kept { bytes, room: self.spool.unnamed().await?, failed };
+        let kept = ScratchFiles { bytes, room: self.spool.temp_file().await?, failed };
         let encoding = self.encoding;
         let hashing = blocking(move || Ok(Hashing::elsewhere(encoding, Box::new(kept), length)));
         let hashing = Arc::new(hashing.await?.map_err(too_large)?);
@@ -110,6 +110,6 @@ impl Progress {
 }
 
 /// Returns the recorded read or write error, if any. The hashes are invalid after one.
-fn failure(failed: &OnceLock<io::Error>) -> Result<(), SpoolError> {
+fn check_io_error(failed: &OnceLock<io::Error>) -> Result<(), SpoolError> {
     failed.get().map_or(Ok(()), |error| Err(io::Error::from(error.kind()).into()))
 }

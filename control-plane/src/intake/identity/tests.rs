@@ -21,8 +21,8 @@ async fn spool(on: Backend) -> (TestStore, Spool) {
     (fresh, spool)
 }
 
-fn identifier(encoding: Encoding) -> Identifier {
-    Identifier::new(encoding, &Uploads::default())
+fn identifier(encoding: Encoding) -> ContentHasher {
+    ContentHasher::new(encoding, &Uploads::default())
 }
 
 fn bytes(length: usize) -> Bytes {
@@ -53,7 +53,7 @@ async fn an_id_is_the_same_wherever_the_bytes_are(on: Backend) {
         (LARGE, Encoding::PUBLIC),
         (LARGE, Encoding::new(100).unwrap()),
     ] {
-        let (name, bytes) = (Spool::name(), bytes(length));
+        let (name, bytes) = (Spool::new_entry_name(), bytes(length));
         append(&spool, &name, 0, &bytes).await;
         let found = identifier(encoding).identify(&spool, &name, length as u64).await.unwrap();
         assert_eq!(found, expected(encoding, &bytes), "{length} bytes");
@@ -66,10 +66,11 @@ async fn an_id_is_the_same_however_much_was_seen_ahead(on: Backend) {
     let identifier = identifier(Encoding::PUBLIC);
     // Said, not said, and said wrongly.
     for said in [Some(length), None, Some(2 * length)] {
-        let (name, first) = (Spool::name(), 5_000_000);
+        let (name, first) = (Spool::new_entry_name(), 5_000_000);
         append(&spool, &name, 0, &bytes.slice(..first)).await;
-        let disk = identifier.disk.take(length).await;
-        let mut progress = Progress::begin(&spool, &name, Encoding::PUBLIC, disk).await.unwrap();
+        let disk = identifier.disk.reserve(length).await;
+        let mut progress =
+            HashProgress::begin(&spool, &name, Encoding::PUBLIC, disk).await.unwrap();
         for at in [4 << 20, first as u64] {
             progress = progress.advance(first as u64, said).await.unwrap();
             assert_eq!(progress.at(), at);
@@ -82,34 +83,43 @@ async fn an_id_is_the_same_however_much_was_seen_ahead(on: Backend) {
 
 #[tokio::test]
 async fn those_who_follow_have_room_of_their_own_and_give_it_back() {
-    let ((_fresh, spool), name) = (spool(Backend::Sqlite).await, Spool::name());
+    let ((_fresh, spool), name) = (spool(Backend::Sqlite).await, Spool::new_entry_name());
     let (identifier, bytes) = (identifier(Encoding::new(100).unwrap()), bytes(LARGE));
     append(&spool, &name, 0, &bytes).await;
     let (lifecycle, largest) = (Lifecycle::new(CancellationToken::new()), 100 << 20);
     let follow = |there, length| {
-        identifier.follow(&spool, &name, Arrived { there, length, largest }, &lifecycle)
+        identifier.spawn_hash_task(
+            &spool,
+            &name,
+            UploadProgress { there, length, largest },
+            &lifecycle,
+        )
     };
-    assert!(follow(HELD, None).is_none() && follow(1, Some(HELD)).is_none(), "small ones");
-    let mut four: Vec<_> = (0..5).filter_map(|_| follow(HELD + 1, None)).collect();
+    assert!(
+        follow(MAX_IN_MEMORY, None).is_none() && follow(1, Some(MAX_IN_MEMORY)).is_none(),
+        "small ones"
+    );
+    let mut four: Vec<_> = (0..5).filter_map(|_| follow(MAX_IN_MEMORY + 1, None)).collect();
     assert_eq!(four.len(), 4);
     let expected = expected(identifier.encoding, &bytes);
     for following in [None, four.pop()] {
-        let found = identifier.go_on(&spool, &name, LARGE as u64, following).await.unwrap();
+        let found =
+            identifier.resume_identify(&spool, &name, LARGE as u64, following).await.unwrap();
         assert_eq!(found, expected);
     }
-    four.push(follow(HELD + 1, None).expect("one has ended"));
+    four.push(follow(MAX_IN_MEMORY + 1, None).expect("one has ended"));
     // A control plane that stops waits for none of them.
     lifecycle.leaving.cancel();
     lifecycle.tasks.close();
     timeout(Duration::from_secs(30), lifecycle.tasks.wait()).await.unwrap();
-    assert!(identifier.disk_ahead.try_take(4 * largest).is_some());
-    let found = identifier.go_on(&spool, &name, LARGE as u64, four.pop()).await.unwrap();
+    assert!(identifier.disk_ahead.try_reserve(4 * largest).is_some());
+    let found = identifier.resume_identify(&spool, &name, LARGE as u64, four.pop()).await.unwrap();
     assert_eq!(found, expected);
 }
 
 #[test]
 fn large_files_are_hashed_by_fewer_threads() {
-    let identifier = Identifier { cores: 8, ..identifier(Encoding::PUBLIC) };
+    let identifier = ContentHasher { cores: 8, ..identifier(Encoding::PUBLIC) };
     let permits = |mebibytes: u64| identifier.permits(mebibytes << 20);
     assert_eq!([permits(0), permits(100), permits(2_048), permits(13_000)], [1, 1, 5, 8]);
 }

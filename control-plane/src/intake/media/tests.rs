@@ -15,8 +15,8 @@ fn a_file_is_what_its_content_says() {
         (b"<?xml version='1.0'?><a/>", "text/xml; charset=utf-8"),
         (b"{\"a\": 1}", JSON),
         (b"words, and half of one: \xc3", TEXT),
-        (b"\x00\x01\x02", UNKNOWN),
-        (b"", UNKNOWN),
+        (b"\x00\x01\x02", BINARY),
+        (b"", BINARY),
     ];
     for (bytes, expected) in samples {
         assert_eq!(sniff(bytes), expected, "{}", String::from_utf8_lossy(bytes));
@@ -34,7 +34,7 @@ impl MediaRules {
     }
 
     fn served(&self, bytes: &[u8], declared: &str, name: &str) -> String {
-        media_type::named(&self.stored(bytes, declared, name).unwrap(), name)
+        media_type::for_name(&self.stored(bytes, declared, name).unwrap(), name)
     }
 }
 
@@ -54,7 +54,7 @@ fn the_type_is_the_declared_one_then_that_of_the_extension_then_that_of_the_byte
         (b"BMI,age", "", "a.csv", "text/csv; charset=utf-8"),
         (b"a,b", "application/vnd.ms-excel", "a.csv", "text/csv; charset=utf-8"),
         (b"\xFF\xFEa\0", "", "a.csv", "text/csv; charset=utf-16"),
-        (b"#!/usr/bin/env node\n", UNKNOWN, "a.mjs", script),
+        (b"#!/usr/bin/env node\n", BINARY, "a.mjs", script),
         (b"let a", "binary/octet-stream", "a.cjs", script),
         (b"<?xml version='1.0'?><!DOCTYPE html>", "", "a.html", html),
         (b"<html>caf\xE9", "", "a.html", "text/html"),
@@ -67,9 +67,9 @@ fn the_type_is_the_declared_one_then_that_of_the_extension_then_that_of_the_byte
         (b"#!/usr/bin/env node\n", "video/mp2t", "a.TS", TEXT),
         (b"// caf\xE9", "video/mp2t", "a.ts", "text/plain"),
         (b"G@\0\x10", "", "a.ts", "video/mp2t"),
-        (PNG, UNKNOWN, "a.bin", "image/png"),
+        (PNG, BINARY, "a.bin", "image/png"),
         (b"<html>", "", "a", html),
-        (b"", "", "a", UNKNOWN),
+        (b"", "", "a", BINARY),
     ];
     for (bytes, declared, name, expected) in cases {
         assert_eq!(rules(&[], &[]).served(bytes, declared, name), expected, "{declared} {name}");
@@ -80,7 +80,7 @@ fn the_type_is_the_declared_one_then_that_of_the_extension_then_that_of_the_byte
 fn the_type_of_a_text_follows_a_rename_unless_it_was_declared() {
     let renamed = |declared| {
         let stored = rules(&[], &[]).stored(b"a {}", declared, "a.css").unwrap();
-        media_type::named(&stored, "a.js")
+        media_type::for_name(&stored, "a.js")
     };
     assert_eq!(renamed(""), "text/javascript; charset=utf-8");
     assert_eq!(renamed("text/css"), "text/css; charset=utf-8");
@@ -118,7 +118,7 @@ fn no_name_makes_a_file_what_is_denied() {
     for (media, name, is_taken) in [
         (TEXT, "a.txt", true),
         (TEXT, "a.HTML", false),
-        (UNKNOWN, "2026/a.htm", false),
+        (BINARY, "2026/a.htm", false),
         ("image/png", "a.html", true),
     ] {
         assert_eq!(no_pages.admit_name(media, name).is_ok(), is_taken, "{media} {name}");
@@ -127,11 +127,11 @@ fn no_name_makes_a_file_what_is_denied() {
 
 #[test]
 fn an_extension_outside_the_allow_list_is_not_served() {
-    let rules = rules(&["image/*", "text/plain", UNKNOWN], &[]);
+    let rules = rules(&["image/*", "text/plain", BINARY], &[]);
     for declared in ["", "text/plain"] {
         assert_eq!(rules.served(b"hi <script>", declared, "x.html"), TEXT);
     }
-    assert_eq!(rules.served(b"\0\x01<script>", "", "x.html"), UNKNOWN);
+    assert_eq!(rules.served(b"\0\x01<script>", "", "x.html"), BINARY);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use crate::{
         change::{CommittedChange, bulk::Summary},
         file::{FileId, FileName},
         file_change::Selector,
-        vault::{Reach, VaultId},
+        vault::{VaultId, VaultScope},
     },
     store::{
         files::{FileChange, selected::tests::seed},
@@ -77,7 +77,7 @@ async fn finish(log: &Log, store: &Store, id: &str) -> CommittedChange {
 }
 
 fn emptying(vault: &VaultId, now_ms: u64) -> Job {
-    Job::deletion(Author::program("test"), Deletion::OfVault(vault.clone()), now_ms)
+    Job::deletion(Author::internal("test"), Deletion::OfVault(vault.clone()), now_ms)
 }
 
 async fn a_large_purge_reaches_the_log_in_small_batches_and_is_one_change(on: Backend) {
@@ -85,10 +85,10 @@ async fn a_large_purge_reaches_the_log_in_small_batches_and_is_one_change(on: Ba
     seed(&store, "ann", 0, 1_000).await;
     seed(&store, "ben", 1_000, 10).await;
     let (log, published) = start(&store).await;
-    let reach = Reach::Only { owners: vec!["ann".to_owned()], vaults: Vec::new() };
+    let reach = VaultScope::Only { owners: vec!["ann".to_owned()], vaults: Vec::new() };
     let task = Task::Purge { selector: Selector::all(reach), cursor: Cursor::Start };
     let summary = Summary::of(&Action::Purge(Purge::All));
-    let job = Job::new(Author::program("test"), summary, task, 1);
+    let job = Job::new(Author::internal("test"), summary, task, 1);
     let job = Job { token: Some("deploy".to_owned()), ..job };
     let id = log.submit(&store, job.clone()).await.unwrap();
     let lease = crate::model::change::bulk::Lease::new("chg_retry".to_owned());
@@ -143,7 +143,7 @@ async fn a_purge_is_committed_while_a_deletion_batch_is_stuck() {
     let purge = async {
         wait_for_blocked(&other, 1).await;
         let action = Action::Purge(Purge::Ids(vec![BlobId::from_bytes([1; 32])]));
-        let change = log.append(Request { action, by: Author::program("ben"), token: None }).await;
+        let change = log.append(Request { action, by: Author::internal("ben"), token: None }).await;
         blocker.commit().await.unwrap();
         change.unwrap()
     };
@@ -167,7 +167,7 @@ async fn an_upload_during_a_deletion_becomes_a_new_file_that_is_kept(on: Backend
         };
         assert!(!store.is_being_deleted(&old).await.unwrap());
         let id =
-            log.submit(&store, Job::deletion(Author::program("test"), deletion, 5)).await.unwrap();
+            log.submit(&store, Job::deletion(Author::internal("test"), deletion, 5)).await.unwrap();
         assert!(store.is_being_deleted(&old).await.unwrap());
         let new = add_file(&store, &vault, "a", byte).await;
         assert_eq!(add_file(&store, &vault, "a", byte).await, new);
@@ -181,7 +181,7 @@ async fn an_upload_during_a_deletion_becomes_a_new_file_that_is_kept(on: Backend
 
 async fn emptying_deletes_changed_files_and_keeps_files_that_are_moved_in(on: Backend) {
     let (_fresh, store) = on.store().await;
-    let (vault, by) = (seed(&store, "ann", 0, 100).await, Author::program("test"));
+    let (vault, by) = (seed(&store, "ann", 0, 100).await, Author::internal("test"));
     seed(&store, "ben", 100, 1).await;
     let file =
         |n: u32| format!("fil_0000000000000000{}", 10_000_000 + n).parse::<FileId>().unwrap();
@@ -246,7 +246,7 @@ async fn only_held_leases_are_renewed(on: Backend) {
 fn keys_take_turns_however_many_jobs_they_have() {
     let queue = Queue::default();
     for (n, key) in (0..).zip(["ann", "ann", "ann", "ben"]) {
-        let job = Job { by: Author::program(key), ..emptying(&VaultId::new(1), 5) };
+        let job = Job { by: Author::internal(key), ..emptying(&VaultId::new(1), 5) };
         queue.add(Job { deleted: n, ..job });
     }
     let turns = [(); 7].map(|()| {

@@ -13,7 +13,7 @@ pub(crate) enum InvalidFileName {
     Empty,
     #[error("the file name is {length} bytes long; the maximum is {MAX_LEN}")]
     TooLong { length: usize },
-    #[error("the file name has a path segment of {length} bytes; the maximum is {MAX_PART}")]
+    #[error("the file name has a path segment of {length} bytes; the maximum is {MAX_SEGMENT_LEN}")]
     PartTooLong { length: usize },
     #[error("the file name has the path segment {part:?}, which URLs cannot contain")]
     Dots { part: String },
@@ -27,7 +27,7 @@ pub(crate) enum InvalidFileName {
 
 /// Maximum length in bytes of a name, and of one segment.
 const MAX_LEN: usize = 1_024;
-const MAX_PART: usize = 255;
+const MAX_SEGMENT_LEN: usize = 255;
 
 impl FileName {
     /// Parses a name and normalizes it to NFC, so that the decomposed form used by macOS names the same file.
@@ -51,7 +51,7 @@ impl FileName {
             match part {
                 "" => return Err(InvalidFileName::EmptyPart),
                 "." | ".." => return Err(InvalidFileName::Dots { part: part.to_owned() }),
-                _ if part.len() > MAX_PART => {
+                _ if part.len() > MAX_SEGMENT_LEN => {
                     return Err(InvalidFileName::PartTooLong { length: part.len() });
                 }
                 _ => {}

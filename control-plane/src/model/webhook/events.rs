@@ -5,7 +5,7 @@ use std::{fmt, str::FromStr};
 use wcdn_proto::Scope;
 
 /// The event types that each audit action can produce. Unlisted actions produce no events.
-const TOLD: [(&str, &[&str]); 40] = [
+const EVENTS_BY_ACTION: [(&str, &[&str]); 40] = [
     ("alert.begin", &["system.alert_began"]),
     ("alert.end", &["system.alert_ended"]),
     ("block", &["cache.blocked"]),
@@ -54,13 +54,13 @@ const TOLD: [(&str, &[&str]); 40] = [
 const STORING: &str = "file.storing";
 
 /// Prefix of the event types that callers send through the API.
-const CUSTOM: &str = "custom.";
+const CUSTOM_PREFIX: &str = "custom.";
 
 /// The event type of a test delivery.
 pub(crate) const TEST: &str = "test";
 
 /// Maximum length of a custom event's name.
-const MAX_NAME: usize = 60;
+const MAX_NAME_LEN: usize = 60;
 
 /// A subscription filter: one event type, one class of events, or all events.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,19 +68,20 @@ pub(crate) struct Pattern(String);
 
 /// The error for a string that is not a valid [`Pattern`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is not an event type; valid types are {}, and custom.NAME", known().join(", "))]
+#[error("{text:?} is not an event type; valid types are {}, and custom.NAME", builtin_types().join(", "))]
 pub(crate) struct InvalidPattern {
     text: String,
 }
 
 /// Returns the event types that an audit action can produce.
 pub(crate) fn of_action(action: &str) -> &'static [&'static str] {
-    TOLD.iter().find(|(told, _)| *told == action).map_or(&[], |(_, kinds)| *kinds)
+    EVENTS_BY_ACTION.iter().find(|(told, _)| *told == action).map_or(&[], |(_, kinds)| *kinds)
 }
 
 /// Returns all built-in event types, sorted and deduplicated.
-pub(crate) fn known() -> Vec<&'static str> {
-    let mut known: Vec<&str> = TOLD.iter().flat_map(|(_, kinds)| *kinds).copied().collect();
+pub(crate) fn builtin_types() -> Vec<&'static str> {
+    let mut known: Vec<&str> =
+        EVENTS_BY_ACTION.iter().flat_map(|(_, kinds)| *kinds).copied().collect();
     known.sort_unstable();
     known.dedup();
     known
@@ -89,12 +90,12 @@ pub(crate) fn known() -> Vec<&'static str> {
 /// Returns the event type for a custom event name, or `None` if the name is invalid.
 pub(crate) fn custom(name: &str) -> Option<String> {
     let is_usual = |c: u8| c.is_ascii_lowercase() || c.is_ascii_digit() || b"_.".contains(&c);
-    let is_name = (1..=MAX_NAME).contains(&name.len()) && name.bytes().all(is_usual);
-    is_name.then(|| format!("{CUSTOM}{name}"))
+    let is_name = (1..=MAX_NAME_LEN).contains(&name.len()) && name.bytes().all(is_usual);
+    is_name.then(|| format!("{CUSTOM_PREFIX}{name}"))
 }
 
 /// Returns the scope that an API key needs to receive an event type or class.
-pub(crate) fn needed(kind: &str) -> Option<Scope> {
+pub(crate) fn required_scope(kind: &str) -> Option<Scope> {
     match kind.split('.').next().unwrap_or_default() {
         "file" | "vault" => Some(Scope::FilesRead),
         "cache" => Some(Scope::CacheRead),
@@ -112,26 +113,26 @@ impl Pattern {
     }
 
     /// Whether wildcard patterns match this event type.
-    pub(crate) fn is_of_all(kind: &str) -> bool {
+    pub(crate) fn is_matched_by_wildcard(kind: &str) -> bool {
         kind != STORING
     }
 
     /// Whether the pattern matches this event type.
     pub(crate) fn matches(&self, kind: &str) -> bool {
         match self.0.strip_suffix('*') {
-            Some(class) => kind.starts_with(class) && Self::is_of_all(kind),
+            Some(class) => kind.starts_with(class) && Self::is_matched_by_wildcard(kind),
             None => self.0 == kind,
         }
     }
 
     /// Replaces a custom event name with `custom.*`, because the set of such names is unbounded.
     pub(crate) fn widened(self) -> Self {
-        if self.0.starts_with(CUSTOM) { Self(format!("{CUSTOM}*")) } else { self }
+        if self.0.starts_with(CUSTOM_PREFIX) { Self(format!("{CUSTOM_PREFIX}*")) } else { self }
     }
 
     /// Returns the scope that an API key needs to receive matching events.
-    pub(crate) fn needed(&self) -> Option<Scope> {
-        needed(&self.0)
+    pub(crate) fn required_scope(&self) -> Option<Scope> {
+        required_scope(&self.0)
     }
 }
 
@@ -140,10 +141,12 @@ impl FromStr for Pattern {
 
     fn from_str(text: &str) -> Result<Self, InvalidPattern> {
         let class = text.strip_suffix('*').filter(|class| class.is_empty() || class.ends_with('.'));
-        let is_custom = text.strip_prefix(CUSTOM).is_some_and(|name| custom(name).is_some());
+        let is_custom = text.strip_prefix(CUSTOM_PREFIX).is_some_and(|name| custom(name).is_some());
         let is_known = match class {
-            Some(class) => class == CUSTOM || known().iter().any(|kind| kind.starts_with(class)),
-            None => is_custom || known().contains(&text),
+            Some(class) => {
+                class == CUSTOM_PREFIX || builtin_types().iter().any(|kind| kind.starts_with(class))
+            }
+            None => is_custom || builtin_types().contains(&text),
         };
         match is_known {
             true => Ok(Self(text.to_owned())),
@@ -168,7 +171,7 @@ mod tests {
     #[test]
     fn every_event_is_of_something_that_is_written_down_and_is_in_the_manual() {
         let manual = include_str!("../../../../docs/reference/events.md");
-        for (action, kinds) in TOLD {
+        for (action, kinds) in EVENTS_BY_ACTION {
             assert!(ACTIONS.contains(&action), "{action}");
             for kind in kinds {
                 assert!(

@@ -11,9 +11,12 @@ fn id(n: u8) -> BlobId {
     BlobId::from_bytes([n; 32])
 }
 
-fn who(node: &str, region: &str, incarnation: u64) -> Registered {
+fn who(node: &str, region: &str, incarnation: u64) -> NodeRegistration {
     let (node, region) = (node.parse().unwrap(), region.parse().unwrap());
-    Registered { incarnation, ..Registered::unnamed(node, region, false, Duration::from_secs(5)) }
+    NodeRegistration {
+        incarnation,
+        ..NodeRegistration::unnamed(node, region, false, Duration::from_secs(5))
+    }
 }
 
 fn name(node: &str) -> NodeId {
@@ -29,7 +32,7 @@ fn state(n: u8, keeping: Keeping, reason: &str) -> edge::PinState {
 struct Scene {
     pins: Pins,
     pinned: BTreeSet<BlobId>,
-    nodes: Vec<Registered>,
+    nodes: Vec<NodeRegistration>,
 }
 
 impl Scene {

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use wcdn_proto::NodeId;
 
 use super::{NodeStatus, Tracker, node::Node};
-use crate::model::node::{Departure, Known};
+use crate::model::node::{Departure, PersistedNode};
 
 /// How long after a departure the node's last datagrams may still arrive.
 const IN_FLIGHT: Duration = Duration::from_secs(2);
@@ -54,7 +54,7 @@ impl Tracker {
     }
 
     /// Applies a departure or a return that another control plane stored. Returns whether the record was handled.
-    pub(super) fn learn_departure(&mut self, known: &Known, now: Instant) -> bool {
+    pub(super) fn learn_departure(&mut self, known: &PersistedNode, now: Instant) -> bool {
         let name = &known.who.node;
         let Some(node) = self.nodes.get_mut(name) else { return false };
         let since = known.lost_ago.map(|ago| now.checked_sub(ago).unwrap_or(now));

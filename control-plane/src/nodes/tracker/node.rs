@@ -8,7 +8,7 @@ use wcdn_proto::{Position, pb::edge::v1 as edge};
 use super::heads::Heads;
 use crate::{
     config,
-    model::node::{Departure, Known, Registered},
+    model::node::{Departure, NodeRegistration, PersistedNode},
 };
 
 /// When a node that is not heard counts as what.
@@ -36,7 +36,7 @@ pub(crate) enum State {
 /// A node, for those who ask.
 #[derive(Debug)]
 pub(crate) struct NodeStatus {
-    pub(crate) who: Registered,
+    pub(crate) who: NodeRegistration,
     pub(crate) applied: Position,
     pub(crate) state: State,
     pub(crate) confirmed_ago: Duration,
@@ -46,7 +46,7 @@ pub(crate) struct NodeStatus {
 /// A node. The tracker alone writes it.
 #[derive(Debug)]
 pub(super) struct Node {
-    pub(super) who: Registered,
+    pub(super) who: NodeRegistration,
     /// The furthest it ever told in this registration.
     pub(super) applied: Position,
     /// The number of its session.
@@ -86,8 +86,8 @@ impl State {
 }
 
 impl Node {
-    pub(super) fn known(known: Known, now: Instant) -> Self {
-        let Known { who, applied, lost_ago, departure } = known;
+    pub(super) fn known(known: PersistedNode, now: Instant) -> Self {
+        let PersistedNode { who, applied, lost_ago, departure } = known;
         let lost = lost_ago.map(|ago| now.checked_sub(ago).unwrap_or(now));
         let (session, latest_session, told) = (None, 0, 0);
         Self {
@@ -105,7 +105,7 @@ impl Node {
     }
 
     pub(super) fn registered(
-        who: Registered,
+        who: NodeRegistration,
         applied: Position,
         session: u64,
         heads: &Heads,
@@ -213,11 +213,12 @@ mod tests {
     #[tokio::test]
     async fn of_outcomes_that_are_told_again_each_counts_once_in_each_start() {
         let (region, name) = ("r".parse().unwrap(), "a".parse().unwrap());
-        let who = Registered {
+        let who = NodeRegistration {
             incarnation: 7,
-            ..Registered::unnamed(name, region, false, Duration::ZERO)
+            ..NodeRegistration::unnamed(name, region, false, Duration::ZERO)
         };
-        let known = Known { who, applied: Position::ORIGIN, lost_ago: None, departure: None };
+        let known =
+            PersistedNode { who, applied: Position::ORIGIN, lost_ago: None, departure: None };
         let mut node = Node::known(known, Instant::now());
         assert_eq!(numbers(node.untold(&report(1..=3))), [1, 2, 3]);
         assert_eq!(numbers(node.untold(&report(2..=5))), [4, 5]);

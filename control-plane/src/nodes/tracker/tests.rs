@@ -17,8 +17,8 @@ fn at(seq: u64) -> Position {
     Position { epoch: 1, seq }
 }
 
-fn who(name: &str, strict: bool) -> Registered {
-    Registered {
+fn who(name: &str, strict: bool) -> NodeRegistration {
+    NodeRegistration {
         node: name.parse().unwrap(),
         region: "eu-west".parse().unwrap(),
         incarnation: 1,
@@ -154,7 +154,7 @@ async fn a_node_that_claims_more_than_there_is_counts_as_nothing() {
 #[tokio::test]
 async fn a_strict_node_is_fenced_only_after_its_own_lease_and_that_stays_said() {
     let (mut tracker, mut clock) = two();
-    let slow = Registered { lease: Duration::from_secs(10), ..who("b", true) };
+    let slow = NodeRegistration { lease: Duration::from_secs(10), ..who("b", true) };
     tracker.registered(slow, at(0), 3, clock.0);
     tracker.committed([change("x", 1, 1)], at(1), clock.0, clock.0);
     tracker.heard(&name("a"), at(1), clock.0);
@@ -190,7 +190,7 @@ async fn nodes_that_follow_a_log_that_never_rests_stay_live() {
 #[tokio::test]
 async fn an_older_session_that_is_late_changes_nothing() {
     let (mut tracker, clock) = two();
-    let moved = Registered { incarnation: 2, ..who("a", true) };
+    let moved = NodeRegistration { incarnation: 2, ..who("a", true) };
     tracker.registered(moved.clone(), at(0), 7, clock.0);
     tracker.registered(who("a", false), at(0), 3, clock.0);
     assert_eq!(tracker.nodes(clock.0)[0].who, moved);
@@ -256,7 +256,7 @@ async fn a_node_that_joins_behind_is_waited_for_too() {
 #[tokio::test]
 async fn nodes_of_an_earlier_run_are_waited_for_before_they_are_heard() {
     let now = Instant::now();
-    let known = |name: &str, lost_ago| Known {
+    let known = |name: &str, lost_ago| PersistedNode {
         who: who(name, false),
         applied: at(0),
         lost_ago,

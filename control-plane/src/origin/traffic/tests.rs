@@ -2,8 +2,8 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn who(node: &str, incarnation: u64) -> Registered {
-    Registered {
+fn who(node: &str, incarnation: u64) -> NodeRegistration {
+    NodeRegistration {
         node: node.parse().unwrap(),
         region: "eu-west".parse().unwrap(),
         incarnation,

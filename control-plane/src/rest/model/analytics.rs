@@ -192,7 +192,7 @@ impl Traffic {
     }
 
     /// Renders CSV with one row per data point.
-    pub(in crate::rest) fn table(&self) -> String {
+    pub(in crate::rest) fn to_csv(&self) -> String {
         let mut lines = format!("at{FIGURES}\r\n");
         for point in &self.points {
             // UTC, in a format that spreadsheets parse.
@@ -209,7 +209,7 @@ impl Traffic {
 
 impl Top {
     /// Renders CSV with one row per entry.
-    pub(in crate::rest) fn table(tops: &[Self]) -> String {
+    pub(in crate::rest) fn to_csv(tops: &[Self]) -> String {
         let mut lines = "name,requests,bytes,file\r\n".to_owned();
         for Self { name, requests, bytes, file } in tops {
             field(&mut lines, name);
@@ -223,7 +223,7 @@ impl Top {
 
 impl MonthlyUsage {
     /// Renders CSV with one row per vault.
-    pub(in crate::rest) fn table(&self) -> String {
+    pub(in crate::rest) fn to_csv(&self) -> String {
         let mut lines =
             "month,owner,vault,requests,bytes,uploads,upload_bytes,cost_frost,stored_bytes\r\n"
                 .to_owned();

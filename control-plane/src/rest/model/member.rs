@@ -316,7 +316,7 @@ impl NewSecret {
         vault: String,
     ) -> Result<admin::AddVaultSecretRequest, Problem> {
         let Self { after, recipient, recovery, copies } = self;
-        let copies = sealed(copies)?;
+        let copies = decode_copies(copies)?;
         Ok(admin::AddVaultSecretRequest { vault, after, recipient, recovery, copies })
     }
 }
@@ -328,11 +328,11 @@ impl Copies {
         self,
         vault: String,
     ) -> Result<admin::SealVaultSecretsRequest, Problem> {
-        Ok(admin::SealVaultSecretsRequest { vault, copies: sealed(self.copies)? })
+        Ok(admin::SealVaultSecretsRequest { vault, copies: decode_copies(self.copies)? })
     }
 }
 
-fn sealed(copies: Vec<SealedCopy>) -> Result<Vec<admin::SealedCopy>, Problem> {
+fn decode_copies(copies: Vec<SealedCopy>) -> Result<Vec<admin::SealedCopy>, Problem> {
     let copy = |(n, copy): (usize, SealedCopy)| {
         let wrong =
             |_| Refusal::invalid(format!("copies[{n}]"), "has invalid base64 in \"sealed\"");

@@ -26,11 +26,11 @@ impl Disposition {
             };
             let name = name.trim_start_matches([' ', '\t', ';']).trim_end();
             if name.eq_ignore_ascii_case("name") {
-                said.name = Some(plain(&value));
+                said.name = Some(decode_browser_escapes(&value));
             } else if name.eq_ignore_ascii_case("filename") {
-                said.file_name = Some(plain(&value));
+                said.file_name = Some(decode_browser_escapes(&value));
             } else if name.eq_ignore_ascii_case("filename*") {
-                extended = decoded(&value);
+                extended = decode_rfc8187(&value);
             }
             rest = behind;
         }
@@ -57,13 +57,13 @@ fn unquoted(text: &str) -> (String, &str) {
 }
 
 /// Decodes the percent escapes that browsers use in names.
-fn plain(value: &str) -> String {
+fn decode_browser_escapes(value: &str) -> String {
     let pairs = [("%22", "\""), ("%0D", "\r"), ("%0d", "\r"), ("%0A", "\n"), ("%0a", "\n")];
     pairs.into_iter().fold(value.to_owned(), |value, (written, is)| value.replace(written, is))
 }
 
 /// Decodes an RFC 8187 value. Only UTF-8 is supported.
-fn decoded(value: &str) -> Option<String> {
+fn decode_rfc8187(value: &str) -> Option<String> {
     let (charset, rest) = value.split_once('\'')?;
     let (_language, text) = rest.split_once('\'')?;
     if !charset.eq_ignore_ascii_case("utf-8") {

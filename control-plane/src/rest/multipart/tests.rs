@@ -26,18 +26,20 @@ fn read(form: &[u8], mark: &str, pieces: &[usize]) -> Result<Parts, Malformed> {
     let mut pieces = pieces.iter().cycle();
     loop {
         match parser.next()? {
-            Next::More if rest.is_empty() => return Err(Malformed("it broke off")),
-            Next::More => {
+            ParseEvent::More if rest.is_empty() => return Err(Malformed("it broke off")),
+            ParseEvent::More => {
                 let (now, later) = rest.split_at((*pieces.next().unwrap()).min(rest.len()));
                 parser.held.extend_from_slice(now);
                 rest = later;
                 // Bytes are given as soon as they are known.
-                assert!(parser.held.len() <= MAX_HEAD + now.len() + parser.mark.len());
+                assert!(parser.held.len() <= MAX_HEADER_BYTES + now.len() + parser.mark.len());
             }
-            Next::Part(FormPart { name, file_name, .. }) => parts.push((name, file_name, vec![])),
-            Next::Bytes(bytes) => parts.last_mut().unwrap().2.extend_from_slice(&bytes),
-            Next::PartEnds => {}
-            Next::End => return Ok(parts),
+            ParseEvent::Part(FormPart { name, file_name, .. }) => {
+                parts.push((name, file_name, vec![]))
+            }
+            ParseEvent::Bytes(bytes) => parts.last_mut().unwrap().2.extend_from_slice(&bytes),
+            ParseEvent::PartEnds => {}
+            ParseEvent::End => return Ok(parts),
         }
     }
 }
@@ -53,18 +55,21 @@ fn a_form_begins_and_ends_at_its_boundaries() {
     {
         assert!(read(broken.as_bytes(), "x", &[3]).is_err(), "{broken}");
     }
-    let endless = [&b"--x\r\n"[..], &vec![b'a'; 2 * MAX_HEAD]].concat();
-    assert_eq!(read(&endless, "x", &[100]), Err(LONG_HEAD));
+    let endless = [&b"--x\r\n"[..], &vec![b'a'; 2 * MAX_HEADER_BYTES]].concat();
+    assert_eq!(read(&endless, "x", &[100]), Err(HEADERS_TOO_LONG));
 }
 
 #[test]
 fn a_form_is_told_by_its_type() {
-    assert_eq!(mark("multipart/form-data; boundary=ab"), Some("ab".to_owned()));
-    assert_eq!(mark("Multipart/Form-Data;charset=x; Boundary=\"a b\""), Some("a b".to_owned()));
+    assert_eq!(parse_boundary("multipart/form-data; boundary=ab"), Some("ab".to_owned()));
+    assert_eq!(
+        parse_boundary("Multipart/Form-Data;charset=x; Boundary=\"a b\""),
+        Some("a b".to_owned())
+    );
     for none in
         ["multipart/form-data", "multipart/mixed; boundary=a", "multipart/form-data; boundary="]
     {
-        assert_eq!(mark(none), None, "{none}");
+        assert_eq!(parse_boundary(none), None, "{none}");
     }
 }
 

@@ -10,11 +10,11 @@ pub(super) fn names_field(cause: &str) -> bool {
 
 /// Converts axum's rejection of a query string.
 pub(super) fn of_query(text: &str) -> Problem {
-    wrong(text.strip_prefix("Failed to deserialize query string: ").unwrap_or(text), "query")
+    to_problem(text.strip_prefix("Failed to deserialize query string: ").unwrap_or(text), "query")
 }
 
 /// Replaces Rust type names in a parser error with plain words.
-pub(super) fn in_words(cause: &str) -> String {
+pub(super) fn simplify_type_names(cause: &str) -> String {
     let mut told = cause.to_owned();
     for (of_program, word) in [
         ("expected u64", "expected a whole number"),
@@ -27,7 +27,7 @@ pub(super) fn in_words(cause: &str) -> String {
 }
 
 /// Converts a parser error to a validation error for the field that it names, or else for `whole`.
-pub(super) fn wrong(text: &str, whole: &str) -> Problem {
+pub(super) fn to_problem(text: &str, whole: &str) -> Problem {
     let named = |mark: &str| {
         let (_, rest) = text.split_once(mark)?;
         rest.split_once('`').map(|(field, _)| field.to_owned())

@@ -52,7 +52,7 @@ pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
     };
     Ok(admin::UploadHead {
         vault: first(&VAULT).unwrap_or_default(),
-        name: within(folder.as_deref(), name),
+        name: prepend_folders(folder.as_deref(), name),
         media_type: first(&MEDIA).unwrap_or_default(),
         tags: tags
             .split(',')
@@ -67,7 +67,7 @@ pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
 }
 
 /// Prefixes `name` with the folders of `path`. The last segment of `path` is the file's name, which may be outdated.
-fn within(path: Option<&str>, name: String) -> String {
+fn prepend_folders(path: Option<&str>, name: String) -> String {
     let Some(path) = path.map(|path| path.trim_start_matches('/')) else { return name };
     match path.rsplit_once('/') {
         _ if name.is_empty() => path.to_owned(),

@@ -30,8 +30,8 @@ use self::headers::{
 use super::metadata;
 use crate::{
     auth::{Caller, Operation},
-    calls::uploads::{self, Begun},
-    intake::{Checksum, Part, Writing},
+    calls::uploads::{self, UploadParams},
+    intake::{Checksum, Part, UploadWriter},
     refusal::Refusal,
     rest::{HOME, error::Problem, id::Id, request::ApiCall},
     services::Services,
@@ -57,47 +57,47 @@ pub(in crate::rest) async fn options(call: ApiCall) -> Response {
         headers.insert(TUS_CHECKSUM_ALGORITHM, algorithms);
         Ok(response)
     };
-    answered(told.await)
+    with_tus_headers(told.await)
 }
 
 /// Handles `POST`: creates an upload.
 pub(in crate::rest) async fn create(call: ApiCall, body: Body) -> Response {
-    answered(created(&call, body).await)
+    with_tus_headers(create_upload(&call, body).await)
 }
 
 /// Handles `HEAD`: returns the offset at which to resume.
 pub(in crate::rest) async fn head(call: ApiCall, upload: Id) -> Response {
-    answered(told(&call, upload).await)
+    with_tus_headers(upload_status(&call, upload).await)
 }
 
 /// Handles `PATCH`: appends bytes to an upload.
 pub(in crate::rest) async fn patch(call: ApiCall, upload: Id, body: Body) -> Response {
-    answered(patched(&call, upload, body).await)
+    with_tus_headers(patch_upload(&call, upload, body).await)
 }
 
 /// Handles `DELETE`: terminates an upload.
 pub(in crate::rest) async fn delete(call: ApiCall, upload: Id) -> Response {
-    answered(deleted(&call, upload).await)
+    with_tus_headers(delete_upload(&call, upload).await)
 }
 
 /// Dispatches on `X-HTTP-Method-Override`, for clients that can only send `POST`.
-pub(in crate::rest) async fn instead(call: ApiCall, upload: Id, body: Body) -> Response {
+pub(in crate::rest) async fn method_override(call: ApiCall, upload: Id, body: Body) -> Response {
     let meant = call.head.headers.get("x-http-method-override").map(HeaderValue::as_bytes);
     let done = match meant.unwrap_or_default().to_ascii_uppercase().as_slice() {
-        b"PATCH" => patched(&call, upload, body).await,
-        b"DELETE" => deleted(&call, upload).await,
-        b"HEAD" => told(&call, upload).await,
+        b"PATCH" => patch_upload(&call, upload, body).await,
+        b"DELETE" => delete_upload(&call, upload).await,
+        b"HEAD" => upload_status(&call, upload).await,
         _ => {
-            let mut refused = answered(Err(Problem::Method));
+            let mut refused = with_tus_headers(Err(Problem::Method));
             refused.headers_mut().insert(ALLOW, METHODS);
             return refused;
         }
     };
-    answered(done)
+    with_tus_headers(done)
 }
 
 /// Adds the tus version headers to a response, including an error response.
-fn answered(done: Result<Response, Problem>) -> Response {
+fn with_tus_headers(done: Result<Response, Problem>) -> Response {
     let mut response = done.into_response();
     let is_of_another = response.status() == StatusCode::PRECONDITION_FAILED;
     let headers = response.headers_mut();
@@ -108,64 +108,64 @@ fn answered(done: Result<Response, Problem>) -> Response {
     response
 }
 
-async fn created(call: &ApiCall, body: Body) -> Result<Response, Problem> {
+async fn create_upload(call: &ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UploadFile).await?;
     let headers = &call.head.headers;
     headers::check_version(headers)?;
     let concat = headers::concat(headers)?;
     let text = headers::text(headers, &UPLOAD_METADATA)?;
     let is_part = matches!(concat, Concat::Partial);
-    let mut begun = Begun { metadata: text.to_owned(), is_part, ..Begun::default() };
+    let mut begun = UploadParams { metadata: text.to_owned(), is_part, ..UploadParams::default() };
     begun.head = metadata::read(text)?;
     let services = Arc::clone(&call.services);
     let upload = if let Concat::Final(parts) = concat {
         let work = async move {
-            uploads::join(&services.records, &services.intake, &caller, begun, parts).await
+            uploads::concatenate(&services.records, &services.intake, &caller, begun, parts).await
         };
-        call.services.intake.to_its_end(work).await?
+        call.services.intake.run_detached(work).await?
     } else {
         begun.length = headers::length(headers)?;
         let checksum = headers::checksum(headers)?;
         // An empty file is complete immediately.
-        let brings_some = headers::brings_bytes(headers)? || begun.length == Some(0);
+        let brings_some = headers::has_upload_body(headers)? || begun.length == Some(0);
         let part = brings_some.then(|| Part { checksum, ..Part::default() });
         let work = async move { begin(&services, &caller, begun, part, body).await };
-        call.services.intake.to_its_end(work).await?
+        call.services.intake.run_detached(work).await?
     };
     let location = format!("{HOME}/uploads/{}", upload.id);
     let mut response = (StatusCode::CREATED, [(LOCATION, location)]).into_response();
-    tell_progress(&upload, response.headers_mut());
+    set_progress_headers(&upload, response.headers_mut());
     Ok(response)
 }
 
 async fn begin(
     services: &Services,
     caller: &Caller,
-    begun: Begun,
+    begun: UploadParams,
     part: Option<Part>,
     body: Body,
 ) -> Result<Upload, Refusal> {
     let writing = uploads::begin(&services.records, &services.intake, caller, begun).await?;
     match part {
-        Some(part) => go_on(services, caller, writing, part, body).await,
-        None => writing.leave().await,
+        Some(part) => append_part(services, caller, writing, part, body).await,
+        None => writing.release().await,
     }
 }
 
-async fn go_on(
+async fn append_part(
     services: &Services,
     caller: &Caller,
-    writing: Writing,
+    writing: UploadWriter,
     part: Part,
     body: Body,
 ) -> Result<Upload, Refusal> {
     let bytes = body.into_data_stream().map(|some| some.map_err(|_| Refusal::UploadBroken));
     let bytes = pin!(bytes);
-    let going_on = uploads::go_on(&services.records, caller, writing, part, bytes);
+    let going_on = uploads::append_part(&services.records, caller, writing, part, bytes);
     going_on.await.map(|(upload, _file)| upload)
 }
 
-async fn told(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
+async fn upload_status(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetUpload).await?;
     headers::check_version(&call.head.headers)?;
     let Services { records, intake, .. } = &*call.services;
@@ -180,7 +180,7 @@ async fn told(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
     let upload = found.map_err(|it| if is_passing(&it) { Refusal::UploadBusy } else { it })?;
     let mut response = StatusCode::OK.into_response();
     let headers = response.headers_mut();
-    tell_progress(&upload, headers);
+    set_progress_headers(&upload, headers);
     match upload.length {
         Some(length) => headers.insert(UPLOAD_LENGTH, length.into()),
         None => headers.insert(UPLOAD_DEFER_LENGTH, HeaderValue::from_static("1")),
@@ -201,12 +201,12 @@ async fn told(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
     Ok(response)
 }
 
-async fn patched(call: &ApiCall, upload: Id, body: Body) -> Result<Response, Problem> {
+async fn patch_upload(call: &ApiCall, upload: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UploadFile).await?;
     let headers = &call.head.headers;
     headers::check_version(headers)?;
-    if !headers::brings_bytes(headers)? {
-        return Err(Problem::MediaType { wanted: headers::BYTES });
+    if !headers::has_upload_body(headers)? {
+        return Err(Problem::MediaType { wanted: headers::UPLOAD_CONTENT_TYPE });
     }
     let at = headers::number(headers, &UPLOAD_OFFSET)?;
     let at = at.ok_or_else(|| Refusal::invalid("Upload-Offset", "is missing"))?;
@@ -222,15 +222,15 @@ async fn patched(call: &ApiCall, upload: Id, body: Body) -> Result<Response, Pro
     let work = async move {
         let max_file = caller.key.settings.max_file;
         let writing = services.intake.resume(&upload.id, max_file).await?;
-        go_on(&services, &caller, writing, part, body).await
+        append_part(&services, &caller, writing, part, body).await
     };
-    let upload = call.services.intake.to_its_end(work).await?;
+    let upload = call.services.intake.run_detached(work).await?;
     let mut response = StatusCode::NO_CONTENT.into_response();
-    tell_progress(&upload, response.headers_mut());
+    set_progress_headers(&upload, response.headers_mut());
     Ok(response)
 }
 
-async fn deleted(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
+async fn delete_upload(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UploadFile).await?;
     headers::check_version(&call.head.headers)?;
     uploads::remove(&call.services.intake, &caller, &upload.read()?).await?;
@@ -238,7 +238,7 @@ async fn deleted(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
 }
 
 /// Sets the headers for an upload's offset and expiry.
-fn tell_progress(upload: &Upload, headers: &mut HeaderMap) {
+fn set_progress_headers(upload: &Upload, headers: &mut HeaderMap) {
     headers.insert(UPLOAD_OFFSET, upload.received.into());
     let is_whole = upload.length == Some(upload.received);
     if let Some(until) = headers::date(upload.expires_at_ms).filter(|_| !is_whole) {

@@ -3,7 +3,7 @@
 use serde_json::json;
 use wcdn_proto::pb::admin::v1::{ChannelKind, Severity};
 
-use super::{Full, deliveries::DELIVERED, note};
+use super::{RowLimitReached, append_audit, deliveries::DELIVERED};
 use crate::{
     model::author::Author,
     store::{Store, StoreError, number, row::from_row, sql},
@@ -78,7 +78,7 @@ impl Store {
         &self,
         channel: &Channel,
         by: &Author,
-    ) -> Result<Result<(), Full>, StoreError> {
+    ) -> Result<Result<(), RowLimitReached>, StoreError> {
         let mut tx = self.write().await?;
         sqlx::query(
             "INSERT INTO alert_channels (name, kind, settings, least, enabled, created_by, \
@@ -98,7 +98,7 @@ impl Store {
         let count: i64 =
             sqlx::query_scalar("SELECT COUNT(*) FROM alert_channels").fetch_one(&mut *tx).await?;
         if count > MAX_CHANNELS {
-            return Ok(Err(Full(MAX_CHANNELS)));
+            return Ok(Err(RowLimitReached(MAX_CHANNELS)));
         }
         // Rejections and throttling applied to the old settings.
         sqlx::query("DELETE FROM alert_deliveries WHERE channel = $1 AND outcome <> $2")
@@ -110,7 +110,7 @@ impl Store {
             "kind": channel.kind.as_str_name(), "least": channel.least.as_str_name(),
             "enabled": channel.enabled,
         });
-        note(&mut tx, "alert_channel.set", &channel.name, detail, by).await?;
+        append_audit(&mut tx, "alert_channel.set", &channel.name, detail, by).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -145,13 +145,13 @@ impl Store {
             .bind(name)
             .execute(&mut *tx)
             .await?;
-        note(&mut tx, "alert_channel.delete", name, json!({}), by).await?;
+        append_audit(&mut tx, "alert_channel.delete", name, json!({}), by).await?;
         tx.commit().await?;
         Ok(true)
     }
 
     /// Records since when and why a channel is failing. A time of 0 marks it healthy.
-    pub(crate) async fn channel_did(
+    pub(crate) async fn set_channel_health(
         &self,
         name: &str,
         failing_since_ms: u64,

@@ -5,7 +5,7 @@ use wcdn_proto::NodeId;
 
 use crate::{
     model::{
-        audit::{Class, Draft},
+        audit::{AuditDraft, Class},
         author::Author,
         cordon::{Cause, Cordon},
     },
@@ -74,7 +74,7 @@ impl Store {
         .await?;
         if done.rows_affected() > 0 {
             let detail = json!({"reason": reason});
-            note(&mut tx, "node.cordon", &cordon.node, detail, by).await?;
+            append_audit(&mut tx, "node.cordon", &cordon.node, detail, by).await?;
         }
         Ok(tx.commit().await?)
     }
@@ -94,7 +94,7 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         if done.rows_affected() > 0 {
-            note(&mut tx, "node.uncordon", node, json!({"reason": reason}), by).await?;
+            append_audit(&mut tx, "node.uncordon", node, json!({"reason": reason}), by).await?;
         }
         Ok(tx.commit().await?)
     }
@@ -108,7 +108,7 @@ async fn begin(store: &Store, turn: Option<Fence>) -> Result<Tx, StoreError> {
     Ok(tx)
 }
 
-async fn note(
+async fn append_audit(
     tx: &mut Tx,
     action: &str,
     node: &NodeId,
@@ -116,6 +116,6 @@ async fn note(
     by: &Author,
 ) -> Result<(), StoreError> {
     let class = if by.key_id.is_empty() { Class::System } else { Class::Operation };
-    let done = Draft::done(class, action, by.clone());
-    audit::append(tx, &[Draft { target: node.to_string(), detail, ..done }]).await
+    let done = AuditDraft::done(class, action, by.clone());
+    audit::append(tx, &[AuditDraft { target: node.to_string(), detail, ..done }]).await
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::notices::queue;
 use crate::{
-    model::alert::{Delivery, Moment, Outcome},
+    model::alert::{AlertTimes, Delivery, Outcome},
     store::{Store, StoreError, Tx, jobs::Fence, number, row::from_row, sql},
 };
 
@@ -64,7 +64,7 @@ impl Store {
         &self,
         channel: &str,
         deliveries: &[Delivery],
-        at: Moment,
+        at: AlertTimes,
         fence: Fence,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
@@ -109,7 +109,7 @@ async fn mark_notified(
     channel: &str,
     alert: &str,
     sent_as_resolved: bool,
-    at: Moment,
+    at: AlertTimes,
 ) -> Result<(), StoreError> {
     let row: Option<(String, i64)> =
         sqlx::query_as("SELECT told, ended_at_ms FROM alerts WHERE id = $1")

@@ -11,14 +11,14 @@ use serde_json::json;
 use super::AlertRow;
 use crate::{
     model::{
-        alert::{AlertChanges, EndedAlert, Fate, Moment, Notice, Watched},
-        audit::Draft,
+        alert::{AlertChanges, AlertTimes, EndedAlert, Notice, NoticeDisposition, RuleSubject},
+        audit::AuditDraft,
     },
     store::{Store, StoreError, Tx, audit, jobs::Fence, number, row::from_row, sql},
 };
 
 /// Maximum number of notifications loaded at once. Those for one channel are merged into one message.
-const MOST: i64 = 5_000;
+const MAX_NOTICES_PER_READ: i64 = 5_000;
 
 from_row! {
     struct NoticeRow {
@@ -33,26 +33,26 @@ from_row! {
 
 impl Store {
     /// Loads the saved evaluation state of each rule and subject.
-    pub(crate) async fn alert_standings(&self) -> Result<Vec<(Watched, String)>, StoreError> {
+    pub(crate) async fn alert_rule_states(&self) -> Result<Vec<(RuleSubject, String)>, StoreError> {
         let rows: Vec<(String, String, String)> =
             sqlx::query_as("SELECT rule, subject, standing FROM alert_standings")
                 .fetch_all(&self.readers)
                 .await?;
-        let read = |(rule, subject, standing)| (Watched { rule, subject }, standing);
+        let read = |(rule, subject, standing)| (RuleSubject { rule, subject }, standing);
         Ok(rows.into_iter().map(read).collect())
     }
 
     /// Saves the changes from one evaluation.
-    pub(crate) async fn note_alerts(
+    pub(crate) async fn save_alert_changes(
         &self,
         changes: &AlertChanges,
-        at: Moment,
+        at: AlertTimes,
         fence: Fence,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         for (watched, standing) in &changes.standings {
-            stand(&mut tx, watched, standing.as_deref()).await?;
+            save_rule_state(&mut tx, watched, standing.as_deref()).await?;
         }
         let mut drafts = Vec::new();
         for alert in &changes.begun {
@@ -65,7 +65,7 @@ impl Store {
             let detail = json!({
                 "rule": alert.rule, "subject": alert.subject, "severity": severity, "summary": alert.summary,
             });
-            drafts.push(Draft::system("alert.begin", alert.id.clone(), detail));
+            drafts.push(AuditDraft::system("alert.begin", alert.id.clone(), detail));
         }
         for EndedAlert { id, watched, why } in &changes.ended {
             let told: Option<String> = sqlx::query_scalar(
@@ -79,7 +79,7 @@ impl Store {
                 queue(&mut tx, channel, id, true, at).await?;
             }
             let detail = json!({"rule": watched.rule, "subject": watched.subject, "why": why});
-            drafts.push(Draft::system("alert.end", id.clone(), detail));
+            drafts.push(AuditDraft::system("alert.end", id.clone(), detail));
         }
         for (alert, channels) in &changes.told {
             for channel in channels {
@@ -102,7 +102,7 @@ impl Store {
              ORDER BY n.channel, n.alert, n.ended LIMIT $2",
         )
         .bind(sql(now_ms))
-        .bind(MOST)
+        .bind(MAX_NOTICES_PER_READ)
         .fetch_all(&self.readers)
         .await?;
         let mut due: BTreeMap<String, Vec<Notice>> = BTreeMap::new();
@@ -121,14 +121,14 @@ impl Store {
     pub(crate) async fn settle_notices(
         &self,
         channel: &str,
-        notices: &[(Notice, Fate)],
+        notices: &[(Notice, NoticeDisposition)],
         fence: Fence,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         for (notice, fate) in notices {
-            if let Fate::Later(next_at_ms) = fate {
-                put_off(&mut tx, channel, notice, *next_at_ms).await?;
+            if let NoticeDisposition::Later(next_at_ms) = fate {
+                reschedule(&mut tx, channel, notice, *next_at_ms).await?;
                 continue;
             }
             sqlx::query(
@@ -164,7 +164,11 @@ impl Store {
     }
 }
 
-async fn stand(tx: &mut Tx, watched: &Watched, standing: Option<&str>) -> Result<(), StoreError> {
+async fn save_rule_state(
+    tx: &mut Tx,
+    watched: &RuleSubject,
+    standing: Option<&str>,
+) -> Result<(), StoreError> {
     let statement = match standing {
         None => sqlx::query("DELETE FROM alert_standings WHERE rule = $1 AND subject = $2"),
         Some(_) => sqlx::query(
@@ -185,7 +189,7 @@ pub(super) async fn queue(
     channel: &str,
     alert: &str,
     is_end: bool,
-    at: Moment,
+    at: AlertTimes,
 ) -> Result<(), StoreError> {
     sqlx::query(
         "INSERT INTO alert_notices (channel, alert, ended, queued_at_ms, next_at_ms, tries) \
@@ -201,7 +205,7 @@ pub(super) async fn queue(
     Ok(())
 }
 
-async fn put_off(
+async fn reschedule(
     tx: &mut Tx,
     channel: &str,
     notice: &Notice,

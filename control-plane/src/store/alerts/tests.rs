@@ -7,7 +7,10 @@ use wcdn_proto::pb::admin::v1::{Alert, AlertRule, ChannelKind, Severity, Silence
 use super::*;
 use crate::{
     model::{
-        alert::{AlertChanges, Delivery, EndedAlert, Fate, Moment, Notice, Outcome, Watched},
+        alert::{
+            AlertChanges, AlertTimes, Delivery, EndedAlert, Notice, NoticeDisposition, Outcome,
+            RuleSubject,
+        },
         cordon::{Cause, Cordon},
     },
     store::{
@@ -30,12 +33,12 @@ async fn turn(store: &Store) -> Fence {
 }
 
 /// Whoever is to hear of it hears half a minute later.
-fn at(now_ms: u64) -> Moment {
-    Moment { now_ms, tell_ms: now_ms + 30_000 }
+fn at(now_ms: u64) -> AlertTimes {
+    AlertTimes { now_ms, tell_ms: now_ms + 30_000 }
 }
 
-fn watched() -> Watched {
-    Watched { rule: "errors".to_owned(), subject: "eu".to_owned() }
+fn watched() -> RuleSubject {
+    RuleSubject { rule: "errors".to_owned(), subject: "eu".to_owned() }
 }
 
 /// An alert begins, and these are to hear of it.
@@ -48,7 +51,7 @@ async fn begin(store: &Store, fence: Fence, now_ms: u64, channels: &[&str]) {
         told: vec![("alr_1".to_owned(), channels)],
         ended: Vec::new(),
     };
-    store.note_alerts(&changes, at(now_ms), fence).await.unwrap();
+    store.save_alert_changes(&changes, at(now_ms), fence).await.unwrap();
 }
 
 async fn end(store: &Store, fence: Fence, now_ms: u64) {
@@ -58,7 +61,7 @@ async fn end(store: &Store, fence: Fence, now_ms: u64) {
         ended: vec![ended],
         ..AlertChanges::default()
     };
-    store.note_alerts(&changes, at(now_ms), fence).await.unwrap();
+    store.save_alert_changes(&changes, at(now_ms), fence).await.unwrap();
 }
 
 /// What is due: the channel, and whether it is an end.
@@ -76,13 +79,14 @@ fn delivery(recipient: &str, is_resolved: bool, outcome: Outcome) -> Delivery {
 }
 
 /// All that is due of a channel comes to this. Notices that are done were delivered.
-async fn settle(store: &Store, fence: Fence, channel: &str, now_ms: u64, fate: Fate) {
+async fn settle(store: &Store, fence: Fence, channel: &str, now_ms: u64, fate: NoticeDisposition) {
     let due = store.due_notices(now_ms).await.unwrap().remove(channel).unwrap();
-    if fate == Fate::Done {
+    if fate == NoticeDisposition::Done {
         let sent = [delivery("", due[0].alert.ended_at_ms > 0, Outcome::Delivered)];
         store.record_alert_deliveries(channel, &sent, at(now_ms), fence).await.unwrap();
     }
-    let fates: Vec<(Notice, Fate)> = due.into_iter().map(|notice| (notice, fate)).collect();
+    let fates: Vec<(Notice, NoticeDisposition)> =
+        due.into_iter().map(|notice| (notice, fate)).collect();
     store.settle_notices(channel, &fates, fence).await.unwrap();
 }
 
@@ -99,7 +103,7 @@ async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolutio
         delivery("4", false, Outcome::ThrottledUntil(950_000)),
     ];
     store.record_alert_deliveries("sms", &attempts, at(30_000), first).await.unwrap();
-    settle(&store, first, "sms", 30_000, Fate::Later(900_000)).await;
+    settle(&store, first, "sms", 30_000, NoticeDisposition::Later(900_000)).await;
 
     let second = turn(&store).await;
     let stale = store.record_alert_deliveries("sms", &attempts, at(31_000), first).await;
@@ -109,7 +113,7 @@ async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolutio
 
     end(&store, second, 40_000).await;
     assert_eq!(due(&store, 70_000).await, [("sms".to_owned(), false), ("sms".to_owned(), true)]);
-    settle(&store, second, "sms", 70_000, Fate::Done).await;
+    settle(&store, second, "sms", 70_000, NoticeDisposition::Done).await;
     assert!(store.alert_deliveries("sms").await.unwrap().is_empty());
     assert_eq!(store.alerts(true, "", 9).await.unwrap()[0].told, ["sms"]);
 }
@@ -121,13 +125,13 @@ async fn each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended(ba
     assert!(due(&store, 30_000).await.is_empty(), "others may join");
     let begun = |name: &str| (name.to_owned(), false);
     assert_eq!(due(&store, 31_000).await, [begun("mail"), begun("pager")]);
-    settle(&store, fence, "mail", 31_000, Fate::Done).await;
-    settle(&store, fence, "pager", 31_000, Fate::Later(60_000)).await;
+    settle(&store, fence, "mail", 31_000, NoticeDisposition::Done).await;
+    settle(&store, fence, "pager", 31_000, NoticeDisposition::Later(60_000)).await;
     end(&store, fence, 40_000).await;
     assert_eq!(due(&store, 60_000).await, [begun("pager")]);
-    settle(&store, fence, "pager", 60_000, Fate::Done).await;
+    settle(&store, fence, "pager", 60_000, NoticeDisposition::Done).await;
     assert_eq!(due(&store, 70_000).await, [("mail".to_owned(), true)], "pager heard of both");
-    settle(&store, fence, "mail", 70_000, Fate::Done).await;
+    settle(&store, fence, "mail", 70_000, NoticeDisposition::Done).await;
     assert!(due(&store, 9_000_000).await.is_empty());
     assert!(store.alerts(false, "", 9).await.unwrap().is_empty());
     let alerts = store.alerts(true, "", 9).await.unwrap();
@@ -145,7 +149,8 @@ async fn an_end_is_told_even_if_it_came_while_the_beginning_was_sent(backend: Ba
     end(&store, fence, 31_000).await;
     let firing = [delivery("", false, Outcome::Delivered)];
     store.record_alert_deliveries("mail", &firing, at(32_000), fence).await.unwrap();
-    let told: Vec<(Notice, Fate)> = sent.into_iter().map(|notice| (notice, Fate::Done)).collect();
+    let told: Vec<(Notice, NoticeDisposition)> =
+        sent.into_iter().map(|notice| (notice, NoticeDisposition::Done)).collect();
     store.settle_notices("mail", &told, fence).await.unwrap();
     assert_eq!(due(&store, 62_000).await, [("mail".to_owned(), true)]);
 }
@@ -157,17 +162,17 @@ async fn whoever_lost_the_job_writes_nothing_and_whoever_has_it_goes_on(backend:
     let other = turn(&store).await;
     let ended = EndedAlert { id: "alr_1".to_owned(), watched: watched(), why: "it is well" };
     let changes = AlertChanges { ended: vec![ended], ..AlertChanges::default() };
-    let refused = store.note_alerts(&changes, at(1), one).await;
+    let refused = store.save_alert_changes(&changes, at(1), one).await;
     assert!(matches!(refused, Err(StoreError::Superseded { .. })), "{refused:?}");
-    assert_eq!(store.alert_standings().await.unwrap(), [(watched(), "{}".to_owned())]);
+    assert_eq!(store.alert_rule_states().await.unwrap(), [(watched(), "{}".to_owned())]);
     assert_eq!(due(&store, 30_000).await, [("mail".to_owned(), false)]);
     end(&store, other, 31_000).await;
-    assert!(store.alert_standings().await.unwrap().is_empty());
+    assert!(store.alert_rule_states().await.unwrap().is_empty());
 }
 
 async fn a_node_that_somebody_cordoned_is_not_returned_by_itself(backend: Backend) {
     let (_folder, store) = backend.store().await;
-    let (fence, ann) = (turn(&store).await, Author::program("ann"));
+    let (fence, ann) = (turn(&store).await, Author::internal("ann"));
     let node: wcdn_proto::NodeId = "eu-1".parse().unwrap();
     let cordon = |cause| {
         let (reason, by) = (format!("{cause:?}"), "ann".to_owned());
@@ -188,15 +193,15 @@ async fn a_node_that_somebody_cordoned_is_not_returned_by_itself(backend: Backen
     store.uncordon(&node, "", &ann, None).await.unwrap();
     assert!(causes().await.is_empty());
     let hour = Duration::from_secs(3_600);
-    let counted = store.count_entries("node.cordon", hour, now_ms()).await.unwrap();
+    let counted = store.count_audit_entries("node.cordon", hour, now_ms()).await.unwrap();
     assert_eq!(counted, (2, "eu-1".to_owned()));
-    let none = store.count_entries("node.cordon", hour, now_ms() + 7_200_000).await.unwrap();
+    let none = store.count_audit_entries("node.cordon", hour, now_ms() + 7_200_000).await.unwrap();
     assert_eq!(none.0, 0);
 }
 
 async fn what_was_set_is_listed_until_it_is_removed(backend: Backend) {
     let (_folder, store) = backend.store().await;
-    let ann = Author::program("ann");
+    let ann = Author::internal("ann");
     let rule = AlertRule { name: "errors".to_owned(), bound: 5.0, ..AlertRule::default() };
     for _twice in 0..2 {
         store.set_alert_rule(&rule, &ann).await.unwrap().unwrap();
@@ -224,8 +229,8 @@ async fn what_was_set_is_listed_until_it_is_removed(backend: Backend) {
         created_by: "ann".to_owned(),
     };
     store.set_channel(&channel, &ann).await.unwrap().unwrap();
-    store.channel_did("mail", 5, "no way").await.unwrap();
-    let figures = store.stored_figures(now_ms()).await.unwrap();
+    store.set_channel_health("mail", 5, "no way").await.unwrap();
+    let figures = store.alert_metrics(now_ms()).await.unwrap();
     assert_eq!(figures.channels, [("mail".to_owned(), true)]);
     store.reseal_channel(&channel, &[3]).await.unwrap();
     let listed = store.channels().await.unwrap();

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use wcdn_proto::pb::admin::v1::VersionState;
 
-use super::{FileRefused, present, touch};
+use super::{FileRefused, load_existing, touch};
 use crate::{
     model::{
-        audit::{Class, Draft},
+        audit::{AuditDraft, Class},
         blob_key::BlobKey,
+        fence::Fence,
         file::{File, FileId, MAX_FIELDS, MAX_TAGS, NewVersion},
-        import::Link,
+        import::LinkedContent,
         media_type,
-        turn::Fence,
         vault::Vault,
     },
     store::{
@@ -22,14 +22,14 @@ use crate::{
         names, now_ms, sql, tagged, traffic,
         transaction::retry_deadlocks,
         uploaded::{self, certify, scope},
-        uploads::Turn,
+        uploads::UploadLease,
         vaults,
     },
 };
 
 /// The result of adding a version.
 #[derive(Debug)]
-pub(crate) struct Added {
+pub(crate) struct AddedVersion {
     pub(crate) file: File,
     /// Whether the spooled bytes are still needed. They are not if the same content was uploaded before.
     pub(crate) is_kept: bool,
@@ -37,16 +37,16 @@ pub(crate) struct Added {
 
 /// The source of a version's bytes.
 #[derive(Clone, Copy)]
-enum Way<'a> {
+enum VersionSource<'a> {
     AtOnce,
     /// A resumable upload, which is linked to the new version.
-    InParts(&'a Turn),
+    InParts(&'a UploadLease),
     /// Content that is already on Walrus.
-    Linked(&'a Link),
+    Linked(&'a LinkedContent),
 }
 
 /// The existing file that a version is added to.
-struct Known {
+struct ExistingFile {
     id: FileId,
     /// The blob of the current version.
     blob: BlobKey,
@@ -57,7 +57,7 @@ struct Known {
     metadata: BTreeMap<String, String>,
 }
 
-impl Known {
+impl ExistingFile {
     /// Checks the limits on tags and metadata after a merge with those of `new`. A file that is already above a limit can be
     /// uploaded again as long as nothing is added.
     fn exceeded_by(&self, new: &NewVersion) -> Option<FileRefused> {
@@ -79,53 +79,53 @@ impl Store {
     pub(crate) async fn add_version(
         &self,
         new: &NewVersion,
-    ) -> Result<Result<Added, FileRefused>, StoreError> {
-        self.add(new, Way::AtOnce, None).await
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        self.add(new, VersionSource::AtOnce, None).await
     }
 
     /// Adds a version on behalf of a singleton job, checking its fence.
-    pub(crate) async fn add_version_in(
+    pub(crate) async fn add_version_fenced(
         &self,
         new: &NewVersion,
         fence: Fence,
-    ) -> Result<Result<Added, FileRefused>, StoreError> {
-        self.add(new, Way::AtOnce, Some(fence)).await
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        self.add(new, VersionSource::AtOnce, Some(fence)).await
     }
 
     /// Adds a version from a resumable upload, and marks the upload as complete in the same transaction.
-    pub(crate) async fn add_version_of(
+    pub(crate) async fn add_version_from_upload(
         &self,
         new: &NewVersion,
-        turn: &Turn,
-    ) -> Result<Result<Added, FileRefused>, StoreError> {
-        self.add(new, Way::InParts(turn), None).await
+        turn: &UploadLease,
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        self.add(new, VersionSource::InParts(turn), None).await
     }
 
     /// Adds a version whose content is already on Walrus. A singleton job passes its fence.
     pub(crate) async fn add_link(
         &self,
         new: &NewVersion,
-        link: &Link,
+        link: &LinkedContent,
         fence: Option<Fence>,
-    ) -> Result<Result<Added, FileRefused>, StoreError> {
-        self.add(new, Way::Linked(link), fence).await
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        self.add(new, VersionSource::Linked(link), fence).await
     }
 
     async fn add(
         &self,
         new: &NewVersion,
-        way: Way<'_>,
+        way: VersionSource<'_>,
         fence: Option<Fence>,
-    ) -> Result<Result<Added, FileRefused>, StoreError> {
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
         retry_deadlocks(|| self.try_add(new, way, fence)).await
     }
 
     async fn try_add(
         &self,
         new: &NewVersion,
-        way: Way<'_>,
+        way: VersionSource<'_>,
         fence: Option<Fence>,
-    ) -> Result<Result<Added, FileRefused>, StoreError> {
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
         let mut tx = self.write().await?;
         if let Some(fence) = fence {
             fence.hold(&mut tx).await?;
@@ -133,7 +133,7 @@ impl Store {
         let Some(vault) = vaults::locked(&mut tx, &new.vault).await? else {
             return Ok(Err(FileRefused::NoVault));
         };
-        let mut known = known(&mut tx, new).await?;
+        let mut known = find_existing(&mut tx, new).await?;
         if let Some(file) = &known
             && bulk::is_being_deleted(&mut tx, &file.id).await?
         {
@@ -156,24 +156,26 @@ impl Store {
         let current = known.as_ref().filter(|_| is_same).map(|known| known.blob);
         let key = scope::row_for(&mut tx, &vault, of_blob, current).await?;
         let is_kept = match way {
-            Way::Linked(link) => linked(&mut tx, key, link).await.map(|()| false)?,
-            Way::AtOnce | Way::InParts(_) => {
+            VersionSource::Linked(link) => {
+                record_linked_blob(&mut tx, key, link).await.map(|()| false)?
+            }
+            VersionSource::AtOnce | VersionSource::InParts(_) => {
                 uploaded::receive(&mut tx, key, &vault, of_blob).await?
             }
         };
         // Linked content is not preloaded, so nothing waits for it to be served.
-        let served_at_ms = if matches!(way, Way::Linked(_)) { -1 } else { 0 };
+        let served_at_ms = if matches!(way, VersionSource::Linked(_)) { -1 } else { 0 };
         let (is_first, was_latest) =
             (known.is_none(), known.as_ref().is_none_or(|it| it.is_latest));
         let id = match known {
-            Some(known) => again(&mut tx, known, key, new, is_same, served_at_ms).await?,
-            None => first(&mut tx, key, new, served_at_ms).await?,
+            Some(known) => add_to_existing(&mut tx, known, key, new, is_same, served_at_ms).await?,
+            None => create_file(&mut tx, key, new, served_at_ms).await?,
         };
         let is_retyped = is_same && retype(&mut tx, &id, &new.media_type).await?;
-        vaults::count(&mut tx, vault.id.as_str(), i64::from(is_first), sql(more)).await?;
-        let file = present(&mut tx, &id).await?;
-        if let Way::InParts(turn) = way
-            && !turn.became(&mut tx, &file).await?
+        vaults::adjust_counters(&mut tx, vault.id.as_str(), i64::from(is_first), sql(more)).await?;
+        let file = load_existing(&mut tx, &id).await?;
+        if let VersionSource::InParts(turn) = way
+            && !turn.complete(&mut tx, &file).await?
         {
             return Ok(Err(FileRefused::Superseded));
         }
@@ -186,28 +188,32 @@ impl Store {
         // back.
         let is_there = file.current.stored.state == VersionState::Certified;
         if is_retyped || !is_same && (is_there || !was_latest) {
-            names::moved(&mut tx, vault.id.as_str(), file.name.as_str().as_bytes()).await?;
+            names::enqueue_file(&mut tx, vault.id.as_str(), file.name.as_str().as_bytes()).await?;
         }
-        if !is_same && !matches!(way, Way::Linked(_)) {
-            traffic::uploaded(&mut tx, &vault, new.blob.length).await?;
+        if !is_same && !matches!(way, VersionSource::Linked(_)) {
+            traffic::record_upload(&mut tx, &vault, new.blob.length).await?;
         }
-        audit::append(&mut tx, &[draft(&vault, &file, new, way)]).await?;
+        audit::append(&mut tx, &[audit_draft(&vault, &file, new, way)]).await?;
         tx.commit().await?;
-        Ok(Ok(Added { file, is_kept }))
+        Ok(Ok(AddedVersion { file, is_kept }))
     }
 }
 
 /// Records content that is on Walrus. If it had been lost, republishes the names of other files with the same bytes.
-async fn linked(tx: &mut Tx, key: BlobKey, link: &Link) -> Result<(), StoreError> {
+async fn record_linked_blob(
+    tx: &mut Tx,
+    key: BlobKey,
+    link: &LinkedContent,
+) -> Result<(), StoreError> {
     let was_lost = certify::is_lost(tx, key).await?;
     imports::link(tx, key, link).await?;
     if was_lost {
-        names::moved_with(tx, &[key.to_vec()]).await?;
+        names::enqueue_for_blobs(tx, &[key.to_vec()]).await?;
     }
     Ok(())
 }
 
-async fn known(tx: &mut Tx, new: &NewVersion) -> Result<Option<Known>, StoreError> {
+async fn find_existing(tx: &mut Tx, new: &NewVersion) -> Result<Option<ExistingFile>, StoreError> {
     type Found = (String, Vec<u8>, i64, i64, String, String);
     let found: Option<Found> = sqlx::query_as(
         "SELECT f.id, r.blob, f.latest, f.current, f.tags, f.metadata FROM files f \
@@ -219,12 +225,12 @@ async fn known(tx: &mut Tx, new: &NewVersion) -> Result<Option<Known>, StoreErro
     .fetch_optional(&mut **tx)
     .await?;
     let known = |(id, blob, latest, current, tags, metadata): Found| {
-        Ok(Known {
+        Ok(ExistingFile {
             id: id.parse().map_err(|()| super::DAMAGED)?,
             blob: BlobKey::parse(&blob).ok_or(super::DAMAGED)?,
             latest,
             is_latest: current == latest,
-            tags: tagged::parted(&tags),
+            tags: tagged::decode(&tags),
             metadata: serde_json::from_str(&metadata).map_err(|_| super::DAMAGED)?,
         })
     };
@@ -236,10 +242,10 @@ async fn release_name(tx: &mut Tx, file: &FileId, new: &NewVersion) -> Result<()
     let (now, trash) = (now_ms(), sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2"));
     trash.bind(sql(now)).bind(file.as_str()).execute(&mut **tx).await?;
     touch(tx, file, now).await?;
-    names::moved(tx, new.vault.as_str(), new.name.as_str().as_bytes()).await
+    names::enqueue_file(tx, new.vault.as_str(), new.name.as_str().as_bytes()).await
 }
 
-async fn first(
+async fn create_file(
     tx: &mut Tx,
     key: BlobKey,
     new: &NewVersion,
@@ -255,7 +261,7 @@ async fn first(
     .bind(new.vault.as_str())
     .bind(new.name.as_str().as_bytes())
     .bind(new.name.folded())
-    .bind(tagged::joined(&new.tags))
+    .bind(tagged::encode(&new.tags))
     .bind(json!(new.metadata).to_string())
     .bind(sql(now))
     .execute(&mut **tx)
@@ -265,15 +271,15 @@ async fn first(
     Ok(id)
 }
 
-async fn again(
+async fn add_to_existing(
     tx: &mut Tx,
-    known: Known,
+    known: ExistingFile,
     key: BlobKey,
     new: &NewVersion,
     is_same: bool,
     served_at_ms: i64,
 ) -> Result<FileId, StoreError> {
-    let Known { id, latest, mut tags, mut metadata, .. } = known;
+    let ExistingFile { id, latest, mut tags, mut metadata, .. } = known;
     for tag in &new.tags {
         if !tags.contains(tag) {
             tags.push(tag.clone());
@@ -281,7 +287,7 @@ async fn again(
     }
     metadata.extend(new.metadata.clone());
     sqlx::query("UPDATE files SET tags = $1, metadata = $2 WHERE id = $3")
-        .bind(tagged::joined(&tags))
+        .bind(tagged::encode(&tags))
         .bind(json!(metadata).to_string())
         .bind(id.as_str())
         .execute(&mut **tx)
@@ -333,12 +339,14 @@ async fn insert(
     Ok(())
 }
 
-fn draft(vault: &Vault, file: &File, new: &NewVersion, way: Way<'_>) -> Draft {
+fn audit_draft(vault: &Vault, file: &File, new: &NewVersion, way: VersionSource<'_>) -> AuditDraft {
     let (action, blob) = match way {
-        Way::Linked(link) => ("file.import", link.content.to_string()),
-        Way::AtOnce | Way::InParts(_) => ("file.upload", new.blob.id.to_string()),
+        VersionSource::Linked(link) => ("file.import", link.content.to_string()),
+        VersionSource::AtOnce | VersionSource::InParts(_) => {
+            ("file.upload", new.blob.id.to_string())
+        }
     };
-    let done = Draft::done(Class::Operation, action, new.by.clone());
+    let done = AuditDraft::done(Class::Operation, action, new.by.clone());
     let detail = json!({
         "vault": vault.name,
         "name": file.name.as_str(),
@@ -346,5 +354,5 @@ fn draft(vault: &Vault, file: &File, new: &NewVersion, way: Way<'_>) -> Draft {
         "blob": blob,
         "bytes": new.blob.length,
     });
-    Draft { target: file.id.to_string(), detail, ..done }
+    AuditDraft { target: file.id.to_string(), detail, ..done }
 }

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{FileRefused, present, touch};
+use super::{FileRefused, load_existing, touch};
 use crate::{
     model::{
-        audit::{Class, Draft},
+        audit::{AuditDraft, Class},
         author::Author,
         file::{File, FileId, FileName},
         vault::VaultId,
@@ -51,7 +51,7 @@ impl Store {
         by: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
         let mut tx = self.write().await?;
-        let Some(before) = locked(&mut tx, id, change.vault.as_ref()).await? else {
+        let Some(before) = lock_and_load(&mut tx, id, change.vault.as_ref()).await? else {
             return Ok(Err(FileRefused::Unknown));
         };
         if revision != 0 && revision != before.revision {
@@ -75,7 +75,7 @@ impl Store {
         .bind(vault.as_str())
         .bind(name.as_str().as_bytes())
         .bind(name.folded())
-        .bind(tagged::joined(&tags))
+        .bind(tagged::encode(&tags))
         .bind(json!(metadata).to_string())
         .bind(id.as_str())
         .execute(&mut *tx)
@@ -90,13 +90,13 @@ impl Store {
         }
         tagged::set(&mut tx, id.as_str(), &tags).await?;
         touch(&mut tx, id, now_ms()).await?;
-        let after = present(&mut tx, id).await?;
+        let after = load_existing(&mut tx, id).await?;
         if (&before.vault, &before.name) != (&after.vault, &after.name) {
-            moved(&mut tx, &before).await?;
-            moved(&mut tx, &after).await?;
+            queue_name_change(&mut tx, &before).await?;
+            queue_name_change(&mut tx, &after).await?;
         }
-        let detail = json!({"before": told(&before), "after": told(&after)});
-        audit::append(&mut tx, &[draft("file.update", id, detail, by)]).await?;
+        let detail = json!({"before": audit_snapshot(&before), "after": audit_snapshot(&after)});
+        audit::append(&mut tx, &[audit_draft("file.update", id, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(after))
     }
@@ -118,7 +118,7 @@ impl Store {
         by: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
         let mut tx = self.write().await?;
-        let Some(before) = locked(&mut tx, id, None).await? else {
+        let Some(before) = lock_and_load(&mut tx, id, None).await? else {
             return Ok(Err(FileRefused::Unknown));
         };
         let there: Option<i64> =
@@ -136,13 +136,13 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         touch(&mut tx, id, now_ms()).await?;
-        let after = present(&mut tx, id).await?;
+        let after = load_existing(&mut tx, id).await?;
         if before.current.number != number {
-            moved(&mut tx, &after).await?;
+            queue_name_change(&mut tx, &after).await?;
         }
         let (name, before) = (after.name.as_str(), before.current.number);
         let detail = json!({"name": name, "before": before, "after": number});
-        audit::append(&mut tx, &[draft("file.use", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_draft("file.use", id, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(after))
     }
@@ -164,7 +164,7 @@ impl Store {
         by: &Author,
     ) -> Result<Result<(), FileRefused>, StoreError> {
         let mut tx = self.write().await?;
-        let Some(file) = locked(&mut tx, id, None).await? else {
+        let Some(file) = lock_and_load(&mut tx, id, None).await? else {
             return Ok(Err(FileRefused::Unknown));
         };
         if is_trashed == (file.trashed_at_ms > 0) {
@@ -181,16 +181,16 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         touch(&mut tx, id, now).await?;
-        names::moved(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;
+        names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;
         let action = if is_trashed { "file.trash" } else { "file.restore" };
         let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
-        audit::append(&mut tx, &[draft(action, id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_draft(action, id, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
 
     /// Counts the files that were trashed before `before_ms`.
-    pub(crate) async fn long_trashed(&self, before_ms: u64) -> Result<u64, StoreError> {
+    pub(crate) async fn count_trashed_before(&self, before_ms: u64) -> Result<u64, StoreError> {
         let count: i64 = sqlx::query_scalar(
             "SELECT COUNT(*) FROM files WHERE trashed_at_ms > 0 AND trashed_at_ms < $1",
         )
@@ -202,7 +202,7 @@ impl Store {
 }
 
 /// Reads a file after locking its vault, and the vault that it moves to. Every change of a file takes that lock first.
-async fn locked(
+async fn lock_and_load(
     tx: &mut Tx,
     id: &FileId,
     destination: Option<&VaultId>,
@@ -212,9 +212,9 @@ async fn locked(
 }
 
 /// Queues a name change for the edges, unless the file is in the trash, where its name does not resolve.
-async fn moved(tx: &mut Tx, file: &File) -> Result<(), StoreError> {
+async fn queue_name_change(tx: &mut Tx, file: &File) -> Result<(), StoreError> {
     match file.trashed_at_ms {
-        0 => names::moved(tx, file.vault.as_str(), file.name.as_str().as_bytes()).await,
+        0 => names::enqueue_file(tx, file.vault.as_str(), file.name.as_str().as_bytes()).await,
         _ => Ok(()),
     }
 }
@@ -255,12 +255,12 @@ async fn move_bytes(
     if most > 0 && sql(vault.bytes).saturating_add(bytes) > sql(most) {
         return Ok(Err(FileRefused::VaultFull { most }));
     }
-    vaults::count(tx, from.as_str(), -1, -bytes).await?;
-    vaults::count(tx, to.as_str(), 1, bytes).await?;
+    vaults::adjust_counters(tx, from.as_str(), -1, -bytes).await?;
+    vaults::adjust_counters(tx, to.as_str(), 1, bytes).await?;
     Ok(Ok(()))
 }
 
-fn told(file: &File) -> Value {
+fn audit_snapshot(file: &File) -> Value {
     json!({
         "vault": file.vault_name,
         "name": file.name.as_str(),
@@ -269,7 +269,7 @@ fn told(file: &File) -> Value {
     })
 }
 
-fn draft(action: &str, id: &FileId, detail: Value, by: &Author) -> Draft {
-    let done = Draft::done(Class::Operation, action, by.clone());
-    Draft { target: id.to_string(), detail, ..done }
+fn audit_draft(action: &str, id: &FileId, detail: Value, by: &Author) -> AuditDraft {
+    let done = AuditDraft::done(Class::Operation, action, by.clone());
+    AuditDraft { target: id.to_string(), detail, ..done }
 }

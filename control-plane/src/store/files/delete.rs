@@ -9,7 +9,7 @@ use crate::{
     model::{
         change::bulk::{BATCH_FILES, FilePath, Task},
         file_change::Deletion,
-        webhook::Involved,
+        webhook::AffectedFile,
     },
     store::{
         ROWS, Store, StoreError, Tx, keys, sql, statement::Statement, transaction::lock_vaults_of,
@@ -27,7 +27,7 @@ pub(in crate::store) struct Deleted {
     /// Names that no longer resolve.
     pub(in crate::store) names: Vec<FilePath>,
     /// Each of the files, for webhooks.
-    pub(in crate::store) files: Vec<Involved>,
+    pub(in crate::store) files: Vec<AffectedFile>,
 }
 
 impl Store {
@@ -100,7 +100,7 @@ pub(super) fn page_statement(
     most: usize,
 ) -> Statement {
     let mut select = Statement::new(tx, "SELECT f.id, f.name FROM files f WHERE ");
-    still(&mut select, deletion, created_until_ms);
+    push_delete_condition(&mut select, deletion, created_until_ms);
     match deletion {
         Deletion::OfVault(_) => {
             select.push(" AND f.name >= ").bind(from.to_vec()).push(" ORDER BY f.name")
@@ -112,7 +112,11 @@ pub(super) fn page_statement(
 }
 
 /// Adds the condition that file `f` is still to be deleted.
-fn still(select: &mut Statement, deletion: &Deletion, created_until_ms: Option<u64>) {
+fn push_delete_condition(
+    select: &mut Statement,
+    deletion: &Deletion,
+    created_until_ms: Option<u64>,
+) {
     match deletion {
         Deletion::Files(_) => select.push("1 = 1"),
         Deletion::OfVault(vault) => select.push("f.vault = ").bind(vault.to_string()),
@@ -139,7 +143,7 @@ async fn delete(
     // A file may have been restored, moved or replaced before the lock. As a column, the condition cannot make the planner
     // scan a vault.
     let mut select = Statement::new(tx, "SELECT f.id, CAST(CASE WHEN ");
-    still(&mut select, deletion, created_until_ms);
+    push_delete_condition(&mut select, deletion, created_until_ms);
     select.push(" THEN 1 ELSE 0 END AS BIGINT) FROM files f WHERE f.id IN ");
     select.list(ids.iter().cloned());
     let ids: Vec<(String, i64)> = select.build_as().fetch_all(&mut **tx).await?;
@@ -166,7 +170,7 @@ async fn delete(
     }
     for (vault, (files, bytes)) in counts {
         let files = i64::try_from(files.len()).unwrap_or(i64::MAX);
-        vaults::count(tx, vault, -files, -bytes).await?;
+        vaults::adjust_counters(tx, vault, -files, -bytes).await?;
     }
     for (key, bytes) in of_keys {
         keys::usage::remove(tx, key, bytes).await?;
@@ -184,7 +188,7 @@ async fn delete(
     let led = gone.iter().filter(|(.., trashed_at_ms)| *trashed_at_ms == 0);
     let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
     let names = led.map(|(_, vault, name, _)| (vault.clone(), text(name))).collect();
-    let file = |(id, vault, name, _): (String, String, Vec<u8>, i64)| Involved::Gone {
+    let file = |(id, vault, name, _): (String, String, Vec<u8>, i64)| AffectedFile::Gone {
         id,
         vault,
         name: text(&name),

@@ -11,7 +11,7 @@ use super::{Row, select};
 use crate::{
     model::{
         file::{File, FileId},
-        vault::{Reach, VaultId},
+        vault::{VaultId, VaultScope},
     },
     store::{Store, StoreError, Tx, statement::Statement},
 };
@@ -21,7 +21,7 @@ use crate::{
 pub(crate) struct FileQuery {
     /// One vault, or `None` for all vaults that the caller can access.
     pub(crate) vault: Option<VaultId>,
-    pub(crate) reach: Reach,
+    pub(crate) reach: VaultScope,
     /// File name prefix.
     pub(crate) prefix: String,
     /// Lowercase substring of the file name.
@@ -37,7 +37,7 @@ pub(crate) struct FileQuery {
 
 /// A list position: the vault, name and ID of the last file on a page.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Last {
+pub(crate) struct ListPosition {
     pub(crate) vault: String,
     pub(crate) name: Vec<u8>,
     pub(crate) id: String,
@@ -48,10 +48,10 @@ pub(crate) struct Last {
 pub(crate) struct FileBatch {
     pub(crate) files: Vec<File>,
     /// Set if the scan stopped before it had found enough files. The list continues after this position.
-    pub(crate) resume: Option<Last>,
+    pub(crate) resume: Option<ListPosition>,
 }
 
-impl Last {
+impl ListPosition {
     /// Returns the page token for the position of a file.
     pub(crate) fn encode(file: &File) -> Vec<u8> {
         let (vault, id) = (file.vault.to_string(), file.id.to_string());
@@ -77,7 +77,7 @@ impl Last {
 }
 
 /// Returns the exclusive upper bound of all byte strings with this prefix, or `None` if there is none.
-pub(in crate::store) fn end_of(prefix: &[u8]) -> Option<Vec<u8>> {
+pub(in crate::store) fn prefix_upper_bound(prefix: &[u8]) -> Option<Vec<u8>> {
     let last = prefix.iter().rposition(|byte| *byte < u8::MAX)?;
     let mut end = prefix[..=last].to_vec();
     end[last] += 1;
@@ -89,7 +89,7 @@ impl Store {
     pub(crate) async fn list_files(
         &self,
         query: &FileQuery,
-        after: &Last,
+        after: &ListPosition,
         most: u32,
     ) -> Result<FileBatch, StoreError> {
         self.list_within(query, after, most, BUDGET).await
@@ -98,7 +98,7 @@ impl Store {
     async fn list_within(
         &self,
         query: &FileQuery,
-        after: &Last,
+        after: &ListPosition,
         most: u32,
         budget: Budget,
     ) -> Result<FileBatch, StoreError> {

@@ -10,12 +10,12 @@ use sqlx::AnyConnection;
 use self::sharing::Claims;
 use super::blob;
 use crate::{
-    model::{change::bulk::Cursor, file_change::Selector, vault::Reach},
+    model::{change::bulk::Cursor, file_change::Selector, vault::VaultScope},
     store::{
         ROWS, Store, StoreError,
-        files::list::end_of,
+        files::list::prefix_upper_bound,
         statement::Statement,
-        vaults::{composed, escaped, within},
+        vaults::{composed, escape_like, restrict_to_reach},
     },
 };
 
@@ -76,7 +76,7 @@ impl Store {
         );
         vault_matches(&mut count, selector);
         count.push(")");
-        brought(&mut count, &selector.reach);
+        exclude_linked_content(&mut count, &selector.reach);
         if let Some(tag) = &selector.tag {
             count.push(" AND f.id IN (SELECT subject FROM tagged WHERE tag = ").bind(tag.clone());
             count.push(
@@ -174,7 +174,9 @@ async fn in_vault(
 fn vault_page(on: &AnyConnection, selector: &Selector, vault: &str, from: &[u8]) -> Statement {
     let mut select = examine(on, selector);
     select.push("f.vault = ").bind(vault.to_owned()).push(" AND f.name >= ").bind(from.to_vec());
-    if let Some(end) = selector.prefix.as_ref().and_then(|prefix| end_of(prefix.as_bytes())) {
+    if let Some(end) =
+        selector.prefix.as_ref().and_then(|prefix| prefix_upper_bound(prefix.as_bytes()))
+    {
         select.push(" AND f.name < ").bind(end);
     }
     select.push(" ORDER BY f.name LIMIT ").bind(i64::from(PAGE));
@@ -193,14 +195,14 @@ fn examine(on: &AnyConnection, selector: &Selector) -> Statement {
     select
 }
 
-fn contents(on: &AnyConnection, reach: &Reach, files: &[String]) -> Statement {
+fn contents(on: &AnyConnection, reach: &VaultScope, files: &[String]) -> Statement {
     let mut select = Statement::new(
         on,
         "SELECT substr(b.content, 1, 32), b.received_at_ms FROM versions r \
          JOIN blobs b ON b.id = r.blob WHERE length(b.content) > 0 AND r.file IN ",
     );
     select.list(files.iter().cloned());
-    brought(&mut select, reach);
+    exclude_linked_content(&mut select, reach);
     select
 }
 
@@ -226,31 +228,31 @@ fn vault_matches(select: &mut Statement, selector: &Selector) {
     if let Some(owner) = &selector.owner {
         select.push(" AND v.owner = ").bind(owner.clone());
     }
-    within(select, &selector.reach);
+    restrict_to_reach(select, &selector.reach);
 }
 
 /// Adds the conditions on the name of file `f`.
 fn name_matches(select: &mut Statement, selector: &Selector) {
     if let Some(prefix) = &selector.prefix {
         select.push(" AND f.name >= ").bind(prefix.as_bytes().to_vec());
-        if let Some(end) = end_of(prefix.as_bytes()) {
+        if let Some(end) = prefix_upper_bound(prefix.as_bytes()) {
             select.push(" AND f.name < ").bind(end);
         }
     }
     if let Some(pattern) = &selector.pattern {
-        select.push(" AND f.folded LIKE ").bind(like(pattern)).push(" ESCAPE '\\'");
+        select.push(" AND f.folded LIKE ").bind(glob_to_like(pattern)).push(" ESCAPE '\\'");
     }
 }
 
 /// Excludes content that was linked rather than uploaded, unless the caller is unrestricted. Anyone can link a patch of
 /// another tenant's quilt, and edges purge a quilt as a whole.
-fn brought(select: &mut Statement, reach: &Reach) {
-    if *reach != Reach::All {
+fn exclude_linked_content(select: &mut Statement, reach: &VaultScope) {
+    if *reach != VaultScope::All {
         select.push(" AND LENGTH(b.digest) > 0");
     }
 }
 
 /// Converts a glob to a `LIKE` pattern.
-fn like(pattern: &str) -> String {
-    escaped(&pattern.to_lowercase()).replace('*', "%").replace('?', "_")
+fn glob_to_like(pattern: &str) -> String {
+    escape_like(&pattern.to_lowercase()).replace('*', "%").replace('?', "_")
 }

@@ -7,7 +7,7 @@ use crate::{
     model::{
         blob_key::BlobKey,
         file::{FileId, FileName},
-        import::Link,
+        import::LinkedContent,
         vault::VaultId,
     },
     store::{Store, StoreError, Tx, now_ms, sql},
@@ -18,7 +18,7 @@ use crate::{
 pub(in crate::store) async fn link(
     tx: &mut Tx,
     key: BlobKey,
-    link: &Link,
+    link: &LinkedContent,
 ) -> Result<(), StoreError> {
     sqlx::query(
         "UPDATE blobs SET state = $1, content = $2, end_epoch = $3, problem = '', \
@@ -37,7 +37,7 @@ pub(in crate::store) async fn link(
 
 impl Store {
     /// Returns the file with this name, if one of its versions has this content.
-    pub(crate) async fn file_that_was(
+    pub(crate) async fn file_with_version_of(
         &self,
         vault: &VaultId,
         name: &FileName,

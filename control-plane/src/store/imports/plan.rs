@@ -13,17 +13,17 @@ use super::DAMAGED;
 use crate::{
     model::{
         file::{FileId, FileName},
-        import::{Import, ImportFile, ImportId, Moved},
+        import::{FileImportResult, Import, ImportFile, ImportId},
     },
     store::{Store, StoreError, Tx, jobs::Fence, number, row::from_row, sql, statement::Statement},
 };
 
 /// Error message for a file whose name is already in use.
-const TAKEN: &str =
+const NAME_CONFLICT: &str =
     "a file with this name already exists; rename it, or import with --vault-prefix";
 
 /// Stored outcome of a file that is in progress. It is reported as remaining.
-const UNDER_WAY: i64 = 0;
+const IN_PROGRESS: i64 = 0;
 
 from_row! {
     struct Row {
@@ -72,28 +72,28 @@ impl Row {
             created_at_ms: number(self.created_at_ms),
             expires_at_ms: number(self.expires_at_ms),
             end_epoch: u32::try_from(self.end_epoch).map_err(|_| DAMAGED)?,
-            outcome: outcome(self.outcome)?,
+            outcome: decode_outcome(self.outcome)?,
             problem: self.problem,
         })
     }
 }
 
 /// Decodes a stored outcome.
-pub(super) fn outcome(stored: i64) -> Result<ImportOutcome, StoreError> {
-    if stored == UNDER_WAY {
+pub(super) fn decode_outcome(stored: i64) -> Result<ImportOutcome, StoreError> {
+    if stored == IN_PROGRESS {
         return Ok(ImportOutcome::Left);
     }
     let outcome = i32::try_from(stored).ok().and_then(|it| ImportOutcome::try_from(it).ok());
     outcome.ok_or(DAMAGED)
 }
 
-fn stored(outcome: ImportOutcome) -> i64 {
+fn encode_outcome(outcome: ImportOutcome) -> i64 {
     i64::from(outcome as i32)
 }
 
 /// Selects the files that are in progress. The order matches an index; ordered by ID, SQLite would scan the whole
 /// import.
-fn under_way(on: &AnyConnection, import: &Import) -> Statement {
+fn select_in_progress(on: &AnyConnection, import: &Import) -> Statement {
     let mut select = Statement::new(on, select!(""));
     select.bind(import.id.to_string());
     select.push(" AND outcome = 0 ORDER BY vault, name, created_at_ms, remote");
@@ -101,7 +101,7 @@ fn under_way(on: &AnyConnection, import: &Import) -> Statement {
 }
 
 /// Selects the remaining files: remote ID, local vault name and local file name.
-fn left(on: &AnyConnection, import: &Import, most: u32) -> Statement {
+fn select_remaining(on: &AnyConnection, import: &Import, most: u32) -> Statement {
     let mut select =
         Statement::new(on, "SELECT remote, vault, name FROM import_files WHERE import = ");
     select.bind(import.id.to_string()).push(" AND outcome = 1 ");
@@ -110,7 +110,11 @@ fn left(on: &AnyConnection, import: &Import, most: u32) -> Statement {
 }
 
 /// Selects those of these remote IDs that have already been imported.
-fn known(on: &AnyConnection, publisher: &str, remotes: impl Iterator<Item = String>) -> Statement {
+fn select_already_imported(
+    on: &AnyConnection,
+    publisher: &str,
+    remotes: impl Iterator<Item = String>,
+) -> Statement {
     let mut select = Statement::new(
         on,
         "SELECT i.remote FROM imported i JOIN files f ON f.id = i.file WHERE i.publisher = ",
@@ -121,7 +125,7 @@ fn known(on: &AnyConnection, publisher: &str, remotes: impl Iterator<Item = Stri
 
 /// Selects those of these names that belong to files that did not come from the account. An import never changes such
 /// files.
-fn taken(
+fn select_name_conflicts(
     on: &AnyConnection,
     publisher: &str,
     vault: &str,
@@ -138,7 +142,7 @@ fn taken(
 }
 
 /// Sets the outcome of one file. For several at once, SQLite would scan the whole import.
-fn settle(
+fn update_outcome(
     on: &AnyConnection,
     import: &Import,
     remote: &str,
@@ -153,7 +157,7 @@ fn settle(
 }
 
 /// Records the local file that a remote file was imported as, or exported from.
-pub(in crate::store) async fn came(
+pub(in crate::store) async fn record_imported(
     tx: &mut Tx,
     publisher: &str,
     remote: &str,
@@ -184,8 +188,10 @@ impl Store {
         }
         let (publisher, mut readers) = (&import.publisher, self.readers.acquire().await?);
         let remotes = files.iter().map(|file| file.remote.clone());
-        let known: Vec<String> =
-            known(&readers, publisher, remotes).build_scalar().fetch_all(&mut *readers).await?;
+        let known: Vec<String> = select_already_imported(&readers, publisher, remotes)
+            .build_scalar()
+            .fetch_all(&mut *readers)
+            .await?;
         let known: BTreeSet<String> = known.into_iter().collect();
         let mut names: BTreeMap<&str, BTreeSet<Vec<u8>>> = BTreeMap::new();
         for file in files {
@@ -193,7 +199,7 @@ impl Store {
         }
         for (vault, names) in &mut names {
             let all = std::mem::take(names).into_iter();
-            let taken = taken(&readers, publisher, vault, all);
+            let taken = select_name_conflicts(&readers, publisher, vault, all);
             let taken: Vec<Vec<u8>> = taken.build_scalar().fetch_all(&mut *readers).await?;
             names.extend(taken);
         }
@@ -211,7 +217,7 @@ impl Store {
             let (outcome, problem) = match file.outcome {
                 _ if known.contains(&file.remote) => (ImportOutcome::Known, ""),
                 ImportOutcome::Failed => (ImportOutcome::Failed, file.problem.as_str()),
-                _ if is_taken(file) => (ImportOutcome::Failed, TAKEN),
+                _ if is_taken(file) => (ImportOutcome::Failed, NAME_CONFLICT),
                 outcome => (outcome, ""),
             };
             row.bind(import.id.to_string()).bind(file.remote.clone()).bind(file.vault.clone());
@@ -221,7 +227,7 @@ impl Store {
             row.bind(json!(file.metadata).to_string());
             row.bind(sql(file.created_at_ms)).bind(sql(file.expires_at_ms));
             row.bind(i64::from(file.end_epoch));
-            row.bind(stored(outcome)).bind(problem.to_owned());
+            row.bind(encode_outcome(outcome)).bind(problem.to_owned());
         });
         insert.push(" ON CONFLICT DO NOTHING");
         insert.build().execute(&mut *tx).await?;
@@ -239,12 +245,13 @@ impl Store {
         loop {
             let mut tx = self.write().await?;
             fence.hold(&mut tx).await?;
-            let rows: Vec<Row> = under_way(&tx, import).build_as().fetch_all(&mut *tx).await?;
+            let rows: Vec<Row> =
+                select_in_progress(&tx, import).build_as().fetch_all(&mut *tx).await?;
             if !rows.is_empty() {
                 return rows.into_iter().map(Row::file).collect();
             }
             let next: Vec<(String, String, Vec<u8>)> =
-                left(&tx, import, most).build_as().fetch_all(&mut *tx).await?;
+                select_remaining(&tx, import, most).build_as().fetch_all(&mut *tx).await?;
             if next.is_empty() {
                 return Ok(Vec::new());
             }
@@ -256,37 +263,44 @@ impl Store {
                 }
                 // Only checked here: a file that is resumed may already be stored, and would conflict with its own
                 // name.
-                let taken = taken(&tx, &import.publisher, &vault, [name].into_iter());
+                let taken =
+                    select_name_conflicts(&tx, &import.publisher, &vault, [name].into_iter());
                 let taken: Option<Vec<u8>> = taken.build_scalar().fetch_optional(&mut *tx).await?;
                 let (outcome, problem) = match taken {
-                    Some(_) => (stored(ImportOutcome::Failed), TAKEN),
-                    None => (UNDER_WAY, ""),
+                    Some(_) => (encode_outcome(ImportOutcome::Failed), NAME_CONFLICT),
+                    None => (IN_PROGRESS, ""),
                 };
-                settle(&tx, import, &remote, outcome, problem).build().execute(&mut *tx).await?;
+                update_outcome(&tx, import, &remote, outcome, problem)
+                    .build()
+                    .execute(&mut *tx)
+                    .await?;
             }
             tx.commit().await?;
         }
     }
 
     /// Records the outcomes of files, identified by their remote IDs.
-    pub(crate) async fn note_import_files(
+    pub(crate) async fn record_import_outcomes(
         &self,
         fence: Fence,
         import: &Import,
-        moved: &[(String, Moved)],
+        moved: &[(String, FileImportResult)],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         for (remote, moved) in moved {
             let (outcome, file, problem) = match moved {
-                Moved::Linked(file) => (ImportOutcome::Linked, Some(file), ""),
-                Moved::Copied(file) => (ImportOutcome::Copied, Some(file), ""),
-                Moved::Failed(problem) => (ImportOutcome::Failed, None, problem.as_str()),
+                FileImportResult::Linked(file) => (ImportOutcome::Linked, Some(file), ""),
+                FileImportResult::Copied(file) => (ImportOutcome::Copied, Some(file), ""),
+                FileImportResult::Failed(problem) => {
+                    (ImportOutcome::Failed, None, problem.as_str())
+                }
             };
             if let Some(file) = file {
-                came(&mut tx, &import.publisher, remote, file).await?;
+                record_imported(&mut tx, &import.publisher, remote, file).await?;
             }
-            let settling = settle(&tx, import, remote, stored(outcome), problem).build();
+            let settling =
+                update_outcome(&tx, import, remote, encode_outcome(outcome), problem).build();
             settling.execute(&mut *tx).await?;
         }
         Ok(tx.commit().await?)
@@ -304,8 +318,8 @@ impl Store {
         let mut list = Statement::new(&readers, select!(""));
         list.bind(id.to_string()).push(" AND remote > ").bind(after.to_owned());
         if let Some(outcome) = outcome {
-            let last = stored(outcome);
-            let first = if outcome == ImportOutcome::Left { UNDER_WAY } else { last };
+            let last = encode_outcome(outcome);
+            let first = if outcome == ImportOutcome::Left { IN_PROGRESS } else { last };
             list.push(" AND outcome BETWEEN ").bind(first).push(" AND ").bind(last);
         }
         list.push(" ORDER BY remote LIMIT ").bind(i64::from(most));
@@ -316,13 +330,19 @@ impl Store {
 
 /// Returns each import statement with the index that SQLite must use for it.
 #[cfg(test)]
-pub(super) fn steps(on: &AnyConnection, import: &Import) -> [(Statement, &'static str); 5] {
+pub(super) fn expected_plans(
+    on: &AnyConnection,
+    import: &Import,
+) -> [(Statement, &'static str); 5] {
     let one = || ["a".to_owned()].into_iter();
     [
-        (under_way(on, import), "import_files_next (import=? AND outcome=?)"),
-        (left(on, import, 8), "import_files_next (import=? AND outcome=?)"),
-        (known(on, "tusky", one()), "(publisher=? AND remote=?)"),
-        (taken(on, "tusky", "a", one().map(String::into_bytes)), "(vault=? AND name=?)"),
-        (settle(on, import, "a", 0, ""), "(import=? AND remote=?)"),
+        (select_in_progress(on, import), "import_files_next (import=? AND outcome=?)"),
+        (select_remaining(on, import, 8), "import_files_next (import=? AND outcome=?)"),
+        (select_already_imported(on, "tusky", one()), "(publisher=? AND remote=?)"),
+        (
+            select_name_conflicts(on, "tusky", "a", one().map(String::into_bytes)),
+            "(vault=? AND name=?)",
+        ),
+        (update_outcome(on, import, "a", 0, ""), "(import=? AND remote=?)"),
     ]
 }

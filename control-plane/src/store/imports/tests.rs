@@ -9,13 +9,13 @@ use crate::{
     model::{
         file::{FileId, FileName, NewVersion, ReceivedBlob},
         file_change::{Deletion, Selector},
-        import::{ImportFile, Link, Moved},
-        vault::{Reach, Vault, VaultId, VaultSettings},
+        import::{FileImportResult, ImportFile, LinkedContent},
+        vault::{Vault, VaultId, VaultScope, VaultSettings},
     },
     store::{
         files::delete,
         testing::{Backend, TestStore, on_both, plan::explain},
-        uploaded::open::Storer,
+        uploaded::pending::BackendKind,
     },
 };
 
@@ -53,7 +53,7 @@ fn vault(name: &str, owner: &str) -> Vault {
 
 async fn scene(on: Backend) -> Scene {
     let ((fresh, store), vault) = (on.store().await, vault("photos", "ann"));
-    store.add_vault(&vault, &Author::program("test")).await.unwrap().unwrap();
+    store.add_vault(&vault, &Author::internal("test")).await.unwrap().unwrap();
     let fence = store.take_job("importing", "test", Duration::from_secs(60)).await.unwrap();
     Scene { _fresh: fresh, store, vault, fence: fence.unwrap() }
 }
@@ -68,7 +68,7 @@ fn new_import(is_dry: bool) -> Import {
         problem: String::new(),
         begun_at_ms: now_ms(),
         ended_at_ms: 0,
-        by: Author::program("test"),
+        by: Author::internal("test"),
         counts: Counts::default(),
     }
 }
@@ -121,18 +121,18 @@ impl Scene {
             metadata: BTreeMap::new(),
             media_type: "text/plain".to_owned(),
             blob: ReceivedBlob { id, length: 7, digest, cid: None, spool, epochs: 0 },
-            by: Author::program("test"),
+            by: Author::internal("test"),
         }
     }
 
-    async fn note(&self, import: &Import, remote: &str, moved: Moved) {
+    async fn note(&self, import: &Import, remote: &str, moved: FileImportResult) {
         let moved = [(remote.to_owned(), moved)];
-        self.store.note_import_files(self.fence, import, &moved).await.unwrap();
+        self.store.record_import_outcomes(self.fence, import, &moved).await.unwrap();
     }
 
     async fn end(&self, import: &Import) -> Counts {
         let (id, state) = (&import.id, ImportState::Done);
-        assert!(self.store.note_import(self.fence, id, state, "").await.unwrap());
+        assert!(self.store.set_import_state(self.fence, id, state, "").await.unwrap());
         self.store.import(id).await.unwrap().unwrap().counts
     }
 }
@@ -143,17 +143,17 @@ async fn what_came_comes_no_second_time_and_what_is_new_does(on: Backend) {
     scene.plan(&first, &[file("a", "a.txt", 1)]).await;
     assert_eq!(scene.next(&first).await, ["a"]);
     let id = scene.add("a.txt", 1).await;
-    scene.note(&first, "a", Moved::Copied(id)).await;
+    scene.note(&first, "a", FileImportResult::Copied(id)).await;
     assert!(scene.next(&first).await.is_empty());
     assert_eq!(scene.end(&first).await.of(ImportOutcome::Copied).files, 1);
 
     let second = scene.begin().await;
     assert_ne!(second.id, first.id);
-    while scene.store.forget_imports(scene.fence, &second).await.unwrap() {}
+    while scene.store.prune_old_imports(scene.fence, &second).await.unwrap() {}
     assert_eq!(scene.store.imports().await.unwrap().len(), 1);
     scene.plan(&second, &[file("a", "a.txt", 1), file("b", "b.txt", 1)]).await;
     assert_eq!(scene.next(&second).await, ["b"]);
-    scene.note(&second, "b", Moved::Failed("gone".to_owned())).await;
+    scene.note(&second, "b", FileImportResult::Failed("gone".to_owned())).await;
     let counts = scene.end(&second).await;
     let [known, failed] = [ImportOutcome::Known, ImportOutcome::Failed].map(|it| counts.of(it));
     assert_eq!((known.files, known.bytes, failed.files), (1, 7, 1));
@@ -168,8 +168,8 @@ async fn what_was_under_way_comes_first_and_versions_one_after_the_other(on: Bac
     // Whoever did it is gone, after the first was there and before that was noted.
     let id = scene.add("a.txt", 1).await;
     assert_eq!(scene.next(&import).await, ["old", "z"]);
-    scene.note(&import, "old", Moved::Copied(id)).await;
-    scene.note(&import, "z", Moved::Failed("gone".to_owned())).await;
+    scene.note(&import, "old", FileImportResult::Copied(id)).await;
+    scene.note(&import, "z", FileImportResult::Failed("gone".to_owned())).await;
     assert_eq!(scene.next(&import).await, ["new"]);
 }
 
@@ -192,25 +192,26 @@ async fn whoever_begins_a_second_import_gets_the_one_that_goes_on(on: Backend) {
     let meant = scene.begin().await;
     assert_ne!(dry.id, meant.id);
     assert_eq!(scene.begin().await.id, meant.id);
-    assert_eq!(scene.store.open_import().await.unwrap().unwrap().id, meant.id);
-    let by = Author::program("test");
+    assert_eq!(scene.store.next_unfinished_import().await.unwrap().unwrap().id, meant.id);
+    let by = Author::internal("test");
     let stopped = scene.store.stop_import(&meant.id, &by).await.unwrap().unwrap();
     assert_eq!(stopped.state, ImportState::Stopped);
-    let noting = scene.store.note_import(scene.fence, &meant.id, ImportState::Moving, "");
+    let noting = scene.store.set_import_state(scene.fence, &meant.id, ImportState::Moving, "");
     assert!(!noting.await.unwrap());
 }
 
 async fn what_walrus_has_is_certified_and_may_be_uploaded_later(on: Backend) {
     let scene = scene(on).await;
     let id = BlobId::from_bytes([7; 32]);
-    let link = Link { content: ContentId::Blob(id), end_epoch: 40 };
+    let link = LinkedContent { content: ContentId::Blob(id), end_epoch: 40 };
     let version = scene.version("a.txt", id);
     let adding = scene.store.add_link(&version, &link, Some(scene.fence));
     let added = adding.await.unwrap().unwrap();
     let stored = &added.file.current.stored;
     assert_eq!((stored.state, stored.end_epoch), (VersionState::Certified, 40));
     assert_eq!(stored.content, Some(link.content));
-    let open = async || scene.store.open_blobs(Storer::Publishers, now_ms() + 1, 9).await.unwrap();
+    let open =
+        async || scene.store.due_blobs(BackendKind::Publishers, now_ms() + 1, 9).await.unwrap();
     assert!(open().await.is_empty());
     // Its bytes come after all, and may be wanted for longer.
     scene.add("b.txt", 7).await;
@@ -227,7 +228,7 @@ async fn what_went_from_here_to_the_account_is_known(on: Backend) {
     let storing = scene.store.take_job("storing", "test", Duration::from_secs(60)).await.unwrap();
     let blob = BlobId::from_bytes([1; 32]);
     let key = blob.into();
-    let noting = scene.store.note_remote(storing.unwrap(), &key, "tusky", "991f", &file_here);
+    let noting = scene.store.set_remote_file(storing.unwrap(), &key, "tusky", "991f", &file_here);
     noting.await.unwrap();
     let import = scene.begin().await;
     scene.plan(&import, &[file("991f", "a.txt", 1)]).await;
@@ -240,18 +241,18 @@ async fn files_of_an_account_get_into_no_vault_of_somebody_else(on: Backend) {
     let import = scene.begin().await;
     let may = async |name: &str| {
         let new = vault(name, &import.by.name);
-        scene.store.open_import_vault(scene.fence, &import, &new).await.unwrap()
+        scene.store.ensure_import_vault(scene.fence, &import, &new).await.unwrap()
     };
     assert!(may("letters").await && may("letters").await, "it is made, and the importer's");
     assert!(!may("photos").await, "it is ann's");
     scene.plan(&import, &[file("a", "a.txt", 1)]).await;
     assert_eq!(scene.next(&import).await, ["a"]);
     let id = scene.add("a.txt", 1).await;
-    scene.note(&import, "a", Moved::Copied(id)).await;
+    scene.note(&import, "a", FileImportResult::Copied(id)).await;
     assert!(may("photos").await, "some of them are there");
     let dry = Import { is_dry: true, ..import.clone() };
     let new = vault("new", &import.by.name);
-    assert!(scene.store.open_import_vault(scene.fence, &dry, &new).await.unwrap());
+    assert!(scene.store.ensure_import_vault(scene.fence, &dry, &new).await.unwrap());
     assert!(scene.store.vault("new").await.unwrap().is_none());
 }
 
@@ -259,10 +260,10 @@ async fn whoever_has_a_link_removes_no_quilt_of_others_from_caches(on: Backend) 
     let scene = scene(on).await;
     let quilt = BlobId::from_bytes([9; 32]);
     let others = vault("others", "ben");
-    scene.store.add_vault(&others, &Author::program("test")).await.unwrap().unwrap();
+    scene.store.add_vault(&others, &Author::internal("test")).await.unwrap().unwrap();
     let link = async |of: &Vault, start: u16| {
         let content = ContentId::Patch(QuiltPatchId::new(quilt, start, start + 1).unwrap());
-        let link = Link { content, end_epoch: 0 };
+        let link = LinkedContent { content, end_epoch: 0 };
         let new = NewVersion { vault: of.id.clone(), ..scene.version("a.txt", link.id()) };
         scene.store.add_link(&new, &link, None).await.unwrap().unwrap().file.id
     };
@@ -273,9 +274,12 @@ async fn whoever_has_a_link_removes_no_quilt_of_others_from_caches(on: Backend) 
         removed.blobs
     };
     let (of_ann, of_ben) = (link(&scene.vault, 1).await, link(&others, 2).await);
-    let reach = Reach::Only { owners: vec!["ben".to_owned()], vaults: Vec::new() };
+    let reach = VaultScope::Only { owners: vec!["ben".to_owned()], vaults: Vec::new() };
     assert!(scene.store.claims(&Selector::all(reach), &[quilt]).await.unwrap().is_empty());
-    assert_eq!(scene.store.claims(&Selector::all(Reach::All), &[quilt]).await.unwrap().len(), 1);
+    assert_eq!(
+        scene.store.claims(&Selector::all(VaultScope::All), &[quilt]).await.unwrap().len(),
+        1
+    );
     assert!(removed(of_ben).await.is_empty(), "something of ann's lies there, too");
     assert_eq!(removed(of_ann).await, [quilt]);
 }
@@ -294,7 +298,7 @@ async fn no_step_of_an_import_looks_through_all_of_its_files(on: Backend) {
             sqlx::query(statement).execute(&mut *writer).await.unwrap();
         }
     }
-    for (statement, by) in plan::steps(&writer, &import) {
+    for (statement, by) in plan::expected_plans(&writer, &import) {
         let plan = explain(&mut writer, statement).await;
         if let Backend::Postgres = on {
             plan.assert_reads_at_most(300, &by);

@@ -8,7 +8,7 @@ use crate::{
 impl Store {
     /// Creates a destination vault, unless it exists or this is a dry run. Returns whether the import may write to it:
     /// an existing vault must belong to the caller, or already hold files from the account.
-    pub(crate) async fn open_import_vault(
+    pub(crate) async fn ensure_import_vault(
         &self,
         fence: Fence,
         import: &Import,
@@ -25,7 +25,7 @@ impl Store {
         }
         match self.vault(&new.name).await? {
             Some(there) if there.settings.owner != import.by.name => {
-                self.has_files_of(&there, &import.publisher).await
+                self.has_imported_files(&there, &import.publisher).await
             }
             Some(_) => Ok(true),
             None => {
@@ -35,7 +35,7 @@ impl Store {
         }
     }
 
-    async fn has_files_of(&self, vault: &Vault, publisher: &str) -> Result<bool, StoreError> {
+    async fn has_imported_files(&self, vault: &Vault, publisher: &str) -> Result<bool, StoreError> {
         let file: Option<String> = sqlx::query_scalar(
             "SELECT f.id FROM files f WHERE f.vault = $1 AND EXISTS (SELECT 1 FROM imported i \
              WHERE i.file = f.id AND i.publisher = $2) LIMIT 1",

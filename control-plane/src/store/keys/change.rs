@@ -92,19 +92,19 @@ pub(crate) async fn change(
                 return Ok(Err(KeyRefused::Texts(name)));
             }
             rotate(tx, id, *text, sql(*until_ms), now).await?;
-            rotation::begin_anew(tx, id, now).await?;
+            rotation::restart_period(tx, id, now).await?;
             // Without grace, as after a leak: whoever had the key may have made other ways in, or out.
             if sql(*until_ms) <= now {
-                webhooks::end_of(tx, &name).await?;
+                webhooks::disable_for_key(tx, &name).await?;
                 hooks::end_of(tx, &name, by).await?;
-                members::withdraw(tx, None, id, by).await?;
+                members::revoke_invitations(tx, None, id, by).await?;
             }
         }
         KeyChange::Revoke { .. } => {
             revoke(tx, id, now).await?;
-            webhooks::end_of(tx, &name).await?;
+            webhooks::disable_for_key(tx, &name).await?;
             hooks::end_of(tx, &name, by).await?;
-            members::withdraw(tx, None, id, by).await?;
+            members::revoke_invitations(tx, None, id, by).await?;
         }
     }
     sqlx::query("UPDATE api_keys SET revision = revision + 1 WHERE id = $1")

@@ -9,7 +9,7 @@ use serde_json::json;
 use wcdn_proto::KeyId;
 
 use crate::{
-    model::{audit::Draft, key::Settings},
+    model::{audit::AuditDraft, key::Settings},
     store::{Store, StoreError, Tx, audit, jobs::Fence, number, sql},
 };
 
@@ -17,7 +17,7 @@ const DAY_MS: i64 = 86_400_000;
 
 /// Days before the deadline on which a warning is sent. The final warning comes first, so that older ones are skipped
 /// after downtime.
-const DAYS: [i64; 3] = [0, 1, 14];
+const WARNING_DAYS: [i64; 3] = [0, 1, 14];
 
 /// Updates a key's rotation deadline after its settings were written. A changed interval restarts the period.
 pub(super) async fn set(
@@ -44,7 +44,7 @@ pub(super) async fn set(
 }
 
 /// Restarts a key's rotation period after its secret was replaced.
-pub(super) async fn begin_anew(tx: &mut Tx, id: &KeyId, now: i64) -> Result<(), StoreError> {
+pub(super) async fn restart_period(tx: &mut Tx, id: &KeyId, now: i64) -> Result<(), StoreError> {
     sqlx::query(
         "UPDATE api_keys SET rotate_at_ms = $1 + rotate_days * $2, expires_at_ms = CASE \
          WHEN ends_unrotated = 1 THEN $1 + rotate_days * $2 ELSE expires_at_ms END \
@@ -60,18 +60,23 @@ pub(super) async fn begin_anew(tx: &mut Tx, id: &KeyId, now: i64) -> Result<(), 
 
 impl Store {
     /// Writes an audit entry for each key that is due or expires now or soon, once per warning threshold.
-    pub(crate) async fn tell_ends_of_keys(
+    pub(crate) async fn notify_expiring_keys(
         &self,
         now_ms: u64,
         fence: Fence,
     ) -> Result<(), StoreError> {
-        for days in DAYS {
-            self.tell_ends(days, sql(now_ms), fence).await?;
+        for days in WARNING_DAYS {
+            self.notify_keys_expiring_in(days, sql(now_ms), fence).await?;
         }
         Ok(())
     }
 
-    async fn tell_ends(&self, days: i64, now: i64, fence: Fence) -> Result<(), StoreError> {
+    async fn notify_keys_expiring_in(
+        &self,
+        days: i64,
+        now: i64,
+        fence: Fence,
+    ) -> Result<(), StoreError> {
         // Warnings that are more than a day overdue are skipped, so that an old database does not cause a flood of
         // them.
         let found: Vec<(String, String, i64, i64)> = sqlx::query_as(
@@ -104,7 +109,7 @@ impl Store {
             // Whether the key expires at that time, or is only due for rotation.
             let ends = end == expires;
             let detail = json!({"name": name, "atMs": number(end), "days": days, "ends": ends});
-            drafts.push(Draft::system("key.expiring", id, detail));
+            drafts.push(AuditDraft::system("key.expiring", id, detail));
         }
         audit::append(&mut tx, &drafts).await?;
         Ok(tx.commit().await?)
@@ -148,7 +153,7 @@ mod tests {
         let settings = Settings { rotation, ..Settings::unrestricted() }.rotated(now_ms);
         let new = NewKey { id, name: name.to_owned(), text, settings };
         let mut tx = store.write().await.unwrap();
-        assert!(change::insert(&mut tx, &new, &Author::program("test"), NOW).await.unwrap());
+        assert!(change::insert(&mut tx, &new, &Author::internal("test"), NOW).await.unwrap());
         tx.commit().await.unwrap();
         new.id
     }
@@ -170,7 +175,7 @@ mod tests {
         // Every hour, for longer than it is good.
         for hour in 0..(95 * 24) {
             let now = number(NOW + hour * DAY_MS / 24);
-            store.tell_ends_of_keys(now, fence).await.unwrap();
+            store.notify_expiring_keys(now, fence).await.unwrap();
         }
         let expected = [14, 1, 0].map(|days| {
             let detail = json!({"name": "ci", "atMs": end, "days": days, "ends": false});
@@ -189,7 +194,7 @@ mod tests {
         let month = number(NOW + 30 * DAY_MS);
         assert_eq!(ends().await, (month, month));
         let mut tx = store.write().await.unwrap();
-        begin_anew(&mut tx, &id, NOW + 29 * DAY_MS).await.unwrap();
+        restart_period(&mut tx, &id, NOW + 29 * DAY_MS).await.unwrap();
         tx.commit().await.unwrap();
         let later = number(NOW + 59 * DAY_MS);
         assert_eq!(ends().await, (later, later));

@@ -12,7 +12,7 @@ pub(in crate::store) async fn add(
     key: &str,
     bytes: u64,
 ) -> Result<Option<u64>, StoreError> {
-    count(tx, key, false, sql(bytes)).await?;
+    adjust_usage(tx, key, false, sql(bytes)).await?;
     let exceeded: Option<i64> = sqlx::query_scalar(
         "SELECT k.max_bytes FROM api_keys k WHERE k.name = $1 AND k.max_bytes > 0 \
          AND k.max_bytes < (SELECT SUM(b.bytes) FROM api_key_bytes b WHERE b.name = k.name)",
@@ -25,11 +25,11 @@ pub(in crate::store) async fn add(
 
 /// Subtracts deleted versions from a key's usage.
 pub(in crate::store) async fn remove(tx: &mut Tx, key: &str, bytes: i64) -> Result<(), StoreError> {
-    count(tx, key, true, -bytes).await
+    adjust_usage(tx, key, true, -bytes).await
 }
 
 /// Updates a usage row. Its lock serializes the uploads of one key, so that they cannot exceed the quota together.
-async fn count(tx: &mut Tx, key: &str, is_gone: bool, bytes: i64) -> Result<(), StoreError> {
+async fn adjust_usage(tx: &mut Tx, key: &str, is_gone: bool, bytes: i64) -> Result<(), StoreError> {
     sqlx::query(
         "INSERT INTO api_key_bytes (name, is_gone, bytes) VALUES ($1, $2, $3) \
          ON CONFLICT (name, is_gone) DO UPDATE SET bytes = api_key_bytes.bytes + excluded.bytes",
@@ -56,7 +56,7 @@ mod tests {
 
     async fn a_key_has_room_again_once_its_versions_are_deleted(on: Backend) {
         let (_fresh, store) = on.store().await;
-        let by = Author::program("test");
+        let by = Author::internal("test");
         for name in ["web", "other"] {
             store.add_key(name, &ApiKey::generate(), Scopes::ALL, &by).await.unwrap();
         }

@@ -4,7 +4,7 @@ use crate::store::{ROWS, Store, StoreError, statement::Statement};
 
 impl Store {
     /// Returns the ID and name of each vault whose ID or name is in `texts`.
-    pub(crate) async fn vaults_called(
+    pub(crate) async fn vaults_by_id_or_name(
         &self,
         texts: &[String],
     ) -> Result<Vec<(String, String)>, StoreError> {

@@ -9,7 +9,7 @@ use crate::{
     store::{
         now_ms,
         testing::{Backend, TestStore, on_both},
-        uploaded::open::Storer,
+        uploaded::pending::BackendKind,
     },
 };
 
@@ -72,7 +72,7 @@ async fn the_format_of_8926c1c_opens(on: Backend) {
         let version = store.file_named(vault, &name).await.unwrap().unwrap().current;
         assert_eq!((version.blob, version.stored.state), (blob, VersionState::Received));
     }
-    let open = store.open_blobs(Storer::Publishers, now_ms(), 9).await.unwrap();
+    let open = store.due_blobs(BackendKind::Publishers, now_ms(), 9).await.unwrap();
     let open: Vec<_> = open.iter().map(|it| (&*it.spool, &*it.vault, it.batches)).collect();
     assert_eq!(open, [("place", "vlt_000000000000000000000001", false)], "it joins no quilt");
 }

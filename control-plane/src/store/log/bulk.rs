@@ -10,7 +10,7 @@ use wcdn_proto::BlobId;
 use super::Refused;
 use crate::{
     model::{
-        audit::{Class, Draft},
+        audit::{AuditDraft, Class},
         change::{
             CommittedChange,
             bulk::{Job, Lease},
@@ -202,9 +202,9 @@ impl Store {
             let mut detail = job.summary.detail.clone();
             detail["change"] = json!(job.lease.job);
             detail["deleted"] = json!(deleted.files.len());
-            let draft = Draft::done(Class::Operation, job.summary.kind(), job.by.clone());
+            let draft = AuditDraft::done(Class::Operation, job.summary.kind(), job.by.clone());
             let draft =
-                Draft { target: job.lease.job.clone(), detail, files: deleted.files, ..draft };
+                AuditDraft { target: job.lease.job.clone(), detail, files: deleted.files, ..draft };
             audit::append(&mut tx, &[draft]).await?;
         }
         tx.commit().await?;

@@ -12,21 +12,21 @@ use crate::{
     model::{
         audit::detail::Before,
         change::{Action, Request},
-        webhook::Involved,
+        webhook::AffectedFile,
     },
     store::{
         StoreError, blocks,
         files::delete,
         keys,
-        names::{self, MOST_MOVED, Moved},
+        names::{self, NAME_BATCH_SIZE, NameChangeCause},
         pins::{self, Spared},
         read, sql,
-        uploaded::{certify, copies},
+        uploaded::{aliases, certify},
     },
 };
 
 /// Maximum number of names published with a certification. The rest follow in the background.
-const MOST_CERTIFIED_NAMES: u32 = 2_000;
+const MAX_CERTIFIED_NAMES: u32 = 2_000;
 
 /// The consequences of a change, beyond what its request names.
 #[derive(Debug, Default)]
@@ -42,7 +42,7 @@ pub(super) struct Effect {
     /// Names whose target has changed.
     pub(super) names: Vec<Name>,
     /// Files that were deleted or certified.
-    pub(super) files: Vec<Involved>,
+    pub(super) files: Vec<AffectedFile>,
 }
 
 impl Effect {
@@ -79,19 +79,19 @@ impl Effect {
 impl Batch {
     /// Completes a request from the current state. A pool replacement gets the current revision, and a block or unblock
     /// is extended to every known ID of the same bytes. Other requests are unchanged.
-    pub(super) async fn resolved<'a>(
+    pub(super) async fn resolve_request<'a>(
         &mut self,
         request: &'a Request,
     ) -> Result<Cow<'a, Request>, StoreError> {
         let action = match &request.action {
             Action::Origins { pool, replaces } => {
-                let (revision, replaces) = (self.present_pool().await?.revision, replaces.clone());
+                let (revision, replaces) = (self.current_pool().await?.revision, replaces.clone());
                 let pool = OriginPool { revision, ..pool.clone() };
                 Action::Origins { pool, replaces }
             }
             Action::Block { ids, is_listed } => {
                 let names: Vec<&Removable> = ids.iter().map(|(id, _)| id).collect();
-                let called = copies::called(&mut self.tx, &names).await?;
+                let called = aliases::all_ids_of(&mut self.tx, &names).await?;
                 if called.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
@@ -100,7 +100,7 @@ impl Batch {
             }
             Action::Unblock(ids) => {
                 let names: Vec<&Removable> = ids.iter().collect();
-                let called = copies::called(&mut self.tx, &names).await?;
+                let called = aliases::all_ids_of(&mut self.tx, &names).await?;
                 if called.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
@@ -114,7 +114,10 @@ impl Batch {
     }
 
     /// Returns the reason to reject an action, if any. Otherwise reserves the capacity that it needs.
-    pub(super) async fn refused(&mut self, action: &Action) -> Result<Option<Refused>, StoreError> {
+    pub(super) async fn check_admission(
+        &mut self,
+        action: &Action,
+    ) -> Result<Option<Refused>, StoreError> {
         Ok(match action {
             Action::Origins { pool: OriginPool { revision, .. }, replaces } => {
                 let revision = *revision;
@@ -130,14 +133,15 @@ impl Batch {
                 let has_room = self.pins.takes(&mut self.tx, ids).await?;
                 (!has_room).then_some(Refused::PinsFull { most: self.pins.most() })
             }
-            Action::Purge(purge) => self.spared(purge).await?.map(Refused::Pinned),
+            Action::Purge(purge) => self.pinned_in_purge(purge).await?.map(Refused::Pinned),
             Action::PurgeContent { content, force: false } => {
                 let purge = Purge::Ids(Removable::kept_under(content));
-                self.spared(&purge).await?.map(Refused::Pinned)
+                self.pinned_in_purge(&purge).await?.map(Refused::Pinned)
             }
-            Action::Batch(batch) if !batch.unless_pinned.is_empty() => {
-                self.spared(&Purge::Ids(batch.unless_pinned.clone())).await?.map(Refused::Pinned)
-            }
+            Action::Batch(batch) if !batch.unless_pinned.is_empty() => self
+                .pinned_in_purge(&Purge::Ids(batch.unless_pinned.clone()))
+                .await?
+                .map(Refused::Pinned),
             Action::ForcedPurge(_)
             | Action::PurgeContent { .. }
             | Action::Unblock(_)
@@ -152,7 +156,10 @@ impl Batch {
     }
 
     /// Returns the pinned blobs among those that a purge covers.
-    pub(super) async fn spared(&mut self, purge: &Purge) -> Result<Option<Spared>, StoreError> {
+    pub(super) async fn pinned_in_purge(
+        &mut self,
+        purge: &Purge,
+    ) -> Result<Option<Spared>, StoreError> {
         let spared = match (self.pins.present(&mut self.tx).await?, purge) {
             (0, _) => return Ok(None),
             (_, Purge::Ids(ids)) => pins::among(&mut self.tx, ids).await?,
@@ -162,7 +169,7 @@ impl Batch {
     }
 
     /// Applies a change to the tables that hold the current state, and returns its consequences.
-    pub(super) async fn effect(
+    pub(super) async fn apply_effect(
         &mut self,
         request: &Request,
     ) -> Result<Result<Effect, Refused>, StoreError> {
@@ -182,8 +189,9 @@ impl Batch {
             }
             Action::DeleteFiles(deletion) => {
                 let deleted = delete::files(tx, deletion).await?;
-                let nowhere =
-                    |(vault, name): &(String, String)| names::nowhere(vault, name.as_bytes());
+                let nowhere = |(vault, name): &(String, String)| {
+                    names::without_target(vault, name.as_bytes())
+                };
                 effect.names = deleted.names.iter().map(nowhere).collect();
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
                 effect.released = deleted.released;
@@ -198,36 +206,38 @@ impl Batch {
                 effect.names = names::resolve(tx, places.collect()).await?;
                 effect.removed.clone_from(&batch.blobs);
             }
-            Action::Certify(certified) => match certify::blobs(tx, certified, at).await {
+            Action::Certify(certified) => match certify::mark_certified(tx, certified, at).await {
                 // The other requests in this transaction need not fail.
                 Err(StoreError::Superseded { .. }) => return Ok(Err(Refused::Superseded)),
                 // The newest pending names of a kind are taken first, so these are included.
                 noted => {
                     let (moved, blobs) = noted?;
-                    effect.files = blobs.into_iter().map(Involved::Of).collect();
+                    effect.files = blobs.into_iter().map(AffectedFile::Of).collect();
                     let own = certified.blobs.iter();
                     let own: Vec<_> =
                         own.map(|blob| Removable::from(ContentId::Blob(blob.id.blob()))).collect();
-                    let called = copies::called(tx, &own.iter().collect::<Vec<_>>()).await?;
+                    let called = aliases::all_ids_of(tx, &own.iter().collect::<Vec<_>>()).await?;
                     effect.withheld = blocks::complete(tx, &called, at).await?;
                     self.blocks.added(effect.withheld.len() as u64);
                     if moved > 0 {
-                        let most =
-                            u32::try_from(moved).unwrap_or(u32::MAX).saturating_add(MOST_MOVED);
-                        let most = most.min(MOST_CERTIFIED_NAMES);
-                        effect.names = names::take_at_most(tx, Moved::WithBlobs, most).await?;
+                        let most = u32::try_from(moved)
+                            .unwrap_or(u32::MAX)
+                            .saturating_add(NAME_BATCH_SIZE);
+                        let most = most.min(MAX_CERTIFIED_NAMES);
+                        effect.names =
+                            names::take_at_most(tx, NameChangeCause::WithBlobs, most).await?;
                     }
                 }
             },
             Action::MoveNames if !request.is_noted() => {
-                for moved in [Moved::ByCallers, Moved::WithBlobs] {
-                    effect.names.extend(names::take_at_most(tx, moved, MOST_MOVED).await?);
+                for moved in [NameChangeCause::ByCallers, NameChangeCause::WithBlobs] {
+                    effect.names.extend(names::take_at_most(tx, moved, NAME_BATCH_SIZE).await?);
                 }
             }
             Action::MoveNames => {
                 // Callers changed their names before this transaction, so publishing once covers them all.
                 if !std::mem::replace(&mut self.has_told_names, true) {
-                    effect.names = names::take(tx, Moved::ByCallers).await?;
+                    effect.names = names::take(tx, NameChangeCause::ByCallers).await?;
                 }
             }
             Action::Purge(_)
@@ -243,10 +253,10 @@ impl Batch {
     }
 
     /// Returns the state before a change, as far as the audit log records it.
-    pub(super) async fn before(&mut self, action: &Action) -> Result<Before, StoreError> {
+    pub(super) async fn state_before(&mut self, action: &Action) -> Result<Before, StoreError> {
         Ok(match action {
             Action::Origins { .. } => {
-                let pool = self.present_pool().await?;
+                let pool = self.current_pool().await?;
                 Before { pool: Some(pool).filter(|pool| pool.revision > 0), key: None }
             }
             Action::Key(change) => {
@@ -256,7 +266,7 @@ impl Batch {
         })
     }
 
-    pub(super) async fn present_pool(&mut self) -> Result<OriginPool, StoreError> {
+    pub(super) async fn current_pool(&mut self) -> Result<OriginPool, StoreError> {
         if let Some(pool) = &self.pool {
             return Ok(pool.clone());
         }

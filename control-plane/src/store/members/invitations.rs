@@ -3,7 +3,10 @@
 use serde_json::json;
 use wcdn_proto::KeyId;
 
-use super::{DAMAGED, MemberRefused, draft, present, put, secrets::unseal, told};
+use super::{
+    DAMAGED, MemberRefused, audit_detail, audit_entry, find_member, secrets::delete_sealed_copies,
+    upsert_member,
+};
 use crate::{
     model::{
         author::Author,
@@ -59,7 +62,7 @@ impl Row {
 
 /// Revokes the invitations that a key created or accepted, for one vault or for all. The key's holder may know their
 /// codes.
-pub(in crate::store) async fn withdraw(
+pub(in crate::store) async fn revoke_invitations(
     tx: &mut Tx,
     vault: Option<&VaultId>,
     key: &KeyId,
@@ -77,9 +80,9 @@ pub(in crate::store) async fn withdraw(
     .await?;
     let mut drafts = Vec::with_capacity(gone.len());
     for (id, vault, recipient) in gone {
-        unseal(tx, &vault, &recipient).await?;
+        delete_sealed_copies(tx, &vault, &recipient).await?;
         let detail = json!({"id": id, "with": key.as_str()});
-        drafts.push(draft("invitation.delete", vault, detail, by));
+        drafts.push(audit_entry("invitation.delete", vault, detail, by));
     }
     audit::append(tx, &drafts).await
 }
@@ -104,7 +107,7 @@ impl Store {
         .fetch_all(&mut *tx)
         .await?;
         for recipient in ended {
-            unseal(&mut tx, new.vault.as_str(), &recipient).await?;
+            delete_sealed_copies(&mut tx, new.vault.as_str(), &recipient).await?;
         }
         let count: i64 =
             sqlx::query_scalar("SELECT COUNT(*) FROM invitations WHERE vault = $1 AND uses > 0")
@@ -132,7 +135,7 @@ impl Store {
         .execute(&mut *tx)
         .await?;
         let detail = json!({"id": new.id.as_str(), "role": new.role.as_str(), "uses": new.uses});
-        audit::append(&mut tx, &[draft("invitation.create", &new.vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("invitation.create", &new.vault, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -167,9 +170,9 @@ impl Store {
         .fetch_optional(&mut *tx)
         .await?;
         let Some(recipient) = removed else { return Ok(false) };
-        unseal(&mut tx, vault.as_str(), &recipient).await?;
+        delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
         let detail = json!({"id": id.as_str()});
-        audit::append(&mut tx, &[draft("invitation.delete", vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("invitation.delete", vault, detail, by)]).await?;
         tx.commit().await?;
         Ok(true)
     }
@@ -197,7 +200,7 @@ impl Store {
         let Some(vault) = locked(&mut tx, &asked.vault).await? else {
             return Ok(Err(MemberRefused::NoInvitation));
         };
-        let known = present(&mut tx, &vault.id, key).await?;
+        let known = find_member(&mut tx, &vault.id, key).await?;
         let stays = known.filter(|it| {
             let is_member = it.until_ms == 0 || it.until_ms > now;
             is_member && (is_again || it.role >= asked.role)
@@ -233,12 +236,16 @@ impl Store {
                 created_by: asked.created_by,
             },
         };
-        if !put(&mut tx, &vault.id, &member, true).await? {
+        if !upsert_member(&mut tx, &vault.id, &member, true).await? {
             let most = super::MAX_MEMBERS;
             return Ok(Err(MemberRefused::Full { what: "members", most }));
         }
-        let member = present(&mut tx, &vault.id, key).await?.ok_or(DAMAGED)?;
-        audit::append(&mut tx, &[draft("invitation.accept", &vault.id, told(&member), by)]).await?;
+        let member = find_member(&mut tx, &vault.id, key).await?.ok_or(DAMAGED)?;
+        audit::append(
+            &mut tx,
+            &[audit_entry("invitation.accept", &vault.id, audit_detail(&member), by)],
+        )
+        .await?;
         tx.commit().await?;
         Ok(Ok((vault, member)))
     }

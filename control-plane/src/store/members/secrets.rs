@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde_json::json;
 
-use super::{DAMAGED, MemberRefused, draft};
+use super::{DAMAGED, MemberRefused, audit_entry};
 use crate::{
     model::{
         author::Author,
@@ -52,7 +52,7 @@ impl Row {
 }
 
 /// Returns the number of a vault's latest secret, or 0 if it has none.
-async fn latest(tx: &mut Tx, vault: &VaultId) -> Result<u32, StoreError> {
+async fn latest_secret_number(tx: &mut Tx, vault: &VaultId) -> Result<u32, StoreError> {
     let latest: i64 =
         sqlx::query_scalar("SELECT COALESCE(MAX(number), 0) FROM vault_secrets WHERE vault = $1")
             .bind(vault.as_str())
@@ -62,7 +62,7 @@ async fn latest(tx: &mut Tx, vault: &VaultId) -> Result<u32, StoreError> {
 }
 
 /// Stores sealed copies. Existing copies for the same public keys are kept unless `may_replace` is set.
-async fn keep(
+async fn store_sealed_copies(
     tx: &mut Tx,
     vault: &VaultId,
     copies: &[SealedCopy],
@@ -90,7 +90,11 @@ async fn keep(
 
 /// Deletes the copies sealed to the public key of a former member or invitation, unless another member, another
 /// invitation or the recovery code uses that key.
-pub(super) async fn unseal(tx: &mut Tx, vault: &str, recipient: &str) -> Result<(), StoreError> {
+pub(super) async fn delete_sealed_copies(
+    tx: &mut Tx,
+    vault: &str,
+    recipient: &str,
+) -> Result<(), StoreError> {
     sqlx::query(
         "DELETE FROM sealed_copies WHERE vault = $1 AND recipient = $2 \
          AND NOT EXISTS (SELECT 1 FROM members m WHERE m.vault = $1 AND m.recipient = $2) \
@@ -160,7 +164,7 @@ impl Store {
         if locked(&mut tx, vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
-        let latest = latest(&mut tx, vault).await?;
+        let latest = latest_secret_number(&mut tx, vault).await?;
         if latest.checked_add(1) != Some(secret.number) {
             return Ok(Err(MemberRefused::Secret { latest }));
         }
@@ -179,9 +183,9 @@ impl Store {
         .bind(&secret.created_by)
         .execute(&mut *tx)
         .await?;
-        keep(&mut tx, vault, copies, true).await?;
+        store_sealed_copies(&mut tx, vault, copies, true).await?;
         let detail = json!({"number": secret.number, "sealedTo": copies.len()});
-        audit::append(&mut tx, &[draft("vault.rotate", vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("vault.rotate", vault, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -198,15 +202,15 @@ impl Store {
         if locked(&mut tx, vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
-        let latest = latest(&mut tx, vault).await?;
+        let latest = latest_secret_number(&mut tx, vault).await?;
         if copies.iter().any(|copy| copy.number == 0 || copy.number > latest) {
             return Ok(Err(MemberRefused::Secret { latest }));
         }
-        keep(&mut tx, vault, copies, may_replace).await?;
+        store_sealed_copies(&mut tx, vault, copies, may_replace).await?;
         let recipients: BTreeSet<&str> =
             copies.iter().map(|copy| copy.recipient.as_str()).collect();
         let detail = json!({"copies": copies.len(), "sealedTo": recipients.len()});
-        audit::append(&mut tx, &[draft("vault.seal", vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("vault.seal", vault, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }

@@ -33,7 +33,7 @@ async fn vault_and_key(store: &Store, name: &str) -> (VaultId, KeyId) {
 }
 
 async fn key(store: &Store, name: &str) -> KeyId {
-    let (text, by) = (ApiKey::generate(), Author::program("test"));
+    let (text, by) = (ApiKey::generate(), Author::internal("test"));
     store.add_key(name, &text, Scopes::ALL, &by).await.unwrap();
     text.id().parse().unwrap()
 }
@@ -46,7 +46,7 @@ fn member(key: &KeyId, role: Role, until_ms: u64) -> Member {
 async fn whoever_is_a_member_is_one_until_its_end_or_it_is_taken_away(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
-    let by = Author::program("test");
+    let by = Author::internal("test");
     let set = async |of: &Member| store.set_member(&vault, of, &by).await.unwrap().unwrap();
     let added = set(&member(&ann, Role::Viewer, 0)).await;
     assert_eq!((added.name.as_str(), added.role), ("ann", Role::Viewer));
@@ -79,11 +79,11 @@ fn invitation(vault: &VaultId, number: u64, expires_at_ms: u64, by: &str) -> Inv
 }
 
 async fn invite(store: &Store, hash: u8, new: &Invitation) {
-    store.add_invitation(new, &[hash; 32], &Author::program("test")).await.unwrap().unwrap();
+    store.add_invitation(new, &[hash; 32], &Author::internal("test")).await.unwrap().unwrap();
 }
 
 async fn accept(store: &Store, hash: u8, key: &KeyId) -> Result<(Vault, Member), MemberRefused> {
-    let by = Author::program("test");
+    let by = Author::internal("test");
     store.accept_invitation(&[hash; 32], (key, "age1b"), &by).await.unwrap()
 }
 
@@ -98,7 +98,7 @@ async fn add_secret(store: &Store, vault: &VaultId, number: u32) -> Result<(), M
     let [recipient, recovery, created_by] = ["age1v", "age1r", "test"].map(str::to_owned);
     let secret = VaultSecret { number, recipient, recovery, created_at_ms: 1, created_by };
     let copies = [copy(number, "age1a"), copy(number, "age1r")];
-    store.add_secret(vault, &secret, &copies, &Author::program("test")).await.unwrap()
+    store.add_secret(vault, &secret, &copies, &Author::internal("test")).await.unwrap()
 }
 
 async fn an_invitation_makes_as_many_members_as_it_may(on: Backend) {
@@ -121,7 +121,7 @@ async fn an_invitation_makes_as_many_members_as_it_may(on: Backend) {
 async fn who_is_taken_away_comes_back_by_no_invitation(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
-    let (bob, by) = (key(&store, "bob").await, Author::program("test"));
+    let (bob, by) = (key(&store, "bob").await, Author::internal("test"));
     for (hash, made_by) in [(1, "test"), (2, "ann"), (3, "test"), (4, "bob"), (5, "test")] {
         invite(&store, hash, &invitation(&vault, hash.into(), u64::MAX, made_by)).await;
     }
@@ -148,7 +148,7 @@ async fn who_is_taken_away_comes_back_by_no_invitation(on: Backend) {
 async fn an_invitation_gives_nobody_back_what_an_owner_took(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
-    let by = Author::program("test");
+    let by = Author::internal("test");
     invite(&store, 1, &invitation(&vault, 1, u64::MAX, "test")).await;
     accept(&store, 1, &ann).await.unwrap();
     store.set_member(&vault, &member(&ann, Role::Viewer, 0), &by).await.unwrap().unwrap();
@@ -160,7 +160,7 @@ async fn an_invitation_gives_nobody_back_what_an_owner_took(on: Backend) {
 async fn what_came_with_an_invitation_goes_with_it(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, _) = vault_and_key(&store, "ann").await;
-    let by = Author::program("test");
+    let by = Author::internal("test");
     add_secret(&store, &vault, 1).await.unwrap();
     let (open, ended) = (invitation(&vault, 1, u64::MAX, "test"), invitation(&vault, 2, 1, "test"));
     let opens = async |guest: &str| {
@@ -183,7 +183,7 @@ async fn what_came_with_an_invitation_goes_with_it(on: Backend) {
 async fn what_others_need_is_neither_replaced_nor_deleted_with_a_member(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
-    let by = Author::program("test");
+    let by = Author::internal("test");
     add_secret(&store, &vault, 1).await.unwrap();
     // Who says that the recovery key is theirs.
     let recipient = "age1r".to_owned();
@@ -205,7 +205,7 @@ async fn what_others_need_is_neither_replaced_nor_deleted_with_a_member(on: Back
 async fn a_secret_follows_the_latest_and_each_gets_what_is_sealed_to_it(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
-    let by = Author::program("test");
+    let by = Author::internal("test");
     store.set_member(&vault, &member(&ann, Role::Viewer, 0), &by).await.unwrap().unwrap();
     let add = async |number| add_secret(&store, &vault, number).await;
     assert_eq!(add(2).await, Err(MemberRefused::Secret { latest: 0 }));

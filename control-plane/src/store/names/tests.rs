@@ -19,7 +19,7 @@ use crate::{
         change::{Action, Request},
         file::{File, NewVersion, ReceivedBlob},
         file_change::{Certification, Certified, Deletion},
-        import::Link,
+        import::LinkedContent,
         vault::Vault,
     },
     store::{
@@ -57,7 +57,7 @@ fn blob(n: u8) -> BlobId {
 }
 
 fn author() -> Author {
-    Author::program("test")
+    Author::internal("test")
 }
 
 /// Names of which some events tell.
@@ -242,7 +242,7 @@ async fn what_walrus_loses_and_has_again_moves_every_name_of_it(on: Backend) {
     assert_eq!(scene.store.expire_blobs(scene.fence().await, 9).await.unwrap(), 1);
     let lost = Led::from([scene.nowhere("1.txt"), scene.nowhere("2.txt")]);
     assert_eq!(scene.told().await, lost);
-    let link = Link { content: ContentId::Blob(blob(1)), end_epoch: 0 };
+    let link = LinkedContent { content: ContentId::Blob(blob(1)), end_epoch: 0 };
     let third = scene.version("3.txt", 1);
     let linked = scene.store.add_link(&third, &link, None);
     let three = linked.await.unwrap().unwrap().file;
@@ -285,7 +285,7 @@ async fn names_that_many_move_at_once_are_told_as_they_are_in_the_end(on: Backen
     let ((), told) = tokio::join!(moving, telling);
     let expected = paths.iter().zip(&files).map(|(path, file)| scene.to(path, file, 1, 1));
     assert_eq!(told, expected.collect::<Led>());
-    assert_eq!(store.count_moved(9).await.unwrap(), 0);
+    assert_eq!(store.count_pending_names(9).await.unwrap(), 0);
 }
 
 async fn whoever_asks_for_a_receipt_has_one_whoever_told_of_the_names(on: Backend) {
@@ -317,22 +317,26 @@ async fn whoever_asks_for_a_receipt_waits_for_no_backlog(on: Backend) {
     let by = Author { key_id: "0123456789".to_owned(), ..author() };
     let told = scene.events_by(by, Action::MoveNames).await;
     assert_eq!(led(&told), Led::from([scene.to("b.txt", &file, 1, 1)]));
-    assert_eq!(scene.store.count_moved(9_000).await.unwrap(), 2_500);
+    assert_eq!(scene.store.count_pending_names(9_000).await.unwrap(), 2_500);
     scene.told().await;
-    let left = 2_500 - u64::from(MOST_MOVED);
-    assert_eq!(scene.store.count_moved(9_000).await.unwrap(), left, "they are told in parts");
+    let left = 2_500 - u64::from(NAME_BATCH_SIZE);
+    assert_eq!(
+        scene.store.count_pending_names(9_000).await.unwrap(),
+        left,
+        "they are told in parts"
+    );
 }
 
 async fn a_vault_has_changed_however_its_name_is_written(on: Backend) {
     let (_fresh, store) = on.store().await;
     let mut tx = store.write().await.unwrap();
-    moved_vault(&mut tx, &["u\u{308}"]).await.unwrap();
+    enqueue_vault(&mut tx, &["u\u{308}"]).await.unwrap();
     let changed =
         |text| Name { key: NameKey::of_vault(text), leads_to: Some(LeadsTo::ChangedVault) };
-    let told = take(&mut tx, Moved::ByCallers).await.unwrap();
+    let told = take(&mut tx, NameChangeCause::ByCallers).await.unwrap();
     assert_eq!(told.len(), 2);
     assert!(told.contains(&changed("u\u{308}")) && told.contains(&changed("\u{fc}")));
-    assert!(take(&mut tx, Moved::ByCallers).await.unwrap().is_empty());
+    assert!(take(&mut tx, NameChangeCause::ByCallers).await.unwrap().is_empty());
 }
 
 /// Whoever changes something waits for it.
@@ -340,7 +344,10 @@ async fn no_statement_looks_through_all_files(on: Backend) {
     let (_fresh, store) = plan::seeded(on).await;
     let mut writer = store.write().await.unwrap();
     let places = [1, 2].map(|n: u8| (format!("vlt_{n}"), vec![n]));
-    let statements = [leading(&writer, &places), with(&writer, &[vec![1], vec![2]])];
+    let statements = [
+        select_targets(&writer, &places),
+        enqueue_for_blobs_statement(&writer, &[vec![1], vec![2]]),
+    ];
     for statement in statements {
         let plan = plan::explain(&mut writer, statement).await;
         if let Backend::Postgres = on {

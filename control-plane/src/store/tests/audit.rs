@@ -8,7 +8,7 @@ use wcdn_proto::audit::{AuditChain, AuditLink};
 use super::*;
 use crate::{
     audit::{Recorder, Writer},
-    model::audit::{Class, Draft},
+    model::audit::{AuditDraft, Class},
     store::audit::{Ends, Filter, Order},
 };
 
@@ -21,13 +21,13 @@ on_both!(
     a_clock_that_was_set_back_turns_no_time_back,
 );
 
-fn draft(action: &str, name: &str) -> Draft {
-    let author = Author { key_id: "0123456789".to_owned(), ..Author::program(name) };
-    let done = Draft::done(Class::Operation, action, author);
-    Draft { target: "t".to_owned(), detail: json!({"a": [1, "é\"\n"]}), ..done }
+fn draft(action: &str, name: &str) -> AuditDraft {
+    let author = Author { key_id: "0123456789".to_owned(), ..Author::internal(name) };
+    let done = AuditDraft::done(Class::Operation, action, author);
+    AuditDraft { target: "t".to_owned(), detail: json!({"a": [1, "é\"\n"]}), ..done }
 }
 
-async fn write(store: &Store, drafts: &[Draft]) {
+async fn write(store: &Store, drafts: &[AuditDraft]) {
     static NUMBER: AtomicU64 = AtomicU64::new(1);
     store.write_audit("test", NUMBER.fetch_add(1, Relaxed), drafts).await.unwrap();
 }

@@ -10,10 +10,10 @@ use crate::{
         change::bulk::Cursor,
         file::{File, FileName, NewVersion, ReceivedBlob},
         file_change::{Certification, Certified, Deletion, Selector},
-        vault::{Reach, Vault, VaultId, VaultSettings},
+        vault::{Vault, VaultId, VaultScope, VaultSettings},
     },
     store::{
-        files::{Added, FileChange, FileQuery, FileRefused, Last},
+        files::{AddedVersion, FileChange, FileQuery, FileRefused, ListPosition},
         log::Refused,
         vaults::{VaultChange, VaultQuery, VaultRefused},
     },
@@ -30,7 +30,7 @@ on_both!(
 );
 
 fn author() -> Author {
-    Author::program("test")
+    Author::internal("test")
 }
 
 async fn vault(store: &Store, name: &str, owner: &str) -> Vault {
@@ -70,7 +70,7 @@ fn new(vault: &Vault, name: &str, n: u8) -> NewVersion {
     }
 }
 
-async fn upload(store: &Store, vault: &Vault, name: &str, n: u8) -> Added {
+async fn upload(store: &Store, vault: &Vault, name: &str, n: u8) -> AddedVersion {
     store.add_version(&new(vault, name, n)).await.unwrap().unwrap()
 }
 
@@ -175,10 +175,10 @@ async fn files_are_found_by_what_they_have_in_common(on: Backend) {
         tag: None,
         prefix: None,
         pattern: None,
-        reach: Reach::All,
+        reach: VaultScope::All,
     };
     let some = |text: &str| Some(text.to_owned());
-    let bound = Reach::Only { owners: vec!["ann".to_owned()], vaults: Vec::new() };
+    let bound = VaultScope::Only { owners: vec!["ann".to_owned()], vaults: Vec::new() };
     for (selector, count) in [
         (Selector { vault: some("a"), ..none.clone() }, 2),
         (Selector { vault: some(ben.id.as_str()), ..none.clone() }, 1),
@@ -212,7 +212,7 @@ async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
     }
     let all = FileQuery {
         vault: None,
-        reach: Reach::All,
+        reach: VaultScope::All,
         prefix: String::new(),
         text: String::new(),
         tag: String::new(),
@@ -221,11 +221,11 @@ async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
         ids: Vec::new(),
     };
     for query in [all.clone(), FileQuery { vault: Some(one.id.clone()), ..all.clone() }] {
-        let (mut found, mut after): (Vec<File>, _) = (Vec::new(), Last::default());
+        let (mut found, mut after): (Vec<File>, _) = (Vec::new(), ListPosition::default());
         loop {
             let page = store.list_files(&query, &after, 3).await.unwrap().files;
             let Some(last) = page.last() else { break };
-            after = Last::decode(&Last::encode(last)).unwrap();
+            after = ListPosition::decode(&ListPosition::encode(last)).unwrap();
             found.extend(page);
         }
         let expected = if query.vault.is_some() { names.len() } else { 2 * names.len() };
@@ -236,12 +236,12 @@ async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
     }
     let count = |query: FileQuery| {
         let store = store.clone();
-        async move { store.list_files(&query, &Last::default(), 99).await.unwrap().files.len() }
+        async move { store.list_files(&query, &ListPosition::default(), 99).await.unwrap().files.len() }
     };
     assert_eq!(count(FileQuery { prefix: "ß%".to_owned(), ..all.clone() }).await, 2);
     assert_eq!(count(FileQuery { text: "%_\\".to_owned(), ..all.clone() }).await, 2);
     assert_eq!(count(FileQuery { text: "b".to_owned(), ..all.clone() }).await, 4);
-    let files = store.list_files(&all, &Last::default(), 3).await.unwrap().files;
+    let files = store.list_files(&all, &ListPosition::default(), 3).await.unwrap().files;
     let ids = files.into_iter().skip(1).map(|file| file.id).collect();
     assert_eq!(count(FileQuery { ids, ..all.clone() }).await, 2);
     assert_eq!(count(FileQuery { tag: "t1".to_owned(), ..all }).await, 2);
@@ -257,12 +257,12 @@ async fn a_vault_takes_no_more_than_it_may_and_whoever_is_bound_sees_no_other(on
     assert_eq!(full.unwrap_err(), FileRefused::VaultFull { most: 15 });
     let query =
         |reach| VaultQuery { reach, text: String::new(), owner: String::new(), tag: String::new() };
-    let named = |owners: &[&str], vaults: &[&Vault]| Reach::Only {
+    let named = |owners: &[&str], vaults: &[&Vault]| VaultScope::Only {
         owners: owners.iter().map(ToString::to_string).collect(),
         vaults: vaults.iter().map(|vault| vault.id.clone()).collect(),
     };
     for (reach, expected) in [
-        (Reach::All, vec!["a", "b"]),
+        (VaultScope::All, vec!["a", "b"]),
         (named(&["ben"], &[]), vec!["b"]),
         (named(&["ben"], &[&ann]), vec!["a", "b"]),
         (named(&[], &[&ben]), vec!["b"]),
@@ -287,7 +287,7 @@ async fn a_file_goes_into_the_trash_and_out_of_it_unless_its_name_is_taken(on: B
     let file = upload(&store, &one, "a", 1).await.file;
     store.set_trashed(&file.id, true, &author()).await.unwrap().unwrap();
     assert!(store.file_named("one", &file.name).await.unwrap().is_none());
-    assert_eq!(store.long_trashed(u64::MAX).await.unwrap(), 1);
+    assert_eq!(store.count_trashed_before(u64::MAX).await.unwrap(), 1);
     let next = upload(&store, &one, "a", 2).await.file;
     assert_ne!(next.id, file.id);
     let taken = store.set_trashed(&file.id, false, &author()).await.unwrap();

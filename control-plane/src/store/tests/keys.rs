@@ -29,7 +29,7 @@ async fn created(store: &Store, name: &str, expires_at_ms: u64) -> (wcdn_proto::
 }
 
 fn request(action: Action, token: Option<&str>) -> Request {
-    Request { action, by: Author::program("test"), token: token.map(str::to_owned) }
+    Request { action, by: Author::internal("test"), token: token.map(str::to_owned) }
 }
 
 async fn ask(store: &Store, request: Request) -> Result<CommittedChange, Refused> {
@@ -144,7 +144,7 @@ async fn what_is_blocked_of_ipfs_is_listed_as_it_was_named(on: Backend) {
 async fn who_blocks_or_pins_again_loses_nothing(on: Backend) {
     let (_fresh, store) = on.store().await;
     let pin = |note: &str| Action::Pin { ids: vec![blob(1)], note: note.to_owned() };
-    let by = |action, name| Request { action, by: Author::program(name), token: None };
+    let by = |action, name| Request { action, by: Author::internal(name), token: None };
     for (name, words) in [("a", "court order"), ("b", ""), ("c", "court order")] {
         ask(&store, by(block(words), name)).await.unwrap();
         ask(&store, by(pin(words), name)).await.unwrap();

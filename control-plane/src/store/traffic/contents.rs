@@ -4,39 +4,39 @@
 //! Each row belongs to a batch: that of its hour or, if that is closed, the open one. A closed batch is immutable, so
 //! its rows are read without a lock, compacted in one short transaction, and deleted in small steps.
 
-mod packing;
+mod compaction;
 
 use std::collections::BTreeMap;
 
-pub(super) use self::packing::end_day;
+pub(super) use self::compaction::trim_finished_day;
 use super::{
-    place::Table,
-    rows::{self, Asked, Line},
+    buckets::Table,
+    rows::{self, TrafficFilter, TrafficRow},
     tally::Tally,
-    tops::{Taken, Tops},
+    top_lists::{ContentTraffic, TopList},
 };
 use crate::store::{ROWS, Store, StoreError, Tx, number, sql, statement::Statement};
 
 /// Limit on a region's rows per write: this many by requests, plus this many by bytes.
-const OF_REGION: usize = 1_000;
+const MAX_ROWS_PER_REGION: usize = 1_000;
 
 /// Maximum number of uncompacted contents that a query reads.
-const LOOKED_AT: i64 = 2_000;
+const MAX_QUERIED_ROWS: i64 = 2_000;
 
 /// Reported traffic per content and per name, grouped by hour and region.
 #[derive(Debug, Default)]
-pub(super) struct Young(BTreeMap<(Table, u64, String), Hour>);
+pub(super) struct RecentTraffic(BTreeMap<(Table, u64, String), HourCounts>);
 
 /// Requests and bytes of one hour, by content and vault.
-type Hour = BTreeMap<(Vec<u8>, String), (u64, u64)>;
+type HourCounts = BTreeMap<(Vec<u8>, String), (u64, u64)>;
 
-impl Young {
+impl RecentTraffic {
     /// Adds to a row. Except in [`Table::VaultContents`], a content must have the same vault in every call.
     pub(super) fn count(
         &mut self,
         table: Table,
         (hour, region): (u64, &str),
-        taken: &Taken,
+        taken: &ContentTraffic,
         vault: &str,
     ) {
         let rows = self.0.entry((table, hour, region.to_owned())).or_default();
@@ -46,17 +46,25 @@ impl Young {
 }
 
 /// Adds reported traffic to the uncompacted rows.
-pub(super) async fn add(tx: &mut Tx, Young(hours): Young, open_ms: u64) -> Result<(), StoreError> {
+pub(super) async fn add(
+    tx: &mut Tx,
+    RecentTraffic(hours): RecentTraffic,
+    open_ms: u64,
+) -> Result<(), StoreError> {
     for ((table, hour, region), rows) in hours {
-        let taken =
-            |((content, vault), (requests, bytes))| Taken { content, requests, bytes, vault };
-        let mut tops = Tops { contents: rows.into_iter().map(taken).collect() };
-        tops.cut(OF_REGION);
+        let taken = |((content, vault), (requests, bytes))| ContentTraffic {
+            content,
+            requests,
+            bytes,
+            vault,
+        };
+        let mut tops = TopList { contents: rows.into_iter().map(taken).collect() };
+        tops.keep_top(MAX_ROWS_PER_REGION);
         for contents in tops.contents.chunks(ROWS) {
             let mut upsert = Statement::new(tx, "INSERT INTO ");
             upsert.push(table.name());
             upsert.push(" AS young (batch, hour, region, content, vault, requests, bytes) VALUES ");
-            upsert.rows(contents, |row, Taken { content, requests, bytes, vault }| {
+            upsert.rows(contents, |row, ContentTraffic { content, requests, bytes, vault }| {
                 row.bind(sql(hour.max(open_ms)))
                     .bind(sql(hour))
                     .bind(&region)
@@ -81,29 +89,29 @@ pub(super) async fn add(tx: &mut Tx, Young(hours): Young, open_ms: u64) -> Resul
 
 impl Store {
     /// Returns the traffic of the most requested contents or file names, unordered.
-    pub(crate) async fn contents(
+    pub(crate) async fn top_contents(
         &self,
-        asked: &Asked,
+        asked: &TrafficFilter,
         by_bytes: bool,
-    ) -> Result<Vec<Taken>, StoreError> {
+    ) -> Result<Vec<ContentTraffic>, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let packed = rows::range::<Tops>(&mut tx, asked).await?;
+        let packed = rows::range::<TopList>(&mut tx, asked).await?;
         let mut select = Statement::new(
             &tx,
             "SELECT content, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT), named FROM ",
         );
-        young(&mut select, asked);
+        push_recent_rows(&mut select, asked);
         select.push(" GROUP BY content, named ORDER BY ").push(if by_bytes { "3" } else { "2" });
-        select.push(" DESC LIMIT ").bind(LOOKED_AT);
+        select.push(" DESC LIMIT ").bind(MAX_QUERIED_ROWS);
         let young: Vec<(Vec<u8>, i64, i64, String)> = select.build_as().fetch_all(&mut *tx).await?;
         tx.rollback().await?;
-        let taken = |(content, requests, bytes, vault)| Taken {
+        let taken = |(content, requests, bytes, vault)| ContentTraffic {
             content,
             vault,
             requests: number(requests),
             bytes: number(bytes),
         };
-        let mut all = Tops::default();
+        let mut all = TopList::default();
         let packed = packed.into_iter().flat_map(|line| line.figures.contents);
         all.add(packed.chain(young.into_iter().map(taken)));
         Ok(all.contents)
@@ -112,26 +120,26 @@ impl Store {
     /// Returns one content's traffic per time bucket, for the buckets in which it was among the top entries.
     pub(crate) async fn content_by_time(
         &self,
-        asked: &Asked,
+        asked: &TrafficFilter,
         content: &[u8],
     ) -> Result<BTreeMap<u64, Tally>, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let packed = rows::range::<Tops>(&mut tx, asked).await?;
+        let packed = rows::range::<TopList>(&mut tx, asked).await?;
         let mut select = Statement::new(
             &tx,
             "SELECT hour, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT) FROM ",
         );
-        young(&mut select, asked);
+        push_recent_rows(&mut select, asked);
         select.push(" WHERE content = ").bind(content.to_vec()).push(" GROUP BY hour");
         let young: Vec<(i64, i64, i64)> = select.build_as().fetch_all(&mut *tx).await?;
         tx.rollback().await?;
-        let of_line = |line: Line<Tops>| {
+        let of_line = |line: TrafficRow<TopList>| {
             let found = line.figures.contents.into_iter().find(|taken| taken.content == content);
             found.map(|taken| (line.at_ms, taken.requests, taken.bytes))
         };
         let packed = packed.into_iter().filter_map(of_line);
         let young = young.into_iter().map(|(hour, requests, bytes)| {
-            (asked.step.begin(number(hour)), number(requests), number(bytes))
+            (asked.step.bucket_start(number(hour)), number(requests), number(bytes))
         });
         let mut sums: BTreeMap<u64, Tally> = BTreeMap::new();
         for (at_ms, requests, bytes) in packed.chain(young) {
@@ -144,8 +152,8 @@ impl Store {
 
 /// Appends a subquery for the rows that are not compacted yet. Its column `named` is the vault in the URL, if there was
 /// one.
-fn young(select: &mut Statement, asked: &Asked) {
-    for (n, table) in asked.subject.young().iter().enumerate() {
+fn push_recent_rows(select: &mut Statement, asked: &TrafficFilter) {
+    for (n, table) in asked.subject.recent_tables().iter().enumerate() {
         select.push(if n == 0 { "(" } else { " UNION ALL " });
         select.push("SELECT hour, content, requests, bytes, ");
         select.push(if *table == Table::VaultContents { "vault" } else { "''" });
@@ -155,8 +163,8 @@ fn young(select: &mut Statement, asked: &Asked) {
         if let Some(region) = &asked.name {
             select.push(" AND region = ").bind(region);
         }
-        if asked.subject.is_first_of_vault() {
-            rows::of_vaults(select, "vault", &asked.reach);
+        if asked.subject.is_vault_top_list() {
+            rows::filter_by_reach(select, "vault", &asked.reach);
         }
     }
     select.push(") young");

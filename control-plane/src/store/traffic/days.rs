@@ -3,23 +3,23 @@
 use serde_json::Value;
 
 use super::{
-    contents::end_day,
-    place::{Step, Subject},
+    buckets::{Step, Subject},
+    contents::trim_finished_day,
 };
 use crate::{
     config,
-    model::audit::Draft,
+    model::audit::AuditDraft,
     store::{Store, StoreError, audit, jobs::Fence, number, sql},
 };
 
 /// Number of rows deleted per transaction. Rows with the same timestamp are deleted together, even beyond this.
-const FORGOTTEN: i64 = 1_000;
+const PRUNE_BATCH_SIZE: i64 = 1_000;
 
 /// Maximum time that a node can be offline and still continue its sequence of record numbers.
-const SERIES_MS: u64 = 90 * 86_400_000;
+const SERIES_RETENTION_MS: u64 = 90 * 86_400_000;
 
 /// Returns the retention of analytics rows in milliseconds, or `None` if they are kept forever.
-pub(crate) fn kept_ms(keeps: &config::Analytics, step: Step, subject: Subject) -> Option<u64> {
+pub(crate) fn retention_ms(keeps: &config::Analytics, step: Step, subject: Subject) -> Option<u64> {
     let span = match (step, subject) {
         (Step::Month, _) => return None,
         (Step::Minute, _) => keeps.minutes,
@@ -51,24 +51,24 @@ impl Store {
     ) -> Result<(), StoreError> {
         let _turn = self.traffic.turn.lock().await;
         self.in_time(async {
-            let (mut tx, head) = self.write_figures().await?;
+            let (mut tx, head) = self.begin_traffic_write().await?;
             fence.hold(&mut tx).await?;
             if head.day_ms >= day_ms {
                 return Ok(());
             }
-            end_day(&mut tx, day_ms).await?;
+            trim_finished_day(&mut tx, day_ms).await?;
             sqlx::query("UPDATE traffic_head SET day_ms = $1")
                 .bind(sql(day_ms))
                 .execute(&mut *tx)
                 .await?;
-            audit::append(&mut tx, &[Draft::system("report.daily", day, detail)]).await?;
+            audit::append(&mut tx, &[AuditDraft::system("report.daily", day, detail)]).await?;
             Ok(tx.commit().await?)
         })
         .await
     }
 
     /// Deletes one batch of analytics rows that are past their retention. Returns whether more may remain.
-    pub(crate) async fn prune_figures(
+    pub(crate) async fn prune_analytics(
         &self,
         keeps: &config::Analytics,
         now_ms: u64,
@@ -79,7 +79,7 @@ impl Store {
         let mut is_more = false;
         for subject in Subject::ALL {
             for step in subject.steps().iter().copied() {
-                let Some(kept_ms) = kept_ms(keeps, step, subject) else { continue };
+                let Some(kept_ms) = retention_ms(keeps, step, subject) else { continue };
                 // A bucket that is partly within the retention period is kept.
                 let before_ms = now_ms.saturating_sub(kept_ms).saturating_sub(step.millis());
                 let done = sqlx::query(
@@ -90,14 +90,14 @@ impl Store {
                 .bind(step.code())
                 .bind(subject.code())
                 .bind(sql(before_ms))
-                .bind(FORGOTTEN)
+                .bind(PRUNE_BATCH_SIZE)
                 .execute(&mut *tx)
                 .await?;
-                is_more |= done.rows_affected() > number(FORGOTTEN);
+                is_more |= done.rows_affected() > number(PRUNE_BATCH_SIZE);
             }
         }
         sqlx::query("DELETE FROM traffic_series WHERE told_at_ms < $1")
-            .bind(sql(now_ms.saturating_sub(SERIES_MS)))
+            .bind(sql(now_ms.saturating_sub(SERIES_RETENTION_MS)))
             .execute(&mut *tx)
             .await?;
         tx.commit().await?;

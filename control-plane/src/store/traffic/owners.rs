@@ -9,7 +9,7 @@ use crate::store::{ROWS, Store, StoreError, row::from_row, statement::Statement}
 
 /// The vault and file that some content is attributed to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Owned {
+pub(crate) struct Attribution {
     /// The vault's ID.
     pub(crate) vault: String,
     pub(crate) vault_name: String,
@@ -51,10 +51,10 @@ const SELECT: &str = "SELECT b.content AS id, f.name AS file, v.id AS vault, v.n
 
 impl Store {
     /// Returns the vault and file of each content. Content that no vault holds is omitted.
-    pub(crate) async fn whose(
+    pub(crate) async fn content_owners(
         &self,
         contents: &[Vec<u8>],
-    ) -> Result<HashMap<Vec<u8>, Owned>, StoreError> {
+    ) -> Result<HashMap<Vec<u8>, Attribution>, StoreError> {
         let (mut connection, mut found) = (self.readers.acquire().await?, HashMap::new());
         for ids in contents.chunks(ROWS) {
             let mut select = Statement::new(&connection, SELECT);
@@ -63,17 +63,17 @@ impl Store {
             rows.sort_by_key(|row| Reverse(row.precedence()));
             for Row { id, file, vault, vault_name, owner, .. } in rows {
                 let file = String::from_utf8_lossy(&file).into_owned();
-                found.insert(id, Owned { vault, vault_name, owner, file });
+                found.insert(id, Attribution { vault, vault_name, owner, file });
             }
         }
         Ok(found)
     }
 
     /// Returns the current vault and name of each file, by file ID. Deleted files are omitted.
-    pub(crate) async fn places_of(
+    pub(crate) async fn file_owners(
         &self,
         files: &[Vec<u8>],
-    ) -> Result<HashMap<Vec<u8>, Owned>, StoreError> {
+    ) -> Result<HashMap<Vec<u8>, Attribution>, StoreError> {
         let (mut connection, mut found) = (self.readers.acquire().await?, HashMap::new());
         for ids in files.chunks(ROWS) {
             let mut select = Statement::new(
@@ -86,7 +86,7 @@ impl Store {
                 select.build_as().fetch_all(&mut *connection).await?;
             for (id, name, vault, vault_name, owner) in rows {
                 let file = String::from_utf8_lossy(&name).into_owned();
-                found.insert(id.into_bytes(), Owned { vault, vault_name, owner, file });
+                found.insert(id.into_bytes(), Attribution { vault, vault_name, owner, file });
             }
         }
         Ok(found)

@@ -7,14 +7,14 @@ use sqlx::AnyConnection;
 use wcdn_proto::pb::admin::v1::Figures;
 
 use super::{
-    place::{Place, Step, Subject},
+    buckets::{BucketKey, Step, Subject},
     tally::Tally,
 };
 use crate::{
-    model::vault::Reach,
+    model::vault::VaultScope,
     store::{
         ROWS, Store, StoreError, Tx, number, row::from_row, sql, statement::Statement,
-        vaults::within,
+        vaults::restrict_to_reach,
     },
 };
 
@@ -22,11 +22,11 @@ const DAMAGED: StoreError = StoreError::Damaged { what: "analytics" };
 
 /// Pending increments, by row.
 #[derive(Debug, Default)]
-pub(super) struct Sums(BTreeMap<Place, Tally>);
+pub(super) struct Increments(BTreeMap<BucketKey, Tally>);
 
 /// A filter for analytics rows.
 #[derive(Debug, Clone)]
-pub(crate) struct Asked {
+pub(crate) struct TrafficFilter {
     pub(crate) subject: Subject,
     pub(crate) step: Step,
     /// Selects the buckets that start in `from_ms..until_ms`.
@@ -37,12 +37,12 @@ pub(crate) struct Asked {
     /// Selects only rows with this owner, if set.
     pub(crate) owner: Option<String>,
     /// Selects only the vaults that the caller may access.
-    pub(crate) reach: Reach,
+    pub(crate) reach: VaultScope,
 }
 
 /// The counters of one subject in one time bucket.
 #[derive(Debug)]
-pub(crate) struct Line<T> {
+pub(crate) struct TrafficRow<T> {
     pub(crate) at_ms: u64,
     pub(crate) name: String,
     pub(crate) owner: String,
@@ -58,7 +58,7 @@ from_row! {
     }
 }
 
-impl Sums {
+impl Increments {
     /// Adds activity at `at_ms` to every bucket size that is stored for the subject.
     pub(super) fn count(
         &mut self,
@@ -69,40 +69,40 @@ impl Sums {
     ) {
         for step in subject.steps().iter().copied() {
             let (name, owner) = (name.to_owned(), owner.to_owned());
-            let place = Place { step, subject, at_ms: step.begin(at_ms), name, owner };
-            self.0.entry(place).or_default().add(&tally.kept(step, subject));
+            let place = BucketKey { step, subject, at_ms: step.bucket_start(at_ms), name, owner };
+            self.0.entry(place).or_default().add(&tally.stored_part(step, subject));
         }
     }
 
     /// Adds the increments to the stored rows. The transaction must hold the traffic write lock.
     pub(super) async fn add(self, tx: &mut Tx) -> Result<(), StoreError> {
-        let (places, more): (Vec<Place>, Vec<Tally>) = self.0.into_iter().unzip();
+        let (places, more): (Vec<BucketKey>, Vec<Tally>) = self.0.into_iter().unzip();
         let mut sums: Vec<Tally> = read(tx, &places).await?;
         sums.iter_mut().zip(&more).for_each(|(sum, more)| sum.add(more));
         write(tx, &places, &sums).await
     }
 }
 
-impl Asked {
+impl TrafficFilter {
     /// Selects all rows of one subject kind and bucket size in a time range.
     pub(crate) fn all(subject: Subject, step: Step, from_ms: u64, until_ms: u64) -> Self {
-        let (name, owner, reach) = (None, None, Reach::All);
+        let (name, owner, reach) = (None, None, VaultScope::All);
         Self { subject, step, from_ms, until_ms, name, owner, reach }
     }
 }
 
 impl Store {
     /// Returns the matching rows in time order.
-    pub(crate) async fn figures<T: Message + Default>(
+    pub(crate) async fn traffic_rows<T: Message + Default>(
         &self,
-        asked: &Asked,
-    ) -> Result<Vec<Line<T>>, StoreError> {
+        asked: &TrafficFilter,
+    ) -> Result<Vec<TrafficRow<T>>, StoreError> {
         range(&mut *self.readers.acquire().await?, asked).await
     }
 
     /// Returns whether a subject has any analytics. Checks the daily rows, which are kept longest and start with the
     /// first record.
-    pub(crate) async fn has_figures(
+    pub(crate) async fn has_traffic(
         &self,
         subject: Subject,
         name: &str,
@@ -119,7 +119,7 @@ impl Store {
     }
 
     /// Returns the totals of each hour that starts in a time range, for the whole network, one region or one node.
-    pub(crate) async fn hourly(
+    pub(crate) async fn hourly_totals(
         &self,
         from_ms: u64,
         until_ms: u64,
@@ -127,16 +127,16 @@ impl Store {
         node: Option<&str>,
     ) -> Result<Vec<(u64, Figures)>, StoreError> {
         let subject = if node.is_some() { Subject::Node } else { Subject::Region };
-        let all = Asked::all(subject, Step::Hour, from_ms, until_ms);
+        let all = TrafficFilter::all(subject, Step::Hour, from_ms, until_ms);
         let name = node.or(region).map(str::to_owned);
         let owner = region.filter(|_| node.is_some()).map(str::to_owned);
-        let hours = by_time(self.figures(&Asked { name, owner, ..all }).await?);
+        let hours = sum_by_time(self.traffic_rows(&TrafficFilter { name, owner, ..all }).await?);
         Ok(hours.into_iter().map(|(at_ms, tally)| (at_ms, tally.figures())).collect())
     }
 }
 
 /// Sums the rows of all subjects per time bucket.
-pub(crate) fn by_time(lines: Vec<Line<Tally>>) -> BTreeMap<u64, Tally> {
+pub(crate) fn sum_by_time(lines: Vec<TrafficRow<Tally>>) -> BTreeMap<u64, Tally> {
     let mut sums: BTreeMap<u64, Tally> = BTreeMap::new();
     for line in lines {
         sums.entry(line.at_ms).or_default().add(&line.figures);
@@ -147,7 +147,7 @@ pub(crate) fn by_time(lines: Vec<Line<Tally>>) -> BTreeMap<u64, Tally> {
 /// Reads the rows with these keys, in the same order. A missing row yields the default value.
 pub(super) async fn read<T: Message + Default>(
     on: &mut AnyConnection,
-    places: &[Place],
+    places: &[BucketKey],
 ) -> Result<Vec<T>, StoreError> {
     let mut found: Vec<T> = places.iter().map(|_| T::default()).collect();
     for (places, found) in places.chunks(ROWS).zip(found.chunks_mut(ROWS)) {
@@ -174,7 +174,7 @@ pub(super) async fn read<T: Message + Default>(
 /// Inserts or replaces the rows with these keys.
 pub(super) async fn write<T: Message>(
     tx: &mut Tx,
-    places: &[Place],
+    places: &[BucketKey],
     figures: &[T],
 ) -> Result<(), StoreError> {
     for (places, figures) in places.chunks(ROWS).zip(figures.chunks(ROWS)) {
@@ -197,8 +197,8 @@ pub(super) async fn write<T: Message>(
 /// Returns the rows that match a query, in time order.
 pub(super) async fn range<T: Message + Default>(
     on: &mut AnyConnection,
-    asked: &Asked,
-) -> Result<Vec<Line<T>>, StoreError> {
+    asked: &TrafficFilter,
+) -> Result<Vec<TrafficRow<T>>, StoreError> {
     let mut select =
         Statement::new(on, "SELECT at_ms, name, owner, figures FROM traffic WHERE step = ");
     select.bind(asked.step.code()).push(" AND subject = ").bind(asked.subject.code());
@@ -211,10 +211,10 @@ pub(super) async fn range<T: Message + Default>(
         select.push(" AND owner = ").bind(owner);
     }
     match &asked.reach {
-        Reach::All => {}
+        VaultScope::All => {}
         // Top lists belong to the vault's current owner.
-        reach if asked.subject.is_first_of_vault() => of_vaults(&mut select, "name", reach),
-        Reach::Only { owners, vaults } => {
+        reach if asked.subject.is_vault_top_list() => filter_by_reach(&mut select, "name", reach),
+        VaultScope::Only { owners, vaults } => {
             select.push(" AND (1 = 0");
             if !owners.is_empty() {
                 select.push(" OR owner IN ").list(owners);
@@ -228,15 +228,15 @@ pub(super) async fn range<T: Message + Default>(
     select.push(" ORDER BY at_ms, name, owner");
     let rows: Vec<Row> = select.build_as().fetch_all(on).await?;
     let line = |Row { at_ms, name, owner, figures }| {
-        Ok(Line { at_ms: number(at_ms), name, owner, figures: decoded(&figures)? })
+        Ok(TrafficRow { at_ms: number(at_ms), name, owner, figures: decoded(&figures)? })
     };
     rows.into_iter().map(line).collect()
 }
 
 /// Appends a condition that `column` is the ID of a vault within `reach`.
-pub(super) fn of_vaults(select: &mut Statement, column: &'static str, reach: &Reach) {
+pub(super) fn filter_by_reach(select: &mut Statement, column: &'static str, reach: &VaultScope) {
     select.push(" AND ").push(column).push(" IN (SELECT v.id FROM vaults v WHERE 1 = 1");
-    within(select, reach);
+    restrict_to_reach(select, reach);
     select.push(")");
 }
 

@@ -8,12 +8,12 @@ use wcdn_proto::{
 };
 
 use super::{
-    place::{Step, Subject},
+    buckets::{Step, Subject},
     viewers,
 };
 
 /// Maximum number of sampled values kept per kind. It exceeds the number of countries with significant traffic.
-const NAMES: usize = 200;
+const MAX_SAMPLES_PER_KIND: usize = 200;
 
 /// The counters of one time bucket.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -103,10 +103,10 @@ impl Tally {
             self.label.clone_from(&more.label);
         }
         if !more.heads.is_empty() {
-            self.add_heads(more);
+            self.add_latencies(more);
         }
         if !more.viewers.is_empty() {
-            self.viewers = viewers::join(&self.viewers, &more.viewers);
+            self.viewers = viewers::merge(&self.viewers, &more.viewers);
         }
         if !more.samples.is_empty() {
             self.add_samples(&more.samples);
@@ -114,7 +114,7 @@ impl Tally {
     }
 
     /// Returns the part that is stored for a subject. Sketches and samples are large, so only regions keep them.
-    pub(super) fn kept(&self, step: Step, subject: Subject) -> Self {
+    pub(super) fn stored_part(&self, step: Step, subject: Subject) -> Self {
         let has_viewers = subject == Subject::Region;
         let has_samples = has_viewers && step != Step::Minute;
         Self {
@@ -129,7 +129,7 @@ impl Tally {
 
     /// Converts the counters to their API representation.
     pub(crate) fn figures(&self) -> admin::Figures {
-        let within = |share| latency::quantile(self.heads_by_class(), share);
+        let within = |share| latency::quantile(self.latency_histogram(), share);
         admin::Figures {
             requests: self.requests,
             memory_hits: self.memory_hits,
@@ -150,14 +150,14 @@ impl Tally {
         }
     }
 
-    fn heads_by_class(&self) -> impl Iterator<Item = (usize, u64)> + Clone {
+    fn latency_histogram(&self) -> impl Iterator<Item = (usize, u64)> + Clone {
         let classes = self.head_classes.iter().map(|class| *class as usize);
         classes.zip(self.heads.iter().copied())
     }
 
-    fn add_heads(&mut self, more: &Self) {
+    fn add_latencies(&mut self, more: &Self) {
         let mut counts = [0_u64; CLASSES];
-        for (class, count) in self.heads_by_class().chain(more.heads_by_class()) {
+        for (class, count) in self.latency_histogram().chain(more.latency_histogram()) {
             if let Some(sum) = counts.get_mut(class) {
                 *sum = sum.saturating_add(count);
             }
@@ -180,7 +180,7 @@ impl Tally {
         self.samples.retain(|sample| {
             nth = if last == Some(sample.kind) { nth + 1 } else { 1 };
             last = Some(sample.kind);
-            nth <= NAMES
+            nth <= MAX_SAMPLES_PER_KIND
         });
     }
 }
@@ -227,7 +227,7 @@ mod tests {
         let mut sum = Tally::default();
         let samples = (1..=300).map(|n| sample(4, n)).chain([sample(5, 1)]).collect();
         sum.add(&Tally { samples, ..Tally::default() });
-        assert_eq!(sum.samples.len(), NAMES + 1);
-        assert_eq!((sum.samples[0].requests, sum.samples[NAMES].kind), (300, 5));
+        assert_eq!(sum.samples.len(), MAX_SAMPLES_PER_KIND + 1);
+        assert_eq!((sum.samples[0].requests, sum.samples[MAX_SAMPLES_PER_KIND].kind), (300, 5));
     }
 }

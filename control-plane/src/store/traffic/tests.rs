@@ -11,7 +11,7 @@ use crate::{
         author::Author,
         file::{FileName, NewVersion},
         file_change::{Certification, Certified},
-        vault::{Reach, Vault, VaultId, VaultSettings},
+        vault::{Vault, VaultId, VaultScope, VaultSettings},
     },
     store::{
         jobs::Fence,
@@ -41,7 +41,7 @@ fn noon() -> u64 {
 /// So many requests for contents, of each 10 bytes, which took as many microseconds.
 pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record {
     let requests = contents.iter().map(|(_, requests)| requests).sum();
-    let taken = |(n, requests): &(u8, u64)| Taken {
+    let taken = |(n, requests): &(u8, u64)| ContentTraffic {
         content: vec![*n; 32],
         requests: *requests,
         bytes: 10 * requests,
@@ -72,14 +72,14 @@ pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record 
     }
 }
 
-pub(crate) fn told(node: &str, series: u64, records: Vec<Record>) -> Told {
+pub(crate) fn told(node: &str, series: u64, records: Vec<Record>) -> NodeTrafficReport {
     let (node, region) = (node.parse().unwrap(), "eu".parse().unwrap());
-    Told { node, region, series, records }
+    NodeTrafficReport { node, region, series, records }
 }
 
 /// Everything that is known of a kind in stretches of a length.
-async fn all(store: &Store, subject: Subject, step: Step) -> Vec<Line<Tally>> {
-    store.figures(&Asked::all(subject, step, 0, u64::MAX)).await.unwrap()
+async fn all(store: &Store, subject: Subject, step: Step) -> Vec<TrafficRow<Tally>> {
+    store.traffic_rows(&TrafficFilter::all(subject, step, 0, u64::MAX)).await.unwrap()
 }
 
 async fn requests(store: &Store, subject: Subject, step: Step) -> u64 {
@@ -104,7 +104,7 @@ async fn a_record_counts_once_and_one_that_is_lost_is_missed_by_nobody(on: Backe
     assert_eq!(requests(&store, Subject::Node, Step::Minute).await, 40);
     assert_eq!(tell(1, &[1]).await, 1, "the node lost its state, and begins anew");
     assert_eq!(requests(&store, Subject::Region, Step::Day).await, 50);
-    assert_eq!(store.told_until().await.unwrap()["a"], noon() + MINUTE);
+    assert_eq!(store.reported_until().await.unwrap()["a"], noon() + MINUTE);
 
     let off = |number| Record { is_off: true, ..record(number, noon(), &[]) };
     let went_off =
@@ -129,18 +129,18 @@ async fn minutes_hours_and_days_are_what_came_in(on: Backend) {
         store.add_traffic(told("b", 1, vec![other]), noon()).await.unwrap();
     }
     for step in [Step::Minute, Step::Hour, Step::Day] {
-        let stretches = by_time(all(&store, Subject::Region, step).await);
+        let stretches = sum_by_time(all(&store, Subject::Region, step).await);
         let mut found = Tally::default();
         stretches.values().for_each(|tally| found.add(tally));
         assert_eq!(found.figures(), sum.figures(), "{step:?}");
-        assert!(stretches.keys().all(|at_ms| step.begin(*at_ms) == *at_ms));
+        assert!(stretches.keys().all(|at_ms| step.bucket_start(*at_ms) == *at_ms));
         assert_eq!(requests(&store, Subject::Node, step).await, sum.requests);
     }
     let days = all(&store, Subject::Region, Step::Day).await;
     assert_eq!(days.len(), 3);
     assert_eq!(days.iter().map(|day| day.figures.samples[0].requests).sum::<u64>(), sum.requests);
     let hours = async |region: Option<&str>, node: Option<&str>| {
-        let hours = store.hourly(noon() - DAY, noon(), region, node).await.unwrap();
+        let hours = store.hourly_totals(noon() - DAY, noon(), region, node).await.unwrap();
         hours.iter().map(|(_, figures)| figures.requests).sum::<u64>()
     };
     let of_a = hours(None, Some("a")).await;
@@ -154,13 +154,13 @@ async fn what_is_old_is_forgotten_and_days_stay(on: Backend) {
     let records = (1..).zip(ages).map(|(n, age)| record(n, noon() - age, &[(1, 1)])).collect();
     store.add_traffic(told("a", 1, records), noon()).await.unwrap();
     let (fence, keeps) = (turn(&store).await, config::Analytics::default());
-    while store.prune_figures(&keeps, noon(), fence).await.unwrap() {}
+    while store.prune_analytics(&keeps, noon(), fence).await.unwrap() {}
     for (step, left) in [(Step::Minute, 2), (Step::Hour, 3), (Step::Day, 4)] {
         assert_eq!(requests(&store, Subject::Region, step).await, left, "{step:?}");
     }
     store.add_traffic(told("a", 1, vec![record(6, noon(), &[])]), noon()).await.unwrap();
-    store.prune_figures(&keeps, noon() + 91 * DAY, fence).await.unwrap();
-    assert!(store.told_until().await.unwrap().is_empty());
+    store.prune_analytics(&keeps, noon() + 91 * DAY, fence).await.unwrap();
+    assert!(store.reported_until().await.unwrap().is_empty());
 }
 
 async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
@@ -176,7 +176,7 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
         files: 0,
         bytes: 0,
     };
-    store.add_vault(&bobs, &Author::program("test")).await.unwrap().unwrap();
+    store.add_vault(&bobs, &Author::internal("test")).await.unwrap().unwrap();
     let name = FileName::parse("same.txt").unwrap();
     let same = NewVersion { vault: bobs.id.clone(), name, ..new.clone() };
     for new in [&new, &same] {
@@ -201,15 +201,15 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
         fence,
     };
     let mut tx = store.write().await.unwrap();
-    stored(&mut tx, &certification).await.unwrap();
+    record_purchase(&mut tx, &certification).await.unwrap();
     tx.commit().await.unwrap();
-    while store.take_news(fence).await.unwrap() {}
-    store.note_stored(now, fence).await.unwrap();
+    while store.aggregate_activity(fence).await.unwrap() {}
+    store.snapshot_stored_bytes(now, fence).await.unwrap();
 
-    let month = Step::Month.begin(now);
+    let month = Step::Month.bucket_start(now);
     // As of now, and as it will be known later.
     for seen_ms in [now, now + 40 * DAY] {
-        let usage = store.usage(month, seen_ms, &Reach::All).await.unwrap();
+        let usage = store.usage(month, seen_ms, &VaultScope::All).await.unwrap();
         let of = |vault: &VaultId, owner: &str| {
             let tally = &usage[&(vault.to_string(), owner.to_owned())];
             (tally.requests, tally.bytes, tally.uploads, tally.cost_frost, tally.stored_bytes)
@@ -218,9 +218,9 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
         assert_eq!(of(&bobs.id, "bob"), (0, 0, 1, 0, 10));
         assert_eq!(usage.len(), 2, "what is in no vault is nobody's: {usage:?}");
     }
-    let reach = Reach::Only { owners: vec!["bob".to_owned()], vaults: Vec::new() };
+    let reach = VaultScope::Only { owners: vec!["bob".to_owned()], vaults: Vec::new() };
     assert_eq!(store.usage(month, now, &reach).await.unwrap().len(), 1);
-    let all = by_time(all(&store, Subject::Region, Step::Day).await);
+    let all = sum_by_time(all(&store, Subject::Region, Step::Day).await);
     assert_eq!(all.values().map(|day| (day.requests, day.uploads)).collect::<Vec<_>>(), [(81, 2)]);
 }
 
@@ -228,8 +228,8 @@ async fn of_contents_the_first_stay_when_their_hour_is_over(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = turn(&store).await;
     let count = async |step: Step| {
-        let asked = Asked::all(Subject::RegionContents, step, noon() - DAY, noon() + DAY);
-        let mut taken = store.contents(&asked, false).await.unwrap();
+        let asked = TrafficFilter::all(Subject::RegionContents, step, noon() - DAY, noon() + DAY);
+        let mut taken = store.top_contents(&asked, false).await.unwrap();
         taken.sort_by_key(|taken| taken.content.clone());
         taken.into_iter().map(|taken| (taken.content[0], taken.requests)).collect::<Vec<_>>()
     };
@@ -238,10 +238,10 @@ async fn of_contents_the_first_stay_when_their_hour_is_over(on: Backend) {
         store.add_traffic(told("a", 1, records), at_ms).await.unwrap();
     };
     tell(1, noon(), &[(1, 5), (2, 7)]).await;
-    store.pack_contents(noon() + 30 * MINUTE, fence).await.unwrap();
+    store.compact_contents(noon() + 30 * MINUTE, fence).await.unwrap();
     assert_eq!(count(Step::Hour).await, [(1, 5), (2, 7)], "the hour goes on");
     tell(2, noon() + 31 * MINUTE, &[(1, 1)]).await;
-    store.pack_contents(noon() + 71 * MINUTE, fence).await.unwrap();
+    store.compact_contents(noon() + 71 * MINUTE, fence).await.unwrap();
     for step in [Step::Hour, Step::Day] {
         assert_eq!(count(step).await, [(1, 6), (2, 7)], "{step:?}");
     }
@@ -249,9 +249,9 @@ async fn of_contents_the_first_stay_when_their_hour_is_over(on: Backend) {
     tell(3, noon() + 59 * MINUTE, &[(2, 10), (3, 1)]).await;
     let all = [(1, 6), (2, 17), (3, 1)];
     assert_eq!(count(Step::Day).await, all);
-    store.pack_contents(noon() + 131 * MINUTE, fence).await.unwrap();
+    store.compact_contents(noon() + 131 * MINUTE, fence).await.unwrap();
     assert_eq!((count(Step::Hour).await, count(Step::Day).await), (all.to_vec(), all.to_vec()));
-    let asked = Asked::all(Subject::RegionContents, Step::Hour, noon(), noon() + DAY);
+    let asked = TrafficFilter::all(Subject::RegionContents, Step::Hour, noon(), noon() + DAY);
     let hours = store.content_by_time(&asked, &[2; 32]).await.unwrap();
     assert_eq!(
         hours.into_iter().map(|(at, it)| (at, it.bytes)).collect::<Vec<_>>(),
@@ -268,7 +268,7 @@ async fn names_are_of_their_vaults_whether_they_are_packed_or_not(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (fence, new) = (turn(&store).await, whole(&store, &upload("one")).await);
     let file = store.add_version(&new).await.unwrap().unwrap().file.id.to_string().into_bytes();
-    let taken = |file: &[u8]| Taken {
+    let taken = |file: &[u8]| ContentTraffic {
         content: file.to_vec(),
         requests: 3,
         bytes: 30,
@@ -277,27 +277,27 @@ async fn names_are_of_their_vaults_whether_they_are_packed_or_not(on: Backend) {
     let names = vec![taken(&file), taken(b"fil_that_was_deleted")];
     let records = vec![Record { names, ..record(1, noon(), &[(1, 9)]) }];
     store.add_traffic(told("a", 1, records), noon()).await.unwrap();
-    let of = |owner: &str| Reach::Only { owners: vec![owner.to_owned()], vaults: Vec::new() };
+    let of = |owner: &str| VaultScope::Only { owners: vec![owner.to_owned()], vaults: Vec::new() };
     for hours in [0, 2] {
-        store.pack_contents(noon() + hours * HOUR, fence).await.unwrap();
+        store.compact_contents(noon() + hours * HOUR, fence).await.unwrap();
         for (subject, reach, found) in [
-            (Subject::RegionNames, Reach::All, vec![taken(&file)]),
+            (Subject::RegionNames, VaultScope::All, vec![taken(&file)]),
             (Subject::VaultNames, of("ann"), vec![taken(&file)]),
             (Subject::VaultNames, of("bob"), vec![]),
         ] {
-            let day = Asked::all(subject, Step::Day, noon() - DAY, noon() + DAY);
-            let asked = Asked { reach, ..day };
-            assert_eq!(store.contents(&asked, false).await.unwrap(), found, "{asked:?}");
+            let day = TrafficFilter::all(subject, Step::Day, noon() - DAY, noon() + DAY);
+            let asked = TrafficFilter { reach, ..day };
+            assert_eq!(store.top_contents(&asked, false).await.unwrap(), found, "{asked:?}");
         }
     }
-    let place = &store.places_of(std::slice::from_ref(&file)).await.unwrap()[&file];
+    let place = &store.file_owners(std::slice::from_ref(&file)).await.unwrap()[&file];
     assert_eq!((place.vault_name.as_str(), place.file.as_str()), ("a", "a.txt"));
 }
 
 async fn a_day_is_told_of_once(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = turn(&store).await;
-    let day = Step::Day.begin(noon());
+    let day = Step::Day.bucket_start(noon());
     assert_eq!(store.reported_day().await.unwrap(), 0);
     for _ in 0..2 {
         let detail = serde_json::json!({"requests": 7});

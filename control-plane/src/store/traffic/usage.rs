@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use sqlx::AnyConnection;
 
 use super::{
-    place::{Place, Step, Subject},
-    rows::{self, Asked},
+    buckets::{BucketKey, Step, Subject},
+    rows::{self, TrafficFilter},
     tally::Tally,
 };
 use crate::{
-    model::vault::Reach,
+    model::vault::VaultScope,
     store::{
-        Store, StoreError, jobs::Fence, number, row::from_row, statement::Statement, vaults::within,
+        Store, StoreError, jobs::Fence, number, row::from_row, statement::Statement,
+        vaults::restrict_to_reach,
     },
 };
 
@@ -35,28 +36,32 @@ impl Store {
         &self,
         month_ms: u64,
         now_ms: u64,
-        reach: &Reach,
+        reach: &VaultScope,
     ) -> Result<Usages, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let usages = match Step::Month.begin(now_ms) == month_ms {
-            true => present(&mut tx, month_ms, reach).await?,
-            false => of_month(&mut tx, month_ms, reach).await?,
+        let usages = match Step::Month.bucket_start(now_ms) == month_ms {
+            true => live_usage(&mut tx, month_ms, reach).await?,
+            false => recorded_usage(&mut tx, month_ms, reach).await?,
         };
         tx.rollback().await?;
         Ok(usages)
     }
 
     /// Records each vault's stored bytes, so that they are still known after the month ends.
-    pub(crate) async fn note_stored(&self, now_ms: u64, fence: Fence) -> Result<(), StoreError> {
+    pub(crate) async fn snapshot_stored_bytes(
+        &self,
+        now_ms: u64,
+        fence: Fence,
+    ) -> Result<(), StoreError> {
         let _turn = self.traffic.turn.lock().await;
         self.in_time(async {
-            let (mut tx, _) = self.write_figures().await?;
+            let (mut tx, _) = self.begin_traffic_write().await?;
             fence.hold(&mut tx).await?;
-            let at_ms = Step::Month.begin(now_ms);
-            let known = of_month(&mut tx, at_ms, &Reach::All).await?;
-            let mut usages = present(&mut tx, at_ms, &Reach::All).await?;
+            let at_ms = Step::Month.bucket_start(now_ms);
+            let known = recorded_usage(&mut tx, at_ms, &VaultScope::All).await?;
+            let mut usages = live_usage(&mut tx, at_ms, &VaultScope::All).await?;
             usages.retain(|key, tally| known.get(key) != Some(&*tally));
-            let place = |(name, owner)| Place {
+            let place = |(name, owner)| BucketKey {
                 step: Step::Month,
                 subject: Subject::Vault,
                 at_ms,
@@ -64,7 +69,7 @@ impl Store {
                 owner,
             };
             let (keys, tallies): (Vec<_>, Vec<Tally>) = usages.into_iter().unzip();
-            let places: Vec<Place> = keys.into_iter().map(place).collect();
+            let places: Vec<BucketKey> = keys.into_iter().map(place).collect();
             rows::write(&mut tx, &places, &tallies).await?;
             Ok(tx.commit().await?)
         })
@@ -72,28 +77,28 @@ impl Store {
     }
 }
 
-async fn of_month(
+async fn recorded_usage(
     on: &mut AnyConnection,
     month_ms: u64,
-    reach: &Reach,
+    reach: &VaultScope,
 ) -> Result<Usages, StoreError> {
-    let all = Asked::all(Subject::Vault, Step::Month, month_ms, month_ms + 1);
-    let lines = rows::range(on, &Asked { reach: reach.clone(), ..all }).await?;
+    let all = TrafficFilter::all(Subject::Vault, Step::Month, month_ms, month_ms + 1);
+    let lines = rows::range(on, &TrafficFilter { reach: reach.clone(), ..all }).await?;
     Ok(lines.into_iter().map(|line| ((line.name, line.owner), line.figures)).collect())
 }
 
 /// Returns a month's usage with each vault's live stored bytes. A vault that was deleted or transferred counts as empty
 /// for its former owner.
-async fn present(
+async fn live_usage(
     on: &mut AnyConnection,
     month_ms: u64,
-    reach: &Reach,
+    reach: &VaultScope,
 ) -> Result<Usages, StoreError> {
-    let mut usages = of_month(on, month_ms, reach).await?;
+    let mut usages = recorded_usage(on, month_ms, reach).await?;
     usages.values_mut().for_each(|tally| tally.stored_bytes = 0);
     let mut select =
         Statement::new(on, "SELECT v.id, v.name, v.owner, v.bytes FROM vaults v WHERE 1 = 1");
-    within(&mut select, reach);
+    restrict_to_reach(&mut select, reach);
     let vaults: Vec<Row> = select.build_as().fetch_all(on).await?;
     for Row { id, name, owner, bytes } in vaults {
         let tally = usages.entry((id, owner)).or_default();

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::owners::Owned;
+use super::owners::Attribution;
 use crate::store::{ROWS, Store, StoreError, statement::Statement};
 
 impl Store {
@@ -10,7 +10,7 @@ impl Store {
     pub(super) async fn vault_owners(
         &self,
         vaults: &[Vec<u8>],
-    ) -> Result<HashMap<Vec<u8>, Owned>, StoreError> {
+    ) -> Result<HashMap<Vec<u8>, Attribution>, StoreError> {
         let (mut connection, mut found) = (self.readers.acquire().await?, HashMap::new());
         for (query, order) in [
             ("SELECT id, name, owner FROM vaults WHERE id IN ", ""),
@@ -27,7 +27,7 @@ impl Store {
                     select.build_as().fetch_all(&mut *connection).await?;
                 for (vault, vault_name, owner) in rows {
                     let id = vault.clone().into_bytes();
-                    found.insert(id, Owned { vault, vault_name, owner, file: String::new() });
+                    found.insert(id, Attribution { vault, vault_name, owner, file: String::new() });
                 }
             }
         }
@@ -61,7 +61,7 @@ impl Store {
         &self,
         vault: &str,
         content: &[u8],
-    ) -> Result<Option<Owned>, StoreError> {
+    ) -> Result<Option<Attribution>, StoreError> {
         let row: Option<(Vec<u8>, String, String)> = sqlx::query_as(
             "SELECT f.name, v.name AS vault_name, v.owner FROM blobs b CROSS JOIN versions r \
              CROSS JOIN files f CROSS JOIN vaults v WHERE b.content = $1 AND r.blob = b.id \
@@ -72,7 +72,7 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         let vault = vault.to_owned();
-        Ok(row.map(|(name, vault_name, owner)| Owned {
+        Ok(row.map(|(name, vault_name, owner)| Attribution {
             vault,
             vault_name,
             owner,

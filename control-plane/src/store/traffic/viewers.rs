@@ -7,26 +7,26 @@
 const REGISTERS: usize = 4_096;
 
 /// Size of a dense sketch in bytes, at six bits per register.
-const WHOLE: usize = REGISTERS * 6 / 8;
+const DENSE_BYTES: usize = REGISTERS * 6 / 8;
 
 /// Returns whether the bytes are a valid sketch from a node.
 pub(crate) fn is_sketch(bytes: &[u8]) -> bool {
-    bytes.is_empty() || bytes.len() == WHOLE
+    bytes.is_empty() || bytes.len() == DENSE_BYTES
 }
 
 /// Returns the union of two sketches.
-pub(super) fn join(one: &[u8], other: &[u8]) -> Vec<u8> {
-    let mut joined = read(one);
-    for (register, other) in joined.iter_mut().zip(read(other)) {
+pub(super) fn merge(one: &[u8], other: &[u8]) -> Vec<u8> {
+    let mut joined = decode(one);
+    for (register, other) in joined.iter_mut().zip(decode(other)) {
         *register = other.max(*register);
     }
-    written(&joined)
+    encode(&joined)
 }
 
 /// Estimates the number of distinct networks in a sketch.
 pub(super) fn count(sketch: &[u8]) -> u64 {
     const ALL: f64 = REGISTERS as f64;
-    let registers = read(sketch);
+    let registers = decode(sketch);
     let sum: f64 = registers.iter().map(|register| 0.5_f64.powi((*register).into())).sum();
     let silent = registers.iter().filter(|register| **register == 0).count() as f64;
     let raw = 0.7213 / (1.0 + 1.079 / ALL) * ALL * ALL / sum;
@@ -41,10 +41,10 @@ pub(super) fn count(sketch: &[u8]) -> u64 {
     count
 }
 
-fn read(sketch: &[u8]) -> [u8; REGISTERS] {
+fn decode(sketch: &[u8]) -> [u8; REGISTERS] {
     let mut registers = [0; REGISTERS];
     let threes = sketch.chunks_exact(3).filter_map(|three| <[u8; 3]>::try_from(three).ok());
-    if sketch.len() != WHOLE {
+    if sketch.len() != DENSE_BYTES {
         for [low, high, value] in threes {
             if let Some(register) = registers.get_mut(usize::from(u16::from_le_bytes([low, high])))
             {
@@ -62,9 +62,9 @@ fn read(sketch: &[u8]) -> [u8; REGISTERS] {
     registers
 }
 
-fn written(registers: &[u8; REGISTERS]) -> Vec<u8> {
+fn encode(registers: &[u8; REGISTERS]) -> Vec<u8> {
     let few = registers.iter().enumerate().filter(|(_, register)| **register > 0);
-    if few.clone().count() < WHOLE / 3 {
+    if few.clone().count() < DENSE_BYTES / 3 {
         let three = |(n, register): (usize, &u8)| {
             let [low, high, ..] = n.to_le_bytes();
             [low, high, *register]
@@ -95,13 +95,13 @@ pub(super) mod tests {
             let register = &mut registers[usize::try_from(hash >> 52).unwrap()];
             *register = rank.max(*register);
         }
-        written(&registers)
+        encode(&registers)
     }
 
     #[test]
     fn whoever_was_seen_twice_counts_once() {
         for count in [0, 1, 100, 3_000, 40_000, 200_000] {
-            let joined = join(&of(0..count), &of(count / 2..count));
+            let joined = merge(&of(0..count), &of(count / 2..count));
             let told = super::count(&joined);
             assert!(told.abs_diff(count) * 10 <= count, "{count}: {told}");
         }
@@ -113,14 +113,14 @@ pub(super) mod tests {
         fn a_sketch_is_read_as_it_was_written(few in prop::collection::vec((0..REGISTERS, 1..64_u8), 0..2_000)) {
             let mut registers = [0; REGISTERS];
             few.into_iter().for_each(|(n, value)| registers[n] = value);
-            let bytes = written(&registers);
-            prop_assert!(bytes.len() <= WHOLE);
-            prop_assert_eq!(read(&bytes), registers);
+            let bytes = encode(&registers);
+            prop_assert!(bytes.len() <= DENSE_BYTES);
+            prop_assert_eq!(decode(&bytes), registers);
         }
 
         #[test]
         fn any_bytes_are_a_sketch(one: Vec<u8>, other: Vec<u8>) {
-            let _some_number = super::count(&join(&one, &other));
+            let _some_number = super::count(&merge(&one, &other));
         }
     }
 }

@@ -17,7 +17,7 @@ use crate::{
 
 async fn move_file(store: &Store, file: &FileId, to: &VaultId) {
     let change = FileChange { vault: Some(to.clone()), ..FileChange::default() };
-    store.update_file(file, 0, change, &Author::program("test")).await.unwrap().unwrap();
+    store.update_file(file, 0, change, &Author::internal("test")).await.unwrap().unwrap();
 }
 
 /// Asserts that each vault's counters match its files, which have 10 bytes each.
@@ -119,7 +119,7 @@ async fn a_deadlocked_transaction_is_retried_and_other_errors_are_not() {
         blocker.execute("UPDATE vaults SET files = files").await.unwrap();
         blocker.commit().await.unwrap();
     };
-    let by = Author::program("test");
+    let by = Author::internal("test");
     tokio::join!(store.set_trashed(&file, true, &by), deadlock).0.unwrap().unwrap();
     assert!(store.file(&file).await.unwrap().unwrap().trashed_at_ms > 0);
 

@@ -19,7 +19,7 @@ use crate::{
 /// A source with one API key and its audit entry, and an empty target.
 async fn stores() -> (TestStore, Store, TestStore) {
     let (source, store) = Backend::Sqlite.store().await;
-    let author = Author::program("test");
+    let author = Author::internal("test");
     store.add_key("ci", &ApiKey::generate(), Scopes::ALL, &author).await.unwrap();
     (source, store, Backend::Postgres.fresh().await)
 }
@@ -135,7 +135,7 @@ async fn a_failed_run_is_not_served_and_its_repeat_copies_the_acknowledged_uploa
     assert_eq!((report.uploads, report.upload_bytes, report.keeps_epoch), (2, 15, true));
     let copy = target.open().await;
     assert_eq!(copy.read_spooled("place-failed", 0).await.unwrap(), "0123456789");
-    assert_eq!(copy.cut_spooled("place-partial", 5, None).await.unwrap(), Some(5));
+    assert_eq!(copy.truncate_spooled("place-partial", 5, None).await.unwrap(), Some(5));
 }
 
 #[tokio::test]

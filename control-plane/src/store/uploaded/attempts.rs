@@ -3,8 +3,8 @@
 use wcdn_proto::BlobId;
 
 use super::{
-    open::{Attempt, ids},
-    spent,
+    budget,
+    pending::{Attempt, ids},
 };
 use crate::{
     model::blob_key::BlobKey,
@@ -75,18 +75,18 @@ impl Store {
         let (mut tx, now) = (self.write().await?, now_ms());
         fence.hold(&mut tx).await?;
         let counted = if outcome == Outcome::Unknown { *frost } else { 0 };
-        spent::settle(&mut tx, blob, counted, now).await?;
+        budget::settle(&mut tx, blob, counted, now).await?;
         let statement = match outcome {
             Outcome::RetryRejected | Outcome::Unknown => None,
             Outcome::ServerError => {
-                spent::hold(&mut tx, blob, publisher, *frost, now).await?;
+                budget::hold(&mut tx, blob, publisher, *frost, now).await?;
                 None
             }
             Outcome::Unpaid => {
                 Some("DELETE FROM unconfirmed_purchases WHERE blob = $1 AND publisher = $2")
             }
             Outcome::NotRegistered => {
-                spent::release(&mut tx, blob, publisher).await?;
+                budget::release(&mut tx, blob, publisher).await?;
                 Some(
                     "UPDATE unconfirmed_purchases SET frost = 0 WHERE blob = $1 AND publisher = $2",
                 )
@@ -126,8 +126,8 @@ fn ledger_key(blob: &BlobId, payer: &str) -> Vec<u8> {
 pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, StoreError> {
     let Attempt { blob, payer, publisher, frost, max_frost_per_day, estimate, .. } = attempt;
     let now = now_ms();
-    let needed = frost.saturating_sub(spent::held(tx, blob, publisher, now).await?);
-    if !spent::reserve(tx, blob, needed, *max_frost_per_day, now).await? {
+    let needed = frost.saturating_sub(budget::held(tx, blob, publisher, now).await?);
+    if !budget::reserve(tx, blob, needed, *max_frost_per_day, now).await? {
         return Ok(false);
     }
     // Older control planes recorded purchases without their payer.
@@ -193,7 +193,7 @@ pub(super) async fn write_off(
     update.bind(share).push(", estimated_cost_frost = estimated_cost_frost + ").bind(share);
     update.push(" WHERE id IN ").list(ids(files));
     update.build().execute(&mut **tx).await?;
-    traffic::paid(tx, payer, frost, frost).await
+    traffic::record_cost(tx, payer, frost, frost).await
 }
 
 /// Deletes the rows that have outlived [`RETENTION_MS`].

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
-use super::{attempts, spent, stored};
+use super::{attempts, budget, state_code};
 use crate::{
     model::{
         blob_key::BlobKey,
@@ -16,23 +16,23 @@ use crate::{
 /// Marks blobs as certified under their content IDs. A row that was deleted in the meantime is not recreated, and one
 /// whose requested term has grown stays pending. Returns the number of names whose target changes, and the keys of the
 /// newly certified rows.
-pub(in crate::store) async fn blobs(
+pub(in crate::store) async fn mark_certified(
     tx: &mut Tx,
     certification: &Certification,
     now: i64,
 ) -> Result<(u64, Vec<Vec<u8>>), StoreError> {
     certification.fence.hold(tx).await?;
-    let there = there(tx, &certification.blobs).await?;
+    let there = already_certified(tx, &certification.blobs).await?;
     // The budget has counted the estimated part already, when its attempts failed.
     let reported = certification.cost_frost.saturating_sub(certification.estimated_cost_frost);
     let id = &certification.told.id;
-    spent::settle(tx, id, reported, number(now)).await?;
+    budget::settle(tx, id, reported, number(now)).await?;
     if reported > 0 && certification.estimated_cost_frost == 0 {
         // The publisher had no earlier purchase to reuse.
-        spent::release(tx, id, &certification.publisher).await?;
+        budget::release(tx, id, &certification.publisher).await?;
     }
     attempts::clear(tx, id, &certification.payer).await?;
-    let billed = billed(tx, certification).await?;
+    let billed = billed_rows(tx, certification).await?;
     for blob in &certification.blobs {
         let is_billed = billed.contains(&blob.id.to_vec());
         let share = |frost: u64| if is_billed { sql(frost / billed.len() as u64) } else { 0 };
@@ -47,7 +47,7 @@ pub(in crate::store) async fn blobs(
              next_at_ms = $7, attempts = 0, remote = '', spool = CASE WHEN ABS(epochs) > $9 \
              OR (epochs <= 0 AND $10 > $9) THEN spool ELSE '' END WHERE id = $8",
         )
-        .bind(stored(VersionState::Certified))
+        .bind(state_code(VersionState::Certified))
         .bind(blob.content.to_vec())
         .bind(&certification.publisher)
         .bind(&certification.object)
@@ -61,16 +61,16 @@ pub(in crate::store) async fn blobs(
         .execute(&mut **tx)
         .await?;
     }
-    traffic::stored(tx, certification).await?;
+    traffic::record_purchase(tx, certification).await?;
     // A blob whose term was only extended keeps its content ID.
     let place = |blob: &Certified| (blob.id.to_vec(), blob.content.to_vec());
     let places = certification.blobs.iter().map(place).filter(|place| !there.contains(place));
     let moved: Vec<Vec<u8>> = places.map(|(id, _)| id).collect();
-    Ok((names::moved_with(tx, &moved).await?, moved))
+    Ok((names::enqueue_for_blobs(tx, &moved).await?, moved))
 }
 
 /// Returns the keys of the rows that the paying vault uses.
-async fn billed(
+async fn billed_rows(
     tx: &mut Tx,
     certification: &Certification,
 ) -> Result<BTreeSet<Vec<u8>>, StoreError> {
@@ -90,7 +90,7 @@ async fn billed(
 }
 
 /// Returns the key and content ID of the rows that were already certified. Only the holder of the fence changes that.
-async fn there(
+async fn already_certified(
     tx: &mut Tx,
     blobs: &[Certified],
 ) -> Result<BTreeSet<(Vec<u8>, Vec<u8>)>, StoreError> {
@@ -112,5 +112,5 @@ pub(in crate::store) async fn is_lost(tx: &mut Tx, key: BlobKey) -> Result<bool,
             .bind(key.to_vec())
             .fetch_optional(&mut **tx)
             .await?;
-    Ok(state.is_some_and(|state| state >= stored(VersionState::Failed)))
+    Ok(state.is_some_and(|state| state >= state_code(VersionState::Failed)))
 }

@@ -2,7 +2,7 @@
 
 use wcdn_proto::BlobId;
 
-use super::{DAMAGED, behind};
+use super::{DAMAGED, content_upper_bound};
 use crate::store::{Store, StoreError, number};
 
 /// A quilt whose patch IDs open private files across vaults.
@@ -46,7 +46,7 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         // A page ends after a whole quilt.
-        let next = last.map(|id| parse(&id)).transpose()?.map(|id| behind(&id));
+        let next = last.map(|id| parse(&id)).transpose()?.map(|id| content_upper_bound(&id));
         let ids: Vec<Vec<u8>> = sqlx::query_scalar(concat!(
             "SELECT SUBSTR(b.content, 1, 32)",
             patches!(),
@@ -71,7 +71,7 @@ impl Store {
             "GROUP BY v.name, v.access ORDER BY v.name"
         ))
         .bind(&quilt.as_bytes()[..])
-        .bind(behind(quilt))
+        .bind(content_upper_bound(quilt))
         .fetch_all(&self.readers)
         .await?;
         let vault = |(name, access, files)| VaultInQuilt {

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
-use super::{DAMAGED, stored};
+use super::{DAMAGED, state_code};
 use crate::{
     model::{blob_key::BlobKey, file::FileId},
     store::{Store, StoreError, imports, jobs::Fence, row::from_row, sql},
@@ -10,7 +10,7 @@ use crate::{
 
 /// The destination of a blob at an endpoint, taken from the oldest file that uses it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RemotePlace {
+pub(crate) struct RemoteDestination {
     /// The vault name.
     pub(crate) vault: String,
     pub(crate) file: FileId,
@@ -28,11 +28,11 @@ from_row! {
 
 impl Store {
     /// Returns a blob's destination at this endpoint, or `None` if no vault stores it there any more.
-    pub(crate) async fn remote_place(
+    pub(crate) async fn remote_destination(
         &self,
         blob: &BlobKey,
         backend: &str,
-    ) -> Result<Option<RemotePlace>, StoreError> {
+    ) -> Result<Option<RemoteDestination>, StoreError> {
         let row: Option<Row> = sqlx::query_as(
             "SELECT v.name AS vault, f.id AS file, f.name AS name FROM versions r \
              JOIN files f ON f.id = r.file JOIN vaults v ON v.id = f.vault \
@@ -43,7 +43,7 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         let place = |row: Row| {
-            Ok(RemotePlace {
+            Ok(RemoteDestination {
                 vault: row.vault,
                 file: row.file.parse().map_err(|()| DAMAGED)?,
                 name: String::from_utf8_lossy(&row.name).into_owned(),
@@ -54,7 +54,7 @@ impl Store {
 
     /// Records a blob's file ID at an endpoint before any bytes are sent. A later import of that account recognizes the
     /// file by it.
-    pub(crate) async fn note_remote(
+    pub(crate) async fn set_remote_file(
         &self,
         fence: Fence,
         blob: &BlobKey,
@@ -69,12 +69,12 @@ impl Store {
             .bind(blob.to_vec())
             .execute(&mut *tx)
             .await?;
-        imports::came(&mut tx, endpoint, id, file).await?;
+        imports::record_imported(&mut tx, endpoint, id, file).await?;
         Ok(tx.commit().await?)
     }
 
     /// Clears a blob's remote file, so that all its bytes are sent again.
-    pub(crate) async fn forget_remote(
+    pub(crate) async fn clear_remote_file(
         &self,
         fence: Fence,
         blob: &BlobKey,
@@ -90,7 +90,7 @@ impl Store {
 
     /// Schedules the next certification check for a blob that the endpoint has fully received. A certified blob keeps
     /// its state.
-    pub(crate) async fn await_remote(
+    pub(crate) async fn schedule_remote_check(
         &self,
         fence: Fence,
         blob: &BlobKey,
@@ -105,7 +105,7 @@ impl Store {
         )
         .bind(sql(next_at_ms))
         .bind(problem)
-        .bind(stored(VersionState::Storing))
+        .bind(state_code(VersionState::Storing))
         .bind(blob.to_vec())
         .execute(&mut *tx)
         .await?;

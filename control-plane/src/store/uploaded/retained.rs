@@ -4,13 +4,13 @@ use serde_json::json;
 use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
 
 use super::{
-    attempts,
-    open::{ids, tell},
-    spent, stored,
+    attempts, budget,
+    pending::{audit_blobs, ids},
+    state_code,
 };
 use crate::{
     model::{
-        audit::{Class, Draft},
+        audit::{AuditDraft, Class},
         author::Author,
         blob_key::BlobKey,
         file::FileId,
@@ -33,14 +33,14 @@ impl Store {
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        spent::settle(&mut tx, blob, 0, now_ms()).await?;
+        budget::settle(&mut tx, blob, 0, now_ms()).await?;
         attempts::write_off(&mut tx, blob, payer, blobs).await?;
         // The metric for recent failures counts by `received_at_ms`.
         let mut update =
             Statement::new(&tx, "UPDATE blobs SET retained = spool, spool = '', received_at_ms = ");
         update.bind(sql(now_ms())).push(", problem = ").bind(problem.to_owned());
         update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
-        update.bind(stored(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
+        update.bind(state_code(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
         update.list(ids(blobs)).push(" RETURNING id, state");
         let rows: Vec<(Vec<u8>, i64)> = update.build_as().fetch_all(&mut *tx).await?;
         let mut insert = Statement::new(
@@ -50,9 +50,10 @@ impl Store {
         );
         insert.list(ids(blobs)).push(" ON CONFLICT DO NOTHING");
         insert.build().execute(&mut *tx).await?;
-        let failed = rows.into_iter().filter(|(_, state)| *state == stored(VersionState::Failed));
+        let failed =
+            rows.into_iter().filter(|(_, state)| *state == state_code(VersionState::Failed));
         let failed = failed.map(|(id, _)| id).collect();
-        tell(&mut tx, "file.fail", blob, failed, json!({"problem": problem})).await?;
+        audit_blobs(&mut tx, "file.fail", blob, failed, json!({"problem": problem})).await?;
         Ok(tx.commit().await?)
     }
 
@@ -81,9 +82,9 @@ impl Store {
         let queued = update.build().execute(&mut *tx).await?.rows_affected();
         if queued > 0 {
             let target = file.map_or_else(|| vault.to_string(), ToString::to_string);
-            let done = Draft::done(Class::Operation, "file.retry", by.clone());
+            let done = AuditDraft::done(Class::Operation, "file.retry", by.clone());
             let detail = json!({"uploads": queued});
-            audit::append(&mut tx, &[Draft { target, detail, ..done }]).await?;
+            audit::append(&mut tx, &[AuditDraft { target, detail, ..done }]).await?;
         }
         tx.commit().await?;
         Ok(queued)

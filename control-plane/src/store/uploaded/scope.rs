@@ -245,7 +245,7 @@ async fn has_private_neighbour(
          AND b.content <> $3 AND v.access > 1 AND v.owner = $4 LIMIT 1",
     )
     .bind(&quilt[..])
-    .bind(super::behind(&BlobId::from_bytes(*quilt)))
+    .bind(super::content_upper_bound(&BlobId::from_bytes(*quilt)))
     .bind(&content)
     .bind(&from.settings.owner)
     .fetch_optional(&mut **tx)

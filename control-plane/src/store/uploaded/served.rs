@@ -9,16 +9,16 @@ use wcdn_proto::{BlobId, ContentId};
 use super::DAMAGED;
 use crate::{
     model::{
-        audit::{Draft, detail::NAMED},
+        audit::{AuditDraft, detail::NAMED},
         blob_key::BlobKey,
         file_change::Certified,
-        webhook::Involved,
+        webhook::AffectedFile,
     },
     store::{Store, StoreError, audit, jobs::Fence, now_ms, number, sql, statement::Statement},
 };
 
 /// Returns an upper bound for all content IDs that start with this blob ID. A patch ID is five bytes longer.
-pub(in crate::store) fn behind(blob: &BlobId) -> Vec<u8> {
+pub(in crate::store) fn content_upper_bound(blob: &BlobId) -> Vec<u8> {
     [&blob.as_bytes()[..], &[u8::MAX; 6]].concat()
 }
 
@@ -56,14 +56,17 @@ impl Store {
     }
 
     /// Returns those of these blobs that a file version still refers to.
-    pub(crate) async fn not_deleted(&self, blobs: &[BlobId]) -> Result<Vec<BlobId>, StoreError> {
+    pub(crate) async fn referenced_blobs(
+        &self,
+        blobs: &[BlobId],
+    ) -> Result<Vec<BlobId>, StoreError> {
         let mut there = Vec::with_capacity(blobs.len());
         for blob in blobs {
             let found: Option<i64> = sqlx::query_scalar(
                 "SELECT state FROM blobs WHERE state = 3 AND content >= $1 AND content < $2 LIMIT 1",
             )
             .bind(&blob.as_bytes()[..])
-            .bind(behind(blob))
+            .bind(content_upper_bound(blob))
             .fetch_optional(&self.readers)
             .await?;
             there.extend(found.map(|_| *blob));
@@ -81,7 +84,7 @@ impl Store {
              WHERE state = 3 AND content >= $1 AND content < $2",
         )
         .bind(&blob.as_bytes()[..])
-        .bind(behind(blob))
+        .bind(content_upper_bound(blob))
         .fetch_all(&self.readers)
         .await?;
         rows.sort_unstable();
@@ -93,7 +96,7 @@ impl Store {
     }
 
     /// Records that a region has fetched these blobs.
-    pub(crate) async fn note_served(
+    pub(crate) async fn mark_served(
         &self,
         fence: Fence,
         region: &str,
@@ -109,7 +112,7 @@ impl Store {
             )
             .bind(format!("{region}\n"))
             .bind(&blob.as_bytes()[..])
-            .bind(behind(blob))
+            .bind(content_upper_bound(blob))
             .bind("\n")
             .bind(format!("\n{region}\n"))
             .execute(&mut *tx)
@@ -120,7 +123,7 @@ impl Store {
 
     /// Returns blobs of versions that a region may lack. The choice is random, so that blobs that are never fetched do
     /// not starve the others.
-    pub(crate) async fn not_served(&self, most: u32) -> Result<Vec<BlobId>, StoreError> {
+    pub(crate) async fn unserved_blobs(&self, most: u32) -> Result<Vec<BlobId>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let select = unserved(&readers, most);
         let rows: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *readers).await?;
@@ -130,7 +133,7 @@ impl Store {
 
     /// Records that every region, as listed in `regions`, has fetched these blobs. Each version is reported in the
     /// audit log only once.
-    pub(crate) async fn note_served_everywhere(
+    pub(crate) async fn mark_served_everywhere(
         &self,
         fence: Fence,
         regions: &BTreeSet<String>,
@@ -147,20 +150,23 @@ impl Store {
             )
             .bind(sql(now_ms()))
             .bind(&blob.as_bytes()[..])
-            .bind(behind(blob))
+            .bind(content_upper_bound(blob))
             .fetch_all(&mut *tx)
             .await?;
             if !versions.is_empty() && some.len() < NAMED {
                 some.push(blob.to_string());
             }
-            files.extend(versions.into_iter().map(|(id, number)| Involved::Version { id, number }));
+            files.extend(
+                versions.into_iter().map(|(id, number)| AffectedFile::Version { id, number }),
+            );
         }
         if files.is_empty() {
             return Ok(());
         }
         let detail = json!({"files": files.len(), "some": some, "regions": regions});
-        let served = Draft::system("file.serve", "", detail);
-        audit::append(&mut tx, &[Draft { count: files.len() as u64, files, ..served }]).await?;
+        let served = AuditDraft::system("file.serve", "", detail);
+        audit::append(&mut tx, &[AuditDraft { count: files.len() as u64, files, ..served }])
+            .await?;
         Ok(tx.commit().await?)
     }
 
@@ -170,7 +176,7 @@ impl Store {
             "SELECT id, content FROM blobs WHERE state = 3 AND content >= $1 AND content < $2",
         )
         .bind(&blob.as_bytes()[..])
-        .bind(behind(blob))
+        .bind(content_upper_bound(blob))
         .fetch_all(&self.readers)
         .await?;
         let certified = |(id, content): (Vec<u8>, Vec<u8>)| {

@@ -17,7 +17,7 @@ use wcdn_proto::{BlobId, CertifiedBlob, ContentId, QuiltPatchId};
 
 use super::{
     attempts::Outcome,
-    open::{Attempt, Begun, OpenBlob, Storer},
+    pending::{Attempt, AttemptStart, BackendKind, PendingBlob},
     *,
 };
 use crate::{
@@ -80,7 +80,7 @@ async fn scene(on: Backend, renews: bool, batches: bool) -> Scene {
         files: 0,
         bytes: 0,
     };
-    store.add_vault(&vault, &Author::program("test")).await.unwrap().unwrap();
+    store.add_vault(&vault, &Author::internal("test")).await.unwrap().unwrap();
     let fence = store.take_job("storing", "test", Duration::from_secs(60)).await.unwrap().unwrap();
     Scene { _fresh: fresh, store, vault, fence }
 }
@@ -107,20 +107,20 @@ impl Scene {
             metadata: BTreeMap::new(),
             media_type: media_type.to_owned(),
             blob,
-            by: Author::program("test"),
+            by: Author::internal("test"),
         };
         self.store.add_version(&new).await.unwrap().unwrap().is_kept
     }
 
-    async fn open(&self) -> Vec<OpenBlob> {
-        self.open_at(Storer::Publishers).await
+    async fn open(&self) -> Vec<PendingBlob> {
+        self.open_at(BackendKind::Publishers).await
     }
 
-    async fn open_at(&self, at: Storer) -> Vec<OpenBlob> {
-        self.store.open_blobs(at, now_ms(), 100).await.unwrap()
+    async fn open_at(&self, at: BackendKind) -> Vec<PendingBlob> {
+        self.store.due_blobs(at, now_ms(), 100).await.unwrap()
     }
 
-    async fn begin(&self, n: u8, frost: u64) -> Begun {
+    async fn begin(&self, n: u8, frost: u64) -> AttemptStart {
         let of = [key(n)];
         self.store
             .begin_attempt(self.fence, &attempts::attempt(self, &of, "one", frost))
@@ -144,7 +144,7 @@ impl Scene {
     ) {
         let certification = self.certification(epochs, told, files, end_epoch, cost);
         let mut tx = self.store.write().await.unwrap();
-        certify::blobs(&mut tx, &certification, sql(now_ms())).await.unwrap();
+        certify::mark_certified(&mut tx, &certification, sql(now_ms())).await.unwrap();
         tx.commit().await.unwrap();
     }
 
@@ -190,7 +190,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     let open = scene.open().await;
     assert_eq!((open.len(), open[0].spool.as_str()), (1, "place of a"));
     assert_eq!((open[0].media_type.as_str(), open[0].end_epoch), ("text/plain", None));
-    assert_eq!(scene.begin(1, 0).await, Begun::Yes);
+    assert_eq!(scene.begin(1, 0).await, AttemptStart::Yes);
     assert!(scene.open().await.is_empty(), "somebody is at it");
     assert_eq!(scene.version("a").await.stored.state, VersionState::Storing);
     let ids = [key(1)];
@@ -201,7 +201,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     assert_eq!((open[0].attempts, open[0].asked.as_str()), (1, "one"));
 
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 7).await;
-    assert_eq!(scene.store.count_open_blobs().await.unwrap(), 0);
+    assert_eq!(scene.store.count_pending_blobs().await.unwrap(), 0);
     let stored = scene.version("a").await.stored;
     assert_eq!(
         (stored.state, stored.end_epoch, stored.cost_frost),
@@ -211,11 +211,11 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
 
     assert!(scene.upload("c", 1, 0).await, "it may end too early");
     assert_eq!(scene.open().await[0].end_epoch, Some(40));
-    assert_eq!(scene.begin(1, 0).await, Begun::Yes);
+    assert_eq!(scene.begin(1, 0).await, AttemptStart::Yes);
     assert_eq!(scene.version("a").await.stored.state, VersionState::Certified);
     scene.give_up(1, "no").await;
     assert_eq!(scene.version("a").await.stored.state, VersionState::Certified);
-    assert_eq!(scene.store.count_open_blobs().await.unwrap(), 0);
+    assert_eq!(scene.store.count_pending_blobs().await.unwrap(), 0);
 
     assert!(scene.upload("d", 2, 0).await);
     scene.give_up(2, "too large").await;
@@ -224,7 +224,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     assert!(scene.upload("e", 2, 0).await, "it is tried anew");
     assert_eq!(scene.version("d").await.stored.state, VersionState::Received);
     let gone = scene.begin(9, 0).await;
-    assert_eq!(gone, Begun::Gone);
+    assert_eq!(gone, AttemptStart::Gone);
 }
 
 async fn what_is_wanted_for_the_longest_time_counts(on: Backend) {
@@ -244,16 +244,16 @@ async fn what_is_wanted_for_longer_while_it_is_stored_is_to_be_stored_again(on: 
     let content = [(1, ContentId::Blob(blob(1)))];
     scene.upload("staging", 1, 1).await;
     let before = scene.open().await.remove(0);
-    assert_eq!(scene.begin(1, 0).await, Begun::Yes);
+    assert_eq!(scene.begin(1, 0).await, AttemptStart::Yes);
     assert!(!scene.upload("production", 1, 7).await);
     scene.certify_for(1, 1, &content, 35, 0).await;
     let open = scene.open().await.remove(0);
     assert_eq!((open.end_epoch, open.attempts, open.epochs.or(26)), (Some(35), 0, 7));
     // Who knows no more than before does not end it.
-    scene.store.let_last(scene.fence, &before).await.unwrap();
+    scene.store.finish_already_stored(scene.fence, &before).await.unwrap();
     let needed = scene.store.needed_in_spool(std::slice::from_ref(&open.spool)).await.unwrap();
     assert_eq!(needed.len(), 1);
-    scene.store.let_last(scene.fence, &open).await.unwrap();
+    scene.store.finish_already_stored(scene.fence, &open).await.unwrap();
     assert!(scene.open().await.is_empty());
 
     scene.upload("again", 1, 0).await;
@@ -269,18 +269,18 @@ async fn a_day_costs_no_more_than_it_may_whatever_becomes_of_tries(on: Backend) 
     for n in 1..=3 {
         scene.upload(&n.to_string(), n, 0).await;
     }
-    assert_eq!(scene.begin(1, 60).await, Begun::Yes);
-    assert_eq!(scene.begin(2, 60).await, Begun::TooDear);
-    assert_eq!(scene.begin(1, 70).await, Begun::Yes, "the same is tried again");
+    assert_eq!(scene.begin(1, 60).await, AttemptStart::Yes);
+    assert_eq!(scene.begin(2, 60).await, AttemptStart::TooDear);
+    assert_eq!(scene.begin(1, 70).await, AttemptStart::Yes, "the same is tried again");
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 30).await;
-    assert_eq!(scene.begin(2, 60).await, Begun::Yes, "it was cheaper");
+    assert_eq!(scene.begin(2, 60).await, AttemptStart::Yes, "it was cheaper");
     scene.fail(2, "one", 60, Outcome::Unknown).await;
-    assert_eq!(scene.begin(2, 60).await, Begun::TooDear, "it may have been paid for");
-    assert_eq!(scene.begin(3, 10).await, Begun::Yes);
+    assert_eq!(scene.begin(2, 60).await, AttemptStart::TooDear, "it may have been paid for");
+    assert_eq!(scene.begin(3, 10).await, AttemptStart::Yes);
     // Whoever takes over does not know what became of that.
     scene.store.take_over_storing(scene.fence).await.unwrap();
     assert_eq!(scene.open().await.len(), 2);
-    assert_eq!(scene.begin(3, 1).await, Begun::TooDear);
+    assert_eq!(scene.begin(3, 1).await, AttemptStart::TooDear);
 
     scene.store.run("INSERT INTO spent (id, at_ms, frost) VALUES ('old', 1, 5)").await;
     scene.give_up(3, "no").await;
@@ -299,19 +299,27 @@ async fn files_of_a_quilt_are_found_by_it_and_placed_anew(on: Backend) {
     assert!(scene.version("1").await.stored.content.is_none());
     let patch = |n: u8| ContentId::Patch(QuiltPatchId::new(blob(9), n.into(), 9).unwrap());
     let places = [1, 2].map(|n| (key(n), Some(patch(n))));
-    assert!(!scene.store.place_blobs(scene.fence, "vlt_former", &places).await.unwrap());
-    assert!(scene.store.open_blobs_of(&blob(9)).await.unwrap().is_empty(), "they have moved");
-    assert!(scene.store.place_blobs(scene.fence, scene.vault.id.as_str(), &places).await.unwrap());
-    let of = scene.store.open_blobs_of(&blob(9)).await.unwrap();
+    assert!(!scene.store.assign_patch_ids(scene.fence, "vlt_former", &places).await.unwrap());
+    assert!(
+        scene.store.pending_blobs_in_quilt(&blob(9)).await.unwrap().is_empty(),
+        "they have moved"
+    );
+    assert!(
+        scene.store.assign_patch_ids(scene.fence, scene.vault.id.as_str(), &places).await.unwrap()
+    );
+    let of = scene.store.pending_blobs_in_quilt(&blob(9)).await.unwrap();
     assert_eq!(of.len(), 2);
     assert!(of.iter().all(|file| file.quilt == Some(blob(9)) && file.batches));
     assert_eq!(scene.version("1").await.stored.content, Some(patch(1)));
-    scene.store.place_blobs(scene.fence, "", &[(key(2), None)]).await.unwrap();
-    assert_eq!(scene.store.open_blobs_of(&blob(9)).await.unwrap().len(), 1);
+    scene.store.assign_patch_ids(scene.fence, "", &[(key(2), None)]).await.unwrap();
+    assert_eq!(scene.store.pending_blobs_in_quilt(&blob(9)).await.unwrap().len(), 1);
     scene.certify(9, &[(1, patch(1))], 40, 0).await;
     assert!(scene.upload("again", 1, 0).await, "its quilt may end too early");
     assert_eq!(scene.open().await.iter().filter(|file| file.quilt == Some(blob(9))).count(), 1);
-    assert!(scene.store.open_blobs_of(&blob(9)).await.unwrap().is_empty(), "it is made already");
+    assert!(
+        scene.store.pending_blobs_in_quilt(&blob(9)).await.unwrap().is_empty(),
+        "it is made already"
+    );
     assert_eq!(scene.store.digest_of(&blob(9)).await.unwrap(), None);
     let inside = scene.store.certified_in(&blob(9)).await.unwrap();
     assert_eq!(inside, [Certified { id: key(1), content: patch(1) }]);
@@ -324,11 +332,11 @@ async fn regions_are_noted_once_each_for_all_that_is_in_a_blob(on: Backend) {
         scene.certify(n, &[(n, ContentId::Blob(blob(n)))], 40, 0).await;
     }
     for region in ["us-west", "west", "us-west"] {
-        scene.store.note_served(scene.fence, region, &[blob(1)]).await.unwrap();
+        scene.store.mark_served(scene.fence, region, &[blob(1)]).await.unwrap();
     }
     assert_eq!(scene.version("1").await.stored.served, ["us-west", "west"]);
     assert!(scene.version("2").await.stored.served.is_empty());
-    let there = scene.store.not_deleted(&[blob(1), blob(9)]).await.unwrap();
+    let there = scene.store.referenced_blobs(&[blob(1), blob(9)]).await.unwrap();
     assert_eq!(there, [blob(1)]);
     let recent = scene.store.certified_since(now_ms() - DAY_MS, 10).await.unwrap();
     assert_eq!(recent.len(), 2);
@@ -345,9 +353,9 @@ async fn whoever_lost_the_turn_writes_nothing(on: Backend) {
     let lost = |done: Result<(), StoreError>| matches!(done, Err(StoreError::Superseded { .. }));
     assert!(lost(store.postpone_blobs(fence, &ids, "", false, 0).await));
     assert!(lost(store.give_up_blobs(fence, &blob(1), "", &ids, "").await));
-    assert!(lost(store.let_last(fence, &scene.open().await[0]).await));
-    assert!(lost(store.place_blobs(fence, "", &[(ids[0], None)]).await.map(drop)));
-    assert!(lost(store.note_served(fence, "here", &[blob(1)]).await));
+    assert!(lost(store.finish_already_stored(fence, &scene.open().await[0]).await));
+    assert!(lost(store.assign_patch_ids(fence, "", &[(ids[0], None)]).await.map(drop)));
+    assert!(lost(store.mark_served(fence, "here", &[blob(1)]).await));
     assert!(lost(store.take_over_storing(fence).await));
     assert!(lost(store.expire_blobs(fence, 99).await.map(drop)));
     assert_eq!(scene.open().await.len(), 1);

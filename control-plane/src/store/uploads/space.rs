@@ -5,7 +5,7 @@ use crate::store::{StoreError, Tx, number, sql};
 
 /// The spool capacity available to unfinished uploads.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Space {
+pub(crate) struct SpoolCapacity {
     /// Unused bytes.
     pub(crate) free: u64,
     /// Maximum bytes for the uploads of one key, so that other keys still find space. A key's first upload may exceed
@@ -18,7 +18,7 @@ pub(crate) struct Space {
     pub(crate) silent_until_ms: u64,
 }
 
-impl Space {
+impl SpoolCapacity {
     /// Returns whether a new upload fits alongside the unfinished ones.
     pub(super) async fn is_enough_for(
         self,

@@ -41,9 +41,9 @@ pub(crate) fn upload(id: &str) -> Upload {
 }
 
 /// Begins it.
-pub(crate) async fn begin(store: &Store, upload: &Upload) -> Turn {
+pub(crate) async fn begin(store: &Store, upload: &Upload) -> UploadLease {
     match store.add_upload(upload, None).await.unwrap() {
-        Begun::Yes(turn) => turn,
+        CreateUploadOutcome::Yes(turn) => turn,
         other => panic!("{other:?}"),
     }
 }
@@ -52,7 +52,7 @@ async fn an_upload_is_of_the_key_that_began_it(on: Backend) {
     let (_fresh, store) = on.store().await;
     let one = upload("one");
     begin(&store, &one).await;
-    assert!(matches!(store.add_upload(&one, None).await.unwrap(), Begun::Known));
+    assert!(matches!(store.add_upload(&one, None).await.unwrap(), CreateUploadOutcome::Known));
     assert_eq!(store.upload("one", "k1").await.unwrap(), Some(one));
     assert_eq!(store.upload("one", "k2").await.unwrap(), None);
     assert_eq!(store.upload("two", "k1").await.unwrap(), None);
@@ -61,20 +61,20 @@ async fn an_upload_is_of_the_key_that_began_it(on: Backend) {
 async fn one_writes_at_a_time_and_whoever_lost_the_turn_changes_nothing(on: Backend) {
     let (_fresh, store) = on.store().await;
     let first = begin(&store, &upload("one")).await;
-    assert!(store.take_upload("one", 8).await.unwrap().is_none(), "the first one has it");
+    assert!(store.acquire_upload_lease("one", 8).await.unwrap().is_none(), "the first one has it");
     let mut changed = Upload { received: 5, length: Some(9), ..upload("one") };
-    assert!(store.note_upload(&first, &changed, false).await.unwrap());
-    let (second, seen) = store.take_upload("one", 8).await.unwrap().unwrap();
+    assert!(store.save_upload_progress(&first, &changed, false).await.unwrap());
+    let (second, seen) = store.acquire_upload_lease("one", 8).await.unwrap().unwrap();
     changed.expires_at_ms = 8;
     assert_eq!(seen, changed);
     assert!(store.add_spooled("a", 0, b"words", Some(&second)).await.unwrap());
     changed.received = 6;
-    assert!(!store.note_upload(&first, &changed, true).await.unwrap());
+    assert!(!store.save_upload_progress(&first, &changed, true).await.unwrap());
     assert!(!store.add_spooled("a", 0, b"x", Some(&first)).await.unwrap());
-    assert_eq!(store.cut_spooled("a", 0, Some(&first)).await.unwrap(), None);
+    assert_eq!(store.truncate_spooled("a", 0, Some(&first)).await.unwrap(), None);
     assert_eq!(store.remove_upload("one", Some(&first)).await.unwrap(), None);
     assert_eq!(store.read_spooled("a", 0).await.unwrap(), "words");
-    assert!(store.take_upload("one", 8).await.unwrap().is_none());
+    assert!(store.acquire_upload_lease("one", 8).await.unwrap().is_none());
     assert_eq!(store.upload("one", "k1").await.unwrap().unwrap().received, 5);
     let kept = store.remove_upload("one", Some(&second)).await.unwrap();
     assert_eq!(kept.as_deref(), Some("place-one"));
@@ -113,7 +113,7 @@ pub(crate) async fn whole(store: &Store, of: &Upload) -> NewVersion {
         files: 0,
         bytes: 0,
     };
-    store.add_vault(&vault, &Author::program("test")).await.unwrap().unwrap();
+    store.add_vault(&vault, &Author::internal("test")).await.unwrap().unwrap();
     NewVersion {
         vault: vault.id,
         name: FileName::parse("a.txt").unwrap(),
@@ -128,7 +128,7 @@ pub(crate) async fn whole(store: &Store, of: &Upload) -> NewVersion {
             spool: of.spool.clone(),
             epochs: 0,
         },
-        by: Author::program("test"),
+        by: Author::internal("test"),
     }
 }
 
@@ -137,11 +137,12 @@ async fn what_an_upload_became_has_its_bytes_whatever_becomes_of_the_upload(on: 
     let one = upload("one");
     let turn = begin(&store, &one).await;
     let new = whole(&store, &one).await;
-    let added = store.add_version_of(&new, &turn).await.unwrap().unwrap();
+    let added = store.add_version_from_upload(&new, &turn).await.unwrap().unwrap();
     assert!(added.is_kept);
-    let (_next, seen) = store.take_upload("one", 8).await.unwrap().expect("the turn is over");
+    let (_next, seen) =
+        store.acquire_upload_lease("one", 8).await.unwrap().expect("the turn is over");
     assert_eq!((seen.spool.as_str(), seen.length, seen.received), ("", Some(10), 10));
-    assert_eq!(seen.became, Some(Became::of(&added.file)));
+    assert_eq!(seen.became, Some(UploadedVersion::of(&added.file)));
     // Whoever asked for its end before that does not end what it became.
     assert_eq!(store.remove_upload("one", None).await.unwrap(), None);
     assert_eq!(store.upload("one", "k1").await.unwrap(), None);
@@ -153,9 +154,9 @@ async fn whoever_lost_the_turn_adds_no_version(on: Backend) {
     let one = upload("one");
     let first = begin(&store, &one).await;
     let new = whole(&store, &one).await;
-    store.note_upload(&first, &one, false).await.unwrap();
-    store.take_upload("one", 8).await.unwrap().unwrap();
-    let refused = store.add_version_of(&new, &first).await.unwrap();
+    store.save_upload_progress(&first, &one, false).await.unwrap();
+    store.acquire_upload_lease("one", 8).await.unwrap().unwrap();
+    let refused = store.add_version_from_upload(&new, &first).await.unwrap();
     assert_eq!(refused.unwrap_err(), FileRefused::Superseded);
     assert!(store.file_named("a", &new.name).await.unwrap().is_none());
     assert_eq!(store.vault("a").await.unwrap().unwrap().bytes, 0);
@@ -163,11 +164,11 @@ async fn whoever_lost_the_turn_adds_no_version(on: Backend) {
 
 async fn as_many_begin_as_can_end_and_no_key_takes_it_all(on: Backend) {
     let (_fresh, store) = on.store().await;
-    let space = Space { free: 100, of_key: 50, largest: 30, silent_until_ms: 5 };
+    let space = SpoolCapacity { free: 100, of_key: 50, largest: 30, silent_until_ms: 5 };
     let begins = async |id: &str, key: &str, length: Option<u64>| {
         let upload = Upload { key: key.to_owned(), length, ..upload(id) };
         match store.add_upload(&upload, Some(space)).await.unwrap() {
-            Begun::Yes(turn) => Some((turn, upload)),
+            CreateUploadOutcome::Yes(turn) => Some((turn, upload)),
             _ => None,
         }
     };
@@ -179,10 +180,10 @@ async fn as_many_begin_as_can_end_and_no_key_takes_it_all(on: Backend) {
     assert!(begins("six", "k3", Some(1)).await.is_none());
     // What came takes space where it is kept, and not here; and whoever is silent for long brings no more.
     let came = Upload { received: 15, ..first.clone() };
-    assert!(store.note_upload(&turn, &came, true).await.unwrap());
+    assert!(store.save_upload_progress(&turn, &came, true).await.unwrap());
     assert!(begins("six", "k3", Some(15)).await.is_some());
     let silent = Upload { expires_at_ms: 4, ..came };
-    assert!(store.note_upload(&turn, &silent, true).await.unwrap());
+    assert!(store.save_upload_progress(&turn, &silent, true).await.unwrap());
     assert!(begins("seven", "k4", Some(6)).await.is_none());
     assert!(begins("seven", "k4", Some(5)).await.is_some());
     assert!(begins("eight", "k1", Some(0)).await.is_some(), "it has 45 of 50");

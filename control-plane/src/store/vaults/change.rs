@@ -2,11 +2,14 @@
 
 use serde_json::json;
 
-use super::{VaultRefused, alike, composed, draft, folded, locked, reserved, size_limit, told};
+use super::{
+    VaultRefused, audit_detail, audit_entry, composed, find_by_normalized_name, folded, locked,
+    reserved, size_limit,
+};
 use crate::{
     model::{
         author::Author,
-        vault::{Access, Reach, Vault, VaultId, VaultSettings},
+        vault::{Access, Vault, VaultId, VaultScope, VaultSettings},
     },
     store::{Store, StoreError, Tx, audit, members, names, sql, tagged},
 };
@@ -66,7 +69,9 @@ impl Store {
             return Ok(Err(VaultRefused::Changed { revision: before.revision }));
         }
         let name = change.name.take().unwrap_or_else(|| before.name.clone());
-        if name != before.name && alike(&mut tx, &name, id.as_str()).await?.is_some() {
+        if name != before.name
+            && find_by_normalized_name(&mut tx, &name, id.as_str()).await?.is_some()
+        {
             return Ok(Err(VaultRefused::NameTaken(name)));
         }
         let caller = size_limit::reach_of(&mut tx, &by.key_id).await?;
@@ -74,14 +79,14 @@ impl Store {
         let mut operator_limit = former_limit;
         if let Some(requested) = change.max_bytes {
             let current = before.settings.max_bytes;
-            if caller == Reach::All {
+            if caller == VaultScope::All {
                 operator_limit = requested;
             } else if let Err(refused) = size_limit::check(former_limit, current, requested) {
                 return Ok(Err(refused));
             }
         }
         let settings = change.applied_to(before.settings.clone());
-        if settings.ask_too_much() {
+        if settings.conflicts_with_tusky() {
             return Ok(Err(VaultRefused::BeyondBackend));
         }
         let mut after = Vault { name, settings, revision: before.revision + 1, ..before.clone() };
@@ -103,19 +108,19 @@ impl Store {
         }
         size_limit::save(&mut tx, &after, operator_limit).await?;
         tagged::set(&mut tx, id.as_str(), &after.settings.tags).await?;
-        if after.is_news_to_edges(&before) {
+        if after.needs_edge_update(&before) {
             let called = [id.as_str(), &before.name, &after.name];
-            names::moved_vault(&mut tx, &called).await?;
+            names::enqueue_vault(&mut tx, &called).await?;
         }
         let mut detail = json!({
             "name": after.name,
-            "before": told(&before.settings),
-            "after": told(&after.settings),
+            "before": audit_detail(&before.settings),
+            "after": audit_detail(&after.settings),
         });
         if is_renamed {
             detail[reserved::AUDIT_FIELD] = json!(before.name);
         }
-        audit::append(&mut tx, &[draft("vault.update", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("vault.update", id, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(after))
     }
@@ -135,12 +140,12 @@ impl Store {
         let operator_limit = size_limit::of_operator(&mut tx, &vault).await?;
         reserved::reserve(&mut tx, &vault, operator_limit).await?;
         tagged::set(&mut tx, id.as_str(), &[]).await?;
-        members::forget(&mut tx, id).await?;
+        members::delete_for_vault(&mut tx, id).await?;
         sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut *tx).await?;
-        names::moved_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
+        names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
         let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
         detail[reserved::AUDIT_FIELD] = json!(vault.name);
-        audit::append(&mut tx, &[draft("vault.delete", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("vault.delete", id, detail, by)]).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -168,7 +173,7 @@ async fn write(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     .bind(&vault.name)
     .bind(folded(&vault.name))
     .bind(owner)
-    .bind(tagged::joined(tags))
+    .bind(tagged::encode(tags))
     .bind(i64::from(*epochs))
     .bind(i64::from(*renews))
     .bind(i64::from(*batches))

@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 use wcdn_proto::pb::admin::v1::ReservedName;
 
-use super::{VaultRefused, alike, composed};
+use super::{VaultRefused, composed, find_by_normalized_name};
 use crate::{
     model::{
-        audit::{Class, Draft},
+        audit::{AuditDraft, Class},
         author::Author,
-        vault::{Reach, Vault},
+        vault::{Vault, VaultScope},
     },
     store::{Store, StoreError, Tx, audit, now_ms, number, sql, statement::Statement},
 };
@@ -44,7 +44,7 @@ pub(super) async fn reserve(
 pub(super) async fn claim(
     tx: &mut Tx,
     vault: &Vault,
-    caller: &Reach,
+    caller: &VaultScope,
 ) -> Result<Result<u64, VaultRefused>, StoreError> {
     let reserved: Option<(String, String, i64)> = sqlx::query_as(
         "DELETE FROM reserved_names WHERE name = $1 RETURNING owner, vault, operator_max_bytes",
@@ -55,10 +55,12 @@ pub(super) async fn claim(
     let refused = || Err(VaultRefused::NameReserved(vault.name.clone()));
     Ok(match (reserved, caller) {
         (Some((owner, ..)), _) if owner != vault.settings.owner => refused(),
-        (_, Reach::All) => Ok(0),
+        (_, VaultScope::All) => Ok(0),
         (Some((_, previous, _)), _) if previous == vault.id.as_str() => Ok(0),
         // Access to one vault, for example as a member, does not extend to the owner's other names.
-        (Some((owner, ..)), Reach::Only { owners, .. }) if !owners.contains(&owner) => refused(),
+        (Some((owner, ..)), VaultScope::Only { owners, .. }) if !owners.contains(&owner) => {
+            refused()
+        }
         (Some((.., limit)), _) => Ok(number(limit)),
         (None, _) => {
             let count: i64 =
@@ -124,8 +126,8 @@ impl Store {
                 .await?;
         let Some((owner, target)) = released else { return Ok(false) };
         let detail = json!({"name": name, "owner": owner});
-        let done = Draft::done(Class::Operation, "vault.release_name", by.clone());
-        audit::append(&mut tx, &[Draft { target, detail, ..done }]).await?;
+        let done = AuditDraft::done(Class::Operation, "vault.release_name", by.clone());
+        audit::append(&mut tx, &[AuditDraft { target, detail, ..done }]).await?;
         tx.commit().await?;
         Ok(true)
     }
@@ -165,7 +167,7 @@ impl Store {
                 let detail = serde_json::from_str(&detail).unwrap_or_default();
                 if let Some((name, owner)) =
                     freed(&mut tx, seq, &action, &vault_id, &detail).await?
-                    && alike(&mut tx, &name, "").await?.is_none()
+                    && find_by_normalized_name(&mut tx, &name, "").await?.is_none()
                 {
                     let name =
                         ReservedName { name, owner, vault_id, reserved_at_ms: number(at_ms) };

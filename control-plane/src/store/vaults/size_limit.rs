@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::VaultRefused;
 use crate::{
-    model::vault::{Reach, Vault},
+    model::vault::{Vault, VaultScope},
     store::{StoreError, Tx, keys, number, sql},
 };
 
@@ -12,9 +12,9 @@ use crate::{
 const HISTORY: i64 = 1_000;
 
 /// Returns the vaults that the key with this ID can access. The control plane itself has no key, and counts as an operator.
-pub(super) async fn reach_of(tx: &mut Tx, key_id: &str) -> Result<Reach, StoreError> {
-    let Ok(id) = key_id.parse() else { return Ok(Reach::All) };
-    Ok(keys::present(tx, &id).await?.map_or(Reach::All, |key| Reach::of(&key.settings)))
+pub(super) async fn reach_of(tx: &mut Tx, key_id: &str) -> Result<VaultScope, StoreError> {
+    let Ok(id) = key_id.parse() else { return Ok(VaultScope::All) };
+    Ok(keys::present(tx, &id).await?.map_or(VaultScope::All, |key| VaultScope::of(&key.settings)))
 }
 
 /// Returns the stricter of two limits, where 0 means no limit.
@@ -54,7 +54,8 @@ pub(super) async fn of_operator(tx: &mut Tx, vault: &Vault) -> Result<u64, Store
     for (action, key_id, detail) in entries {
         let detail: Value = serde_json::from_str(&detail).unwrap_or_default();
         let Some(after) = detail["after"]["maxBytes"].as_u64() else { break };
-        if detail["before"]["maxBytes"] != after && reach_of(tx, &key_id).await? == Reach::All {
+        if detail["before"]["maxBytes"] != after && reach_of(tx, &key_id).await? == VaultScope::All
+        {
             return Ok(after);
         }
         if action == "vault.create" {

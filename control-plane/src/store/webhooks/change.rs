@@ -2,10 +2,12 @@
 
 use serde_json::json;
 
-use super::{DAMAGED, WebhookRefused, draft, find, lines, listen, told};
+use super::{
+    DAMAGED, WebhookRefused, audit_detail, audit_entry, find, lines, update_subscriptions,
+};
 use crate::{
     model::{
-        audit::Draft,
+        audit::AuditDraft,
         author::Author,
         vault::VaultId,
         webhook::{Url, Webhook, WebhookId, events::Pattern},
@@ -24,7 +26,7 @@ pub(crate) struct WebhookChange {
 }
 
 /// The reason shown for a webhook that was disabled because its API key is no longer valid.
-const ENDED: &str = "the API key that created this webhook expired, was revoked, or was rotated without a grace period";
+const KEY_INVALID_REASON: &str = "the API key that created this webhook expired, was revoked, or was rotated without a grace period";
 
 /// Disables a webhook that cannot continue, and emits an event about it.
 pub(super) async fn disable(tx: &mut Tx, id: &WebhookId, reason: &str) -> Result<(), StoreError> {
@@ -37,31 +39,32 @@ pub(super) async fn disable(tx: &mut Tx, id: &WebhookId, reason: &str) -> Result
     .fetch_optional(&mut **tx)
     .await?;
     let Some((name, maker)) = found else { return Ok(()) };
-    audit::append(tx, &[disabled(id.as_str(), &name, &maker, reason)]).await?;
-    listen(tx).await
+    audit::append(tx, &[disable_audit_entry(id.as_str(), &name, &maker, reason)]).await?;
+    update_subscriptions(tx).await
 }
 
 /// Disables the webhooks that a key created. Otherwise its former holder would keep receiving events.
-pub(in crate::store) async fn end_of(tx: &mut Tx, key: &str) -> Result<(), StoreError> {
+pub(in crate::store) async fn disable_for_key(tx: &mut Tx, key: &str) -> Result<(), StoreError> {
     let ended: Vec<(String, String)> = sqlx::query_as(
         "UPDATE webhooks SET enabled = 0, disabled_reason = $1 WHERE created_by = $2 AND enabled = 1 \
          RETURNING id, name",
     )
-    .bind(ENDED)
+    .bind(KEY_INVALID_REASON)
     .bind(key)
     .fetch_all(&mut **tx)
     .await?;
     if ended.is_empty() {
         return Ok(());
     }
-    let draft = |(id, name): &(String, String)| disabled(id, name, key, ENDED);
+    let draft =
+        |(id, name): &(String, String)| disable_audit_entry(id, name, key, KEY_INVALID_REASON);
     audit::append(tx, &ended.iter().map(draft).collect::<Vec<_>>()).await?;
-    listen(tx).await
+    update_subscriptions(tx).await
 }
 
-fn disabled(id: &str, name: &str, maker: &str, reason: &str) -> Draft {
+fn disable_audit_entry(id: &str, name: &str, maker: &str, reason: &str) -> AuditDraft {
     let detail = json!({"name": name, "reason": reason, "madeBy": maker});
-    Draft::system("webhook.disable", id, detail)
+    AuditDraft::system("webhook.disable", id, detail)
 }
 
 impl Store {
@@ -81,7 +84,7 @@ impl Store {
             return Ok(Err(WebhookRefused::Unknown));
         };
         let is_begun = change.enabled == Some(true) && !before.enabled;
-        if is_begun && !is_good(&mut tx, &before.created_by).await? {
+        if is_begun && !is_key_valid(&mut tx, &before.created_by).await? {
             return Ok(Err(WebhookRefused::MakerEnded));
         }
         let after = Webhook {
@@ -107,9 +110,9 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         }
-        let detail = json!({"before": told(&before), "after": told(&after)});
-        audit::append(&mut tx, &[draft("webhook.update", id, detail, by)]).await?;
-        listen(&mut tx).await?;
+        let detail = json!({"before": audit_detail(&before), "after": audit_detail(&after)});
+        audit::append(&mut tx, &[audit_entry("webhook.update", id, detail, by)]).await?;
+        update_subscriptions(&mut tx).await?;
         let after = find(&mut tx, id.as_str()).await?.ok_or(DAMAGED)?;
         tx.commit().await?;
         Ok(Ok(after))
@@ -131,7 +134,7 @@ impl Store {
             .await?;
         let Some(webhook) = find(&mut tx, id.as_str()).await? else { return Ok(None) };
         let detail = json!({"name": webhook.name, "formerUntilMs": former_until_ms});
-        audit::append(&mut tx, &[draft("webhook.rotate", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("webhook.rotate", id, detail, by)]).await?;
         tx.commit().await?;
         Ok(Some(webhook))
     }
@@ -149,15 +152,16 @@ impl Store {
                 .fetch_optional(&mut *tx)
                 .await?;
         let Some(name) = name else { return Ok(false) };
-        audit::append(&mut tx, &[draft("webhook.delete", id, json!({"name": name}), by)]).await?;
-        listen(&mut tx).await?;
+        audit::append(&mut tx, &[audit_entry("webhook.delete", id, json!({"name": name}), by)])
+            .await?;
+        update_subscriptions(&mut tx).await?;
         tx.commit().await?;
         Ok(true)
     }
 }
 
 /// Returns whether the key with this name is neither revoked nor expired.
-async fn is_good(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
+async fn is_key_valid(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
     let found: Option<String> = sqlx::query_scalar(
         "SELECT id FROM api_keys WHERE name = $1 AND revoked_at_ms = 0 \
          AND (expires_at_ms = 0 OR expires_at_ms > $2)",

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{DAMAGED, Row as WebhookRow, change::disable, select};
 use crate::{
-    model::webhook::{Delivery, DeliveryId, DeliveryState, Tried, Webhook, WebhookId},
+    model::webhook::{AttemptRecord, Delivery, DeliveryId, DeliveryState, Webhook, WebhookId},
     store::{
         ROWS, Store, StoreError, Tx, jobs::Fence, now_ms, number, row::from_row, sql,
         statement::Statement,
@@ -13,7 +13,7 @@ use crate::{
 
 /// The outcome of a delivery attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum DeliveryOutcome {
     Delivered,
     /// The delivery is retried at this time.
     Again {
@@ -24,18 +24,18 @@ pub(crate) enum Verdict {
 
 /// The result of one attempt to deliver a message.
 #[derive(Debug, Clone)]
-pub(crate) struct Settled {
+pub(crate) struct DeliveryResult {
     pub(crate) id: DeliveryId,
     pub(crate) subject: String,
-    pub(crate) tried: Tried,
-    pub(crate) verdict: Verdict,
+    pub(crate) tried: AttemptRecord,
+    pub(crate) verdict: DeliveryOutcome,
 }
 
 /// The results of a batch of messages sent to one webhook.
 #[derive(Debug)]
-pub(crate) struct Round {
+pub(crate) struct DeliveryBatch {
     pub(crate) webhook: Webhook,
-    pub(crate) settled: Vec<Settled>,
+    pub(crate) settled: Vec<DeliveryResult>,
     /// The time until which deliveries to the webhook are paused, or 0.
     pub(crate) rests_until_ms: u64,
     /// The reason to disable the webhook, if this batch does so.
@@ -73,7 +73,7 @@ macro_rules! deliveries {
 }
 
 /// Number of deliveries pruned per transaction.
-const FORGOTTEN: i64 = 5_000;
+const PRUNE_BATCH_SIZE: i64 = 5_000;
 
 impl Row {
     fn delivery(self) -> Result<Delivery, StoreError> {
@@ -88,7 +88,7 @@ impl Row {
             created_at_ms: number(self.created_at_ms),
             next_at_ms: number(self.next_at_ms),
             body: self.body,
-            last: Tried {
+            last: AttemptRecord {
                 at_ms: number(self.tried_at_ms),
                 took_ms: small(self.took_ms),
                 status: u16::try_from(self.status).unwrap_or(0),
@@ -152,16 +152,20 @@ impl Store {
     }
 
     /// Records the results of a batch, and unblocks the deliveries that were queued behind it.
-    pub(crate) async fn settle(&self, fence: Fence, round: &Round) -> Result<(), StoreError> {
-        let Round { webhook, settled, rests_until_ms, end, now_ms } = round;
+    pub(crate) async fn record_delivery_batch(
+        &self,
+        fence: Fence,
+        round: &DeliveryBatch,
+    ) -> Result<(), StoreError> {
+        let DeliveryBatch { webhook, settled, rests_until_ms, end, now_ms } = round;
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        note(&mut tx, settled).await?;
-        let is_over = |it: &&Settled| !matches!(it.verdict, Verdict::Again { .. });
+        save_results(&mut tx, settled).await?;
+        let is_over = |it: &&DeliveryResult| !matches!(it.verdict, DeliveryOutcome::Again { .. });
         let over = settled.iter().filter(is_over).map(|it| it.subject.as_str());
         let over: BTreeSet<&str> = over.filter(|subject| !subject.is_empty()).collect();
-        release(&mut tx, &webhook.id, &Vec::from_iter(over), *now_ms).await?;
-        let failures = settled.iter().filter(|it| it.verdict != Verdict::Delivered).count();
+        unblock_next(&mut tx, &webhook.id, &Vec::from_iter(over), *now_ms).await?;
+        let failures = settled.iter().filter(|it| it.verdict != DeliveryOutcome::Delivered).count();
         let has_success = failures < settled.len();
         sqlx::query(
             "UPDATE webhooks SET rests_until_ms = $1, \
@@ -234,7 +238,10 @@ impl Store {
     }
 
     /// Records a message that was sent directly, bypassing the queue.
-    pub(crate) async fn note_delivery(&self, delivery: &Delivery) -> Result<(), StoreError> {
+    pub(crate) async fn record_direct_delivery(
+        &self,
+        delivery: &Delivery,
+    ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         sqlx::query(
             "INSERT INTO deliveries (id, webhook, number, kind, subject, body, state, created_at_ms, \
@@ -249,16 +256,17 @@ impl Store {
         .execute(&mut *tx)
         .await?;
         let verdict = match delivery.state {
-            DeliveryState::Delivered => Verdict::Delivered,
-            DeliveryState::Waiting | DeliveryState::Failed => Verdict::GivenUp,
+            DeliveryState::Delivered => DeliveryOutcome::Delivered,
+            DeliveryState::Waiting | DeliveryState::Failed => DeliveryOutcome::GivenUp,
         };
         let (id, tried) = (delivery.id.clone(), delivery.last.clone());
-        note(&mut tx, &[Settled { id, subject: String::new(), tried, verdict }]).await?;
+        save_results(&mut tx, &[DeliveryResult { id, subject: String::new(), tried, verdict }])
+            .await?;
         Ok(tx.commit().await?)
     }
 
     /// Deletes one batch of deliveries created before `before_ms`. Returns whether more may remain.
-    pub(crate) async fn forget_deliveries(
+    pub(crate) async fn prune_webhook_deliveries(
         &self,
         fence: Fence,
         before_ms: u64,
@@ -271,11 +279,11 @@ impl Store {
              (SELECT id FROM deliveries WHERE id < $1 ORDER BY id LIMIT $2)",
         )
         .bind(DeliveryId::new(before_ms).as_str())
-        .bind(FORGOTTEN)
+        .bind(PRUNE_BATCH_SIZE)
         .execute(&mut *tx)
         .await?;
         tx.commit().await?;
-        Ok(done.rows_affected() == number(FORGOTTEN))
+        Ok(done.rows_affected() == number(PRUNE_BATCH_SIZE))
     }
 
     /// Disables each webhook that has more than `most` pending deliveries created since it was enabled. Returns their
@@ -309,7 +317,7 @@ impl Store {
 }
 
 /// Stores the results of delivery attempts.
-async fn note(tx: &mut Tx, settled: &[Settled]) -> Result<(), StoreError> {
+async fn save_results(tx: &mut Tx, settled: &[DeliveryResult]) -> Result<(), StoreError> {
     for settled in settled.chunks(ROWS) {
         let mut update = Statement::new(
             tx,
@@ -317,11 +325,11 @@ async fn note(tx: &mut Tx, settled: &[Settled]) -> Result<(), StoreError> {
              tried_at_ms = v.column4, took_ms = v.column5, status = v.column6, answer = v.column7, \
              problem = v.column8 FROM (VALUES ",
         );
-        update.rows(settled, |row, Settled { id, tried, verdict, .. }| {
+        update.rows(settled, |row, DeliveryResult { id, tried, verdict, .. }| {
             let (state, next_at_ms) = match verdict {
-                Verdict::Delivered => (DeliveryState::Delivered, 0),
-                Verdict::Again { at_ms } => (DeliveryState::Waiting, *at_ms),
-                Verdict::GivenUp => (DeliveryState::Failed, 0),
+                DeliveryOutcome::Delivered => (DeliveryState::Delivered, 0),
+                DeliveryOutcome::Again { at_ms } => (DeliveryState::Waiting, *at_ms),
+                DeliveryOutcome::GivenUp => (DeliveryState::Failed, 0),
             };
             row.bind(id.to_string())
                 .bind(state.number())
@@ -339,7 +347,7 @@ async fn note(tx: &mut Tx, settled: &[Settled]) -> Result<(), StoreError> {
 }
 
 /// Makes the next pending delivery of each subject due.
-async fn release(
+async fn unblock_next(
     tx: &mut Tx,
     webhook: &WebhookId,
     subjects: &[&str],

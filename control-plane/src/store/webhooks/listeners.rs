@@ -7,10 +7,10 @@ use super::{DAMAGED, Row, select};
 use crate::{
     model::{
         key::Key,
-        vault::Reach,
+        vault::VaultScope,
         webhook::{
             Event, Webhook, WebhookId,
-            events::{Pattern, needed},
+            events::{Pattern, required_scope},
         },
     },
     store::{StoreError, Tx, keys, members::consent, now_ms, sql, statement::Statement},
@@ -22,7 +22,7 @@ pub(super) struct Listener {
     webhook: Webhook,
     /// The API key that created the webhook. `reach` holds the vaults that it may access.
     maker: Key,
-    reach: Reach,
+    reach: VaultScope,
 }
 
 /// Returns all enabled webhooks whose key is valid.
@@ -34,15 +34,15 @@ pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
     }
     let names: BTreeSet<String> = rows.iter().map(|row| row.created_by.clone()).collect();
     let makers = keys::good(tx, names).await?;
-    let shared = shared(tx, &makers).await?;
+    let shared = memberships_of(tx, &makers).await?;
     let mut listeners = Vec::with_capacity(rows.len());
     for row in rows {
         let webhook = row.webhook()?;
         let Some(maker) = makers.iter().find(|key| key.name == webhook.created_by) else {
             continue;
         };
-        let mut reach = Reach::of(&maker.settings);
-        if let Reach::Only { vaults, .. } = &mut reach {
+        let mut reach = VaultScope::of(&maker.settings);
+        if let VaultScope::Only { vaults, .. } = &mut reach {
             for (_, vault, consents) in shared.iter().filter(|it| it.0 == maker.id.as_str()) {
                 let vault = vault.parse().map_err(|()| DAMAGED)?;
                 // Naming the vault in a webhook is consent for that webhook.
@@ -57,7 +57,10 @@ pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
 }
 
 /// Returns the memberships of the restricted keys among `keys`: key ID, vault ID, and whether the key consented.
-async fn shared(tx: &mut Tx, keys: &[Key]) -> Result<Vec<(String, String, bool)>, StoreError> {
+async fn memberships_of(
+    tx: &mut Tx,
+    keys: &[Key],
+) -> Result<Vec<(String, String, bool)>, StoreError> {
     let bound = keys.iter().filter(|key| key.settings.is_bound());
     let bound: Vec<String> = bound.map(|key| key.id.to_string()).collect();
     if bound.is_empty() {
@@ -84,27 +87,27 @@ impl Listener {
     }
 
     /// Returns whether the webhook subscribes to an event and may receive it.
-    pub(super) fn hears(&self, event: &Event) -> bool {
+    pub(super) fn accepts(&self, event: &Event) -> bool {
         let Webhook { events, vaults, .. } = &self.webhook;
         let is_wanted = match events.is_empty() {
-            true => Pattern::is_of_all(&event.kind),
+            true => Pattern::is_matched_by_wildcard(&event.kind),
             false => events.iter().any(|pattern| pattern.matches(&event.kind)),
         };
         let is_of_vault =
             vaults.is_empty() || vaults.iter().any(|vault| vault.as_str() == event.vault);
-        is_wanted && is_of_vault && self.may_hear(event)
+        is_wanted && is_of_vault && self.may_receive(event)
     }
 
-    fn may_hear(&self, event: &Event) -> bool {
+    fn may_receive(&self, event: &Event) -> bool {
         // A key always receives events about itself.
         if event.key == self.maker.id.as_str() {
             return true;
         }
         let has_scope =
-            needed(&event.kind).is_none_or(|scope| self.maker.settings.scopes.has(scope));
+            required_scope(&event.kind).is_none_or(|scope| self.maker.settings.scopes.has(scope));
         let is_within = match &self.reach {
-            Reach::All => true,
-            Reach::Only { owners, vaults } => {
+            VaultScope::All => true,
+            VaultScope::Only { owners, vaults } => {
                 !event.vault.is_empty()
                     && (owners.contains(&event.owner)
                         || vaults.iter().any(|vault| vault.as_str() == event.vault))

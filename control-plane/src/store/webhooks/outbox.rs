@@ -7,19 +7,19 @@ mod files;
 
 use serde_json::{Value, json, value::to_raw_value};
 
-use self::files::FileFacts;
+use self::files::VersionSnapshot;
 use crate::{
     model::{
-        audit::{Draft, Outcome},
-        webhook::{Event, Involved, events::of_action, message},
+        audit::{AuditDraft, Outcome},
+        webhook::{AffectedFile, Event, events::of_action, message},
     },
     store::{ROWS, StoreError, Tx, number, statement::Statement},
 };
 
 /// Queues the subscribed events for audit entries that are being written at the time `at`.
-pub(in crate::store) async fn note(
+pub(in crate::store) async fn enqueue_for_audit(
     tx: &mut Tx,
-    drafts: &[Draft],
+    drafts: &[AuditDraft],
     wanted: &str,
     at: i64,
 ) -> Result<(), StoreError> {
@@ -28,16 +28,16 @@ pub(in crate::store) async fn note(
     let mut events = Vec::new();
     for draft in drafts.iter().filter(|draft| draft.outcome == Outcome::Done) {
         if of_action(&draft.action).iter().any(|kind| is_wanted(kind)) {
-            events.extend(told(tx, draft).await?);
+            events.extend(events_for_entry(tx, draft).await?);
         }
     }
     events.retain(|told| is_wanted(&told.event.kind));
-    let events = events.into_iter().map(|told| told.at(number(at)));
-    put(tx, &events.collect::<Result<Vec<_>, _>>()?).await
+    let events = events.into_iter().map(|told| told.into_event(number(at)));
+    append_events(tx, &events.collect::<Result<Vec<_>, _>>()?).await
 }
 
 /// Appends events to the outbox.
-pub(super) async fn put(tx: &mut Tx, events: &[Event]) -> Result<(), StoreError> {
+pub(super) async fn append_events(tx: &mut Tx, events: &[Event]) -> Result<(), StoreError> {
     if events.is_empty() {
         return Ok(());
     }
@@ -70,18 +70,18 @@ pub(super) async fn put(tx: &mut Tx, events: &[Event]) -> Result<(), StoreError>
 }
 
 /// An event and its payload, before serialization.
-struct Told {
+struct EventDraft {
     event: Event,
     data: Value,
 }
 
-impl Told {
+impl EventDraft {
     fn new(kind: &str, subject: &str, data: Value) -> Self {
         let (kind, subject) = (kind.to_owned(), subject.to_owned());
         Self { event: Event { kind, subject, ..Event::default() }, data }
     }
 
-    fn at(self, at_ms: u64) -> Result<Event, StoreError> {
+    fn into_event(self, at_ms: u64) -> Result<Event, StoreError> {
         let Self { event, data } = self;
         let data = to_raw_value(&data).map_err(|_| StoreError::Damaged { what: "event" })?;
         Ok(Event { body: message(&event.kind, at_ms, &data), ..event })
@@ -89,45 +89,45 @@ impl Told {
 }
 
 /// Converts an audit entry to its webhook events.
-async fn told(tx: &mut Tx, draft: &Draft) -> Result<Vec<Told>, StoreError> {
+async fn events_for_entry(tx: &mut Tx, draft: &AuditDraft) -> Result<Vec<EventDraft>, StoreError> {
     let kinds = of_action(&draft.action);
     let kind = kinds.first().copied().unwrap_or_default();
     let class = draft.action.split('.').next().unwrap_or_default();
     Ok(match (class, draft.action.as_str()) {
         (_, "certify" | "file.store" | "file.delay" | "file.fail") => {
             let blobs = draft.files.iter().filter_map(|file| match file {
-                Involved::Of(blob) => Some(blob.clone()),
-                Involved::Gone { .. } | Involved::Version { .. } => None,
+                AffectedFile::Of(blob) => Some(blob.clone()),
+                AffectedFile::Gone { .. } | AffectedFile::Version { .. } => None,
             });
-            let files = FileFacts::of_blobs(tx, blobs.collect()).await?;
-            files.iter().map(|file| file.told(kind, draft)).collect()
+            let files = VersionSnapshot::of_blobs(tx, blobs.collect()).await?;
+            files.iter().map(|file| file.to_event(kind, draft)).collect()
         }
-        (_, "file.delete") => files::gone(tx, draft).await?,
+        (_, "file.delete") => files::deletion_events(tx, draft).await?,
         (_, "file.serve") => {
-            let files = FileFacts::of_versions(tx, &draft.files).await?;
-            files.iter().map(|file| file.told(kind, draft)).collect()
+            let files = VersionSnapshot::of_versions(tx, &draft.files).await?;
+            files.iter().map(|file| file.to_event(kind, draft)).collect()
         }
         ("file", _) => {
-            let Some(file) = FileFacts::of_file(tx, &draft.target).await? else {
+            let Some(file) = VersionSnapshot::of_file(tx, &draft.target).await? else {
                 return Ok(Vec::new());
             };
             // A file that is already on Walrus gets no later certification, so that event is sent now.
             let count = if file.is_certified() { kinds.len() } else { 1 };
-            kinds.iter().take(count).map(|kind| file.told(kind, draft)).collect()
+            kinds.iter().take(count).map(|kind| file.to_event(kind, draft)).collect()
         }
-        ("vault", _) => vec![of_vault(tx, kind, draft).await?],
-        ("key", _) => vec![of_key(tx, kind, &draft.target, draft).await?],
+        ("vault", _) => vec![vault_event(tx, kind, draft).await?],
+        ("key", _) => vec![key_event(tx, kind, &draft.target, draft).await?],
         ("webhook", _) => {
             let maker = draft.detail["madeBy"].as_str().unwrap_or_default();
-            vec![of_key(tx, kind, maker, draft).await?]
+            vec![key_event(tx, kind, maker, draft).await?]
         }
-        (_, "origins") => of_origins(draft),
-        _ => vec![Told::new(kind, subject(draft), as_written(draft))],
+        (_, "origins") => origin_events(draft),
+        _ => vec![EventDraft::new(kind, subject(draft), audit_payload(draft))],
     })
 }
 
 /// Returns an audit entry's detail, with its target and author added.
-fn as_written(draft: &Draft) -> Value {
+fn audit_payload(draft: &AuditDraft) -> Value {
     let mut data = draft.detail.clone();
     if !draft.target.is_empty() {
         data["id"] = json!(draft.target);
@@ -141,7 +141,7 @@ fn as_written(draft: &Draft) -> Value {
 
 /// Returns the subject by which an event is ordered. Events about one node, alert, region or single blob are delivered
 /// in order.
-fn subject(draft: &Draft) -> &str {
+fn subject(draft: &AuditDraft) -> &str {
     match draft.action.as_str() {
         action if ["node.", "alert.", "region."].iter().any(|of| action.starts_with(of)) => {
             &draft.target
@@ -151,28 +151,37 @@ fn subject(draft: &Draft) -> &str {
     }
 }
 
-async fn of_vault(tx: &mut Tx, kind: &str, draft: &Draft) -> Result<Told, StoreError> {
+async fn vault_event(
+    tx: &mut Tx,
+    kind: &str,
+    draft: &AuditDraft,
+) -> Result<EventDraft, StoreError> {
     let owner: Option<String> = sqlx::query_scalar("SELECT owner FROM vaults WHERE id = $1")
         .bind(&draft.target)
         .fetch_optional(&mut **tx)
         .await?;
     // For a deleted vault, the audit entry has the owner.
     let gone = || draft.detail["owner"].as_str().unwrap_or_default().to_owned();
-    let mut told = Told::new(kind, &draft.target, as_written(draft));
+    let mut told = EventDraft::new(kind, &draft.target, audit_payload(draft));
     told.event.vault.clone_from(&draft.target);
     told.event.owner = owner.unwrap_or_else(gone);
     Ok(told)
 }
 
 /// Builds an event about an API key, given by ID or name. A name never looks like an ID.
-async fn of_key(tx: &mut Tx, kind: &str, key: &str, draft: &Draft) -> Result<Told, StoreError> {
+async fn key_event(
+    tx: &mut Tx,
+    kind: &str,
+    key: &str,
+    draft: &AuditDraft,
+) -> Result<EventDraft, StoreError> {
     let found: Option<(String, String)> =
         sqlx::query_as("SELECT id, name FROM api_keys WHERE id = $1 OR name = $1")
             .bind(key)
             .fetch_optional(&mut **tx)
             .await?;
     let (id, name) = found.unwrap_or_default();
-    let mut told = Told::new(kind, &draft.target, as_written(draft));
+    let mut told = EventDraft::new(kind, &draft.target, audit_payload(draft));
     if told.data["name"].is_null() {
         told.data["name"] = json!(name);
     }
@@ -181,7 +190,7 @@ async fn of_key(tx: &mut Tx, kind: &str, key: &str, draft: &Draft) -> Result<Tol
 }
 
 /// Builds an event for each origin that was ejected or has returned, or else one general change event.
-fn of_origins(draft: &Draft) -> Vec<Told> {
+fn origin_events(draft: &AuditDraft) -> Vec<EventDraft> {
     let listed = |when: &str| -> Vec<Value> {
         let lists = ["origins", "publishers"].map(|list| draft.detail[when][list].as_array());
         lists.into_iter().flatten().flatten().cloned().collect()
@@ -199,12 +208,12 @@ fn of_origins(draft: &Draft) -> Vec<Told> {
         };
         let mut data = origin.clone();
         data["by"] = json!(draft.author.name);
-        Some(Told::new(kind, origin["name"].as_str().unwrap_or_default(), data))
+        Some(EventDraft::new(kind, origin["name"].as_str().unwrap_or_default(), data))
     });
-    let changed: Vec<Told> = changed.collect();
+    let changed: Vec<EventDraft> = changed.collect();
     if changed.is_empty() {
         let data = json!({"revision": draft.detail["after"]["revision"], "by": draft.author.name});
-        return vec![Told::new("system.origins_changed", "", data)];
+        return vec![EventDraft::new("system.origins_changed", "", data)];
     }
     changed
 }

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use super::{
-    deliveries::{Round, Settled, Verdict},
+    deliveries::{DeliveryBatch, DeliveryOutcome, DeliveryResult},
     *,
 };
 use crate::{
     model::{
         api_key::ApiKey,
-        webhook::{Delivery, DeliveryState, Event, Tried},
+        webhook::{AttemptRecord, Delivery, DeliveryState, Event},
     },
     store::{
         jobs::Fence,
@@ -28,7 +28,7 @@ on_both!(
 
 /// A store with the key "ann", and who sends.
 async fn scene(store: &Store) -> Fence {
-    let by = Author::program("test");
+    let by = Author::internal("test");
     store.add_key("ann", &ApiKey::generate(), wcdn_proto::Scopes::ALL, &by).await.unwrap();
     turn(store).await
 }
@@ -56,31 +56,37 @@ async fn make(store: &Store, name: &str, events: &[&str]) -> Webhook {
         secret: 1,
         former_until_ms: 0,
     };
-    store.add_webhook(&webhook, &Author::program("test")).await.unwrap().unwrap();
+    store.add_webhook(&webhook, &Author::internal("test")).await.unwrap().unwrap();
     webhook
 }
 
 /// Writes down that something happened to a node.
 async fn happen(store: &Store, action: &str, node: &str) {
     let mut tx = store.write().await.unwrap();
-    audit::append(&mut tx, &[Draft::system(action, node, json!({}))]).await.unwrap();
+    audit::append(&mut tx, &[AuditDraft::system(action, node, json!({}))]).await.unwrap();
     tx.commit().await.unwrap();
 }
 
 async fn spread(store: &Store, fence: Fence) {
-    while store.spread_events(fence).await.unwrap() {}
+    while store.fan_out_events(fence).await.unwrap() {}
 }
 
 async fn due(store: &Store, webhook: &Webhook) -> Vec<Delivery> {
     store.due_deliveries(&webhook.id, now_ms(), 100).await.unwrap()
 }
 
-async fn settle(store: &Store, fence: Fence, webhook: &Webhook, due: Delivery, verdict: Verdict) {
-    let tried = Tried { at_ms: now_ms(), status: 200, ..Tried::default() };
-    let settled = vec![Settled { id: due.id, subject: due.subject, tried, verdict }];
+async fn settle(
+    store: &Store,
+    fence: Fence,
+    webhook: &Webhook,
+    due: Delivery,
+    verdict: DeliveryOutcome,
+) {
+    let tried = AttemptRecord { at_ms: now_ms(), status: 200, ..AttemptRecord::default() };
+    let settled = vec![DeliveryResult { id: due.id, subject: due.subject, tried, verdict }];
     let (webhook, now_ms) = (webhook.clone(), now_ms());
-    let round = Round { webhook, settled, rests_until_ms: 0, end: None, now_ms };
-    store.settle(fence, &round).await.unwrap();
+    let round = DeliveryBatch { webhook, settled, rests_until_ms: 0, end: None, now_ms };
+    store.record_delivery_batch(fence, &round).await.unwrap();
 }
 
 fn kinds(deliveries: &[Delivery]) -> Vec<(&str, &str)> {
@@ -104,12 +110,12 @@ async fn events_about_one_thing_leave_in_their_order(on: Backend) {
     let first = due(&store, &webhook).await;
     assert_eq!(kinds(&first), [registered, ("eu-2", "system.node_registered")]);
     let head = first.into_iter().find(|it| it.subject == "eu-1").unwrap();
-    let later = Verdict::Again { at_ms: now_ms() + 60_000 };
+    let later = DeliveryOutcome::Again { at_ms: now_ms() + 60_000 };
     settle(&store, fence, &webhook, head.clone(), later).await;
     assert_eq!(due(&store, &webhook).await.len(), 1, "what comes after it waits with it");
     let mut left = head;
     for expected in [("eu-1", "system.node_lost"), registered] {
-        settle(&store, fence, &webhook, left, Verdict::Delivered).await;
+        settle(&store, fence, &webhook, left, DeliveryOutcome::Delivered).await;
         let next = due(&store, &webhook).await;
         left = next.into_iter().find(|it| it.subject == "eu-1").unwrap();
         assert_eq!((left.subject.as_str(), left.kind.as_str()), expected);
@@ -125,7 +131,7 @@ async fn an_event_outlasts_whoever_wrote_it_and_whoever_was_about_to_send_it(on:
     drop(first);
     let second = fresh.open().await;
     let fence = turn(&second).await;
-    assert!(matches!(second.spread_events(former).await, Err(StoreError::Superseded { .. })));
+    assert!(matches!(second.fan_out_events(former).await, Err(StoreError::Superseded { .. })));
     spread(&second, fence).await;
     let sent = due(&second, &webhook).await;
     assert!(sent.iter().any(|it| it.kind == "system.node_lost"), "{sent:?}");
@@ -142,13 +148,13 @@ async fn what_nobody_wants_is_not_kept(on: Backend) {
     happen(&store, "node.lost", "eu-1").await;
     make(&store, "a", &["key.*", "custom.sold"]).await;
     happen(&store, "node.lost", "eu-1").await;
-    assert!(!store.spread_events(fence).await.unwrap());
+    assert!(!store.fan_out_events(fence).await.unwrap());
     let event = |kind: &str| Event { kind: kind.to_owned(), ..Event::default() };
     assert_eq!(store.send_events(vec![event("custom.bought")]).await.unwrap(), [0]);
-    assert!(!store.spread_events(fence).await.unwrap());
+    assert!(!store.fan_out_events(fence).await.unwrap());
     let two = ["custom.bought", "custom.sold"].map(event).into();
     assert_eq!(store.send_events(two).await.unwrap(), [0, 1]);
-    assert!(store.spread_events(fence).await.unwrap());
+    assert!(store.fan_out_events(fence).await.unwrap());
 }
 
 async fn whoever_does_nothing_but_fail_is_disabled_and_others_are_told(on: Backend) {
@@ -159,16 +165,16 @@ async fn whoever_does_nothing_but_fail_is_disabled_and_others_are_told(on: Backe
     spread(&store, fence).await;
     let round = |end: Option<&str>| {
         let (webhook, end) = (dead.clone(), end.map(str::to_owned));
-        Round { webhook, settled: Vec::new(), rests_until_ms: 0, end, now_ms: now_ms() }
+        DeliveryBatch { webhook, settled: Vec::new(), rests_until_ms: 0, end, now_ms: now_ms() }
     };
-    store.settle(fence, &round(Some("it is gone"))).await.unwrap();
+    store.record_delivery_batch(fence, &round(Some("it is gone"))).await.unwrap();
     let shown = store.webhook("dead").await.unwrap().unwrap();
     assert_eq!((shown.enabled, shown.disabled_reason.as_str()), (false, "it is gone"));
     spread(&store, fence).await;
     let told = due(&store, &other).await;
     assert!(told.iter().any(|it| it.kind == "webhook.disabled"), "{told:?}");
     let enabled = WebhookChange { enabled: Some(true), ..WebhookChange::default() };
-    let by = Author::program("test");
+    let by = Author::internal("test");
     let again = store.update_webhook(&dead.id, enabled, &by).await.unwrap().unwrap();
     assert_eq!((again.enabled, again.disabled_reason.as_str()), (true, ""));
     assert!(store.disable_full_webhooks(fence, 1_000).await.unwrap().is_empty());
@@ -181,9 +187,9 @@ async fn what_is_old_is_forgotten(on: Backend) {
     happen(&store, "node.lost", "eu-1").await;
     spread(&store, fence).await;
     let list = async || store.deliveries(&webhook.id, None, "", 10).await.unwrap();
-    assert!(!store.forget_deliveries(fence, now_ms() - 60_000).await.unwrap());
+    assert!(!store.prune_webhook_deliveries(fence, now_ms() - 60_000).await.unwrap());
     let kept = list().await;
     assert_eq!((kept.len(), kept[0].state), (1, DeliveryState::Waiting));
-    store.forget_deliveries(fence, now_ms() + 60_000).await.unwrap();
+    store.prune_webhook_deliveries(fence, now_ms() + 60_000).await.unwrap();
     assert!(list().await.is_empty());
 }

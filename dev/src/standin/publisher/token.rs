@@ -20,7 +20,7 @@ use crate::standin::{
 
 /// IDs of used tokens. Each token is single-use for the life of the process.
 #[derive(Debug, Default)]
-pub(super) struct Tokens {
+pub(super) struct UsedTokens {
     used: Mutex<HashSet<String>>,
 }
 
@@ -83,20 +83,20 @@ impl Daemon {
     ///
     /// # Errors
     /// Returns the error response for a missing or invalid token.
-    pub(super) fn admit(&self, headers: &HeaderMap) -> Result<Claims, Refusal> {
+    pub(super) fn authenticate(&self, headers: &HeaderMap) -> Result<Claims, Refusal> {
         let faults = self.faults.lock().clone();
         let value = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
         let token = value.and_then(|value| value.strip_prefix("Bearer "));
         let Some(secret) = &faults.jwt_secret else {
             // The token is parsed even without a secret, and a malformed one is an error.
-            return match token.map(read) {
+            return match token.map(parse_claims) {
                 Some(None) => Err(internal().into()),
                 Some(Some(_)) | None => Ok(Claims::default()),
             };
         };
         let Some(token) = token else { return Err(no_token().into()) };
         let (text, signature) = token.rsplit_once('.').ok_or(INVALID_TOKEN)?;
-        let claims = read(token).ok_or(INVALID_TOKEN)?;
+        let claims = parse_claims(token).ok_or(INVALID_TOKEN)?;
         let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
         let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| INVALID_SIGNATURE)?;
         hmac::verify(&key, text.as_bytes(), &signature).map_err(|_| INVALID_SIGNATURE)?;
@@ -140,15 +140,15 @@ impl Claims {
 }
 
 /// Parses a token's claims without verifying its signature.
-fn read(token: &str) -> Option<Claims> {
+fn parse_claims(token: &str) -> Option<Claims> {
     let mut parts = token.split('.');
-    let header: Header = part(parts.next()?)?;
-    let claims = part(parts.next()?)?;
+    let header: Header = decode_segment(parts.next()?)?;
+    let claims = decode_segment(parts.next()?)?;
     let is_whole = parts.next().is_some() && parts.next().is_none();
     (is_whole && header.alg == "HS256").then_some(claims)
 }
 
-fn part<T: DeserializeOwned>(text: &str) -> Option<T> {
+fn decode_segment<T: DeserializeOwned>(text: &str) -> Option<T> {
     serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()
 }
 

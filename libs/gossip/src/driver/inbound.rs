@@ -84,12 +84,12 @@ impl Inbound {
     }
 
     fn receive(&mut self, datagram: &mut [u8], from: SocketAddr) {
-        if let Err(reason) = self.hand_on(datagram, from) {
+        if let Err(reason) = self.dispatch(datagram, from) {
             self.metrics.reject(reason);
         }
     }
 
-    fn hand_on(&mut self, datagram: &mut [u8], from: SocketAddr) -> Result<(), Rejection> {
+    fn dispatch(&mut self, datagram: &mut [u8], from: SocketAddr) -> Result<(), Rejection> {
         let length = datagram.len();
         let opened = self.opener.open(datagram)?;
         self.metrics.count(opened.plane, Direction::In, length);

@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// Maximum total size in bytes of the names and CIDs in an unsharded folder.
-const MAX_PLAIN: usize = 256 << 10;
+const MAX_UNSHARDED_BYTES: usize = 256 << 10;
 
 /// Number of slots in a shard: one per byte value.
 const FANOUT: usize = 256;
@@ -22,7 +22,7 @@ const BITS: u32 = 8;
 pub fn folder(entries: &[(String, Cid, u64)], keep: &mut dyn FnMut(Cid, Bytes)) -> Cid {
     let size: usize =
         entries.iter().map(|(name, cid, _)| name.len() + cid.as_written().len()).sum();
-    if size > MAX_PLAIN {
+    if size > MAX_UNSHARDED_BYTES {
         return sharded(entries, keep);
     }
     let mut links: Vec<Entry> = entries.iter().map(|entry| link("", entry)).collect();

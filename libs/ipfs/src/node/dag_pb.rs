@@ -46,7 +46,7 @@ fn read_link(link: &[u8]) -> Result<Entry, InvalidNode> {
     let mut fields = Fields::of(link);
     while let Some(field) = fields.next()? {
         match field {
-            (HASH, Value::Bytes(hash)) => cid = Some(Cid::of_link(hash)?),
+            (HASH, Value::Bytes(hash)) => cid = Some(Cid::from_link(hash)?),
             (NAME, Value::Bytes(text)) => name = String::from_utf8_lossy(text).into(),
             (SIZE, Value::Number(number)) => size = number,
             _ => return Err(InvalidNode::Malformed),

@@ -51,7 +51,7 @@ impl<'a> UnixFs<'a> {
         let (mut said, mut kind, mut fields) = (Self::new(Kind::File), None, Fields::of(message));
         while let Some(field) = fields.next()? {
             match field {
-                (TYPE, Value::Number(number)) => kind = Some(Kind::numbered(number)?),
+                (TYPE, Value::Number(number)) => kind = Some(Kind::from_number(number)?),
                 (DATA, Value::Bytes(data)) => said.data = data,
                 (FILE_SIZE, Value::Number(size)) => said.size = size,
                 (BLOCK_SIZES, Value::Number(size)) => said.add_part(size)?,
@@ -97,7 +97,7 @@ impl<'a> UnixFs<'a> {
 }
 
 impl Kind {
-    fn numbered(number: u64) -> Result<Self, InvalidNode> {
+    fn from_number(number: u64) -> Result<Self, InvalidNode> {
         match number {
             // Type 0 is the legacy marker for file leaves.
             0 | 2 => Ok(Self::File),

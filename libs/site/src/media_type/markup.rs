@@ -51,12 +51,12 @@ fn root(markup: &[u8]) -> Option<&[u8]> {
     loop {
         rest = rest.trim_ascii_start().strip_prefix(b"<")?;
         rest = if let Some(comment) = rest.strip_prefix(b"!--") {
-            match behind(comment, b"-->") {
+            match skip_past(comment, b"-->") {
                 Some(rest) => rest,
                 None => return said,
             }
         } else if rest.starts_with(b"?") {
-            match behind(rest, b"?>") {
+            match skip_past(rest, b"?>") {
                 Some(rest) => rest,
                 None => return said,
             }
@@ -66,7 +66,7 @@ fn root(markup: &[u8]) -> Option<&[u8]> {
             if said.is_some_and(|said| said.eq_ignore_ascii_case(b"html")) {
                 return said;
             }
-            match behind_doctype(name) {
+            match skip_doctype(name) {
                 Some(rest) => rest,
                 None => return said,
             }
@@ -81,13 +81,13 @@ fn name_of(text: &[u8]) -> &[u8] {
     &text[..text.iter().position(is_end).unwrap_or(text.len())]
 }
 
-fn behind<'a>(text: &'a [u8], end: &[u8]) -> Option<&'a [u8]> {
+fn skip_past<'a>(text: &'a [u8], end: &[u8]) -> Option<&'a [u8]> {
     let at = text.windows(end.len()).position(|part| part == end)?;
     Some(&text[at + end.len()..])
 }
 
 /// Returns the text after a `DOCTYPE`, whose quoted strings and internal subset may contain `>`.
-fn behind_doctype(text: &[u8]) -> Option<&[u8]> {
+fn skip_doctype(text: &[u8]) -> Option<&[u8]> {
     let (mut quote, mut is_inside) = (None, false);
     for (at, byte) in text.iter().enumerate() {
         match (quote, byte) {

@@ -8,10 +8,10 @@ mod check;
 mod code;
 mod columns;
 #[cfg(target_arch = "x86_64")]
-mod growing;
+mod cross_trees;
 mod hashing;
 mod portable;
-mod proving;
+mod row_verifier;
 #[cfg(target_arch = "x86_64")]
 mod trees;
 #[cfg(target_arch = "x86_64")]
@@ -26,7 +26,7 @@ pub use self::{
     bcs::InvalidMetadata,
     columns::ColumnMismatch,
     hashing::{Engine, Hashing, Turn},
-    proving::Proving,
+    row_verifier::Proving,
 };
 use crate::{
     encoding::{BlobTooLarge, Encoding},
@@ -148,7 +148,7 @@ impl SliverHashes {
     /// As of [`Self::check`].
     pub fn check_by(&self, engine: Engine, slices: &[Bytes]) -> Result<(), RowMismatch> {
         let hashes = Arc::new(self.clone());
-        Proving::by(engine, hashes, &(0..self.length), slices.to_vec())?.finish()
+        Proving::with_engine(engine, hashes, &(0..self.length), slices.to_vec())?.finish()
     }
 
     /// Checks the rows that a range of a blob lies in. `rows` are the bytes of those rows, as

@@ -11,10 +11,10 @@ use tower::{ServiceExt as _, service_fn};
 use crate::{BaseUrl, HttpClient};
 
 /// Connection timeout, including the TLS handshake.
-const CONNECT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Creates a channel that connects lazily and reconnects after a failure.
-pub(super) fn to(http: &HttpClient, url: &BaseUrl) -> Channel {
+pub(super) fn connect_lazy(http: &HttpClient, url: &BaseUrl) -> Channel {
     let target = url.join("/");
     let connector = HttpsConnector::from((http.dial(), tls()));
     let connect = service_fn(move |_: Uri| connector.clone().oneshot(target.clone()));
@@ -23,7 +23,7 @@ pub(super) fn to(http: &HttpClient, url: &BaseUrl) -> Channel {
     plain.scheme = Some(Scheme::HTTP);
     let plain = Uri::from_parts(plain).expect("another scheme leaves it a URI");
     let endpoint = Endpoint::from(plain).origin(url.join("/"));
-    endpoint.connect_timeout(CONNECT).connect_with_connector_lazy(connect)
+    endpoint.connect_timeout(CONNECT_TIMEOUT).connect_with_connector_lazy(connect)
 }
 
 /// Builds a TLS configuration that trusts public certificate authorities.

@@ -29,13 +29,13 @@ pub struct Pieces {
 }
 
 /// Number of chunks that can be buffered.
-const AHEAD: usize = 2;
+const CHANNEL_CAPACITY: usize = 2;
 
 impl Pieces {
     /// Creates a body of `length` bytes and the sender that feeds it. Sending an error, or dropping the sender early,
     /// aborts the request. The channel closes when the request ends.
     pub fn new(length: u64) -> (mpsc::Sender<io::Result<Bytes>>, Self) {
-        let (sender, coming) = mpsc::channel(AHEAD);
+        let (sender, coming) = mpsc::channel(CHANNEL_CAPACITY);
         (sender, Self { left: length, coming })
     }
 

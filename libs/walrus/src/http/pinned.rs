@@ -22,7 +22,7 @@ use crate::NetworkKey;
 
 /// A certificate verifier that accepts only one public key.
 #[derive(Debug)]
-struct Holder {
+struct PinnedKeyVerifier {
     key: NetworkKey,
     algorithms: WebPkiSupportedAlgorithms,
 }
@@ -30,7 +30,7 @@ struct Holder {
 /// Builds a TLS configuration pinned to `key`.
 pub(super) fn config(key: NetworkKey) -> ClientConfig {
     let provider = Arc::new(aws_lc_rs::default_provider());
-    let holder = Holder { key, algorithms: provider.signature_verification_algorithms };
+    let holder = PinnedKeyVerifier { key, algorithms: provider.signature_verification_algorithms };
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("the provider supports TLS 1.2 and 1.3")
@@ -42,7 +42,7 @@ pub(super) fn config(key: NetworkKey) -> ClientConfig {
     config
 }
 
-impl ServerCertVerifier for Holder {
+impl ServerCertVerifier for PinnedKeyVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -52,7 +52,7 @@ impl ServerCertVerifier for Holder {
         _now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let shown = ParsedCertificate::try_from(end_entity)?.subject_public_key_info();
-        match self.key.is(shown.as_ref()) {
+        match self.key.matches_spki(shown.as_ref()) {
             true => Ok(ServerCertVerified::assertion()),
             false => Err(CertificateError::ApplicationVerificationFailure.into()),
         }

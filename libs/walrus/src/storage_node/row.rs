@@ -9,7 +9,7 @@ use tokio::task::spawn_blocking;
 use wcdn_encoding::SliverHashes;
 use wcdn_proto::BlobId;
 
-use super::{StorageNode, StorageNodeError, read};
+use super::{StorageNode, StorageNodeError, read_exact_body};
 use crate::bcs::put_length;
 
 impl StorageNode {
@@ -29,7 +29,8 @@ impl StorageNode {
         put_length(&mut count, length);
         let expected = count.len() + length + 4;
         let body = self.open(&format!("/v1/blobs/{id}/slivers/{row}/primary")).await?;
-        let sliver = read(body, expected).await.ok_or(StorageNodeError::Length { expected })?;
+        let sliver =
+            read_exact_body(body, expected).await.ok_or(StorageNodeError::Length { expected })?;
         let mut sliver = Bytes::from(sliver);
         let is_row = sliver.starts_with(&count) && sliver.ends_with(&row.to_le_bytes());
         sliver.advance(count.len());

@@ -4,7 +4,7 @@ use http::StatusCode;
 use serde::Deserialize;
 use wcdn_proto::BlobId;
 
-use super::{StorageNode, StorageNodeError, read_most};
+use super::{StorageNode, StorageNodeError, read_limited_body};
 
 /// Whether a blob is stored on Walrus, and until when.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl StorageNode {
     /// [`StorageNodeError`]. A malformed body or an unknown status is [`StorageNodeError::Refused`] with status 200.
     pub async fn status(&self, id: &BlobId) -> Result<BlobStatus, StorageNodeError> {
         let body = self.open(&format!("/v1/blobs/{id}/status")).await?;
-        let status = read_most(body, MAX_BODY).await.as_deref().and_then(parse);
+        let status = read_limited_body(body, MAX_BODY).await.as_deref().and_then(parse);
         status.ok_or(StorageNodeError::Refused { status: StatusCode::OK })
     }
 }

@@ -20,12 +20,12 @@ use bytes::Bytes;
 use wcdn_encoding::{SliverHashes, symbols::Symbol};
 use wcdn_proto::BlobId;
 
-use super::{StorageNode, StorageNodeError, read_most};
+use super::{StorageNode, StorageNodeError, read_limited_body};
 use crate::bcs::Reader;
 
 /// Bytes of framing per symbol in a response, and bytes per proof hash.
-const FRAME: usize = 16;
-const HASH: usize = 33;
+const FRAME_BYTES: usize = 16;
+const HASH_BYTES: usize = 33;
 
 impl StorageNode {
     /// Requests the symbols at these rows and columns, and verifies their proofs. A node holds only the columns of its
@@ -48,10 +48,10 @@ impl StorageNode {
             }
         }
         let height = usize::from(hashes.encoding().n_shards()).next_power_of_two().ilog2() as usize;
-        let each = FRAME + hashes.symbol_len() + height * HASH;
-        let most = FRAME + rows.len() * columns.len() * each;
+        let each = FRAME_BYTES + hashes.symbol_len() + height * HASH_BYTES;
+        let most = FRAME_BYTES + rows.len() * columns.len() * each;
         let body = self.open(&path).await?;
-        let answer = read_most(body, most).await;
+        let answer = read_limited_body(body, most).await;
         let answer = answer.ok_or(StorageNodeError::Length { expected: most })?;
         let is_wanted = |it: &Symbol| rows.contains(&it.row) && columns.contains(&it.column);
         let mut symbols = parse(&answer, rows.len() * columns.len(), height)
@@ -80,9 +80,9 @@ impl StorageNode {
             let _infallible = write!(path, "&targetSlivers={row}");
         }
         let (n_shards, size) = (hashes.encoding().n_shards(), hashes.symbol_len());
-        let limit =
-            FRAME + rows.len() * (FRAME + max_columns.min(n_shards.into()) * (FRAME + size));
-        let body = read_most(self.open(&path).await?, limit).await;
+        let limit = FRAME_BYTES
+            + rows.len() * (FRAME_BYTES + max_columns.min(n_shards.into()) * (FRAME_BYTES + size));
+        let body = read_limited_body(self.open(&path).await?, limit).await;
         let body = body.ok_or(StorageNodeError::Length { expected: limit })?;
         parse_unverified(&body, rows, n_shards, size).ok_or(StorageNodeError::NoSymbols)
     }

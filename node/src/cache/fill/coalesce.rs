@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::{
     Fills, Joined, Reader, Ready, Shared,
     error::FillError,
-    request::{FillRequest, Way},
+    request::{FillRequest, FillSource},
 };
 use crate::{
     clients::Account,
@@ -58,7 +58,7 @@ impl Fills {
         want: Want,
         patience: Duration,
     ) -> Result<Obtained, Arc<FillError>> {
-        let request = FillRequest::of_viewer(key, total, &self.way);
+        let request = FillRequest::for_viewer(key, total, &self.way);
         self.obtain_as(&request, account, want, patience).await
     }
 
@@ -73,7 +73,7 @@ impl Fills {
         account: &Account,
     ) -> Result<Obtained, Arc<FillError>> {
         let Ask { key, total, least, patience, .. } = *ask;
-        let request = FillRequest { key, total, least, is_peers: true, way: Way::Walrus };
+        let request = FillRequest { key, total, least, is_peers: true, way: FillSource::Walrus };
         self.obtain_as(&request, account, Want::Beginning, patience).await
     }
 
@@ -117,6 +117,6 @@ impl Shared {
     /// Takes a fill that an event overtook out of the table, if whoever applied the event has not come
     /// to it yet: joining it again would be of no use.
     fn leave_of(&self, reader: Reader) {
-        self.leave(&reader.fill);
+        self.remove_finished(&reader.fill);
     }
 }

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Result of comparing a body with a second origin's copy.
-enum Opinion {
+enum CrossCheck {
     /// The copies match.
     Same,
     /// This origin returned different bytes.
@@ -27,10 +27,10 @@ enum Opinion {
 }
 
 /// Timeout for downloading the second copy.
-const PATIENCE: Duration = Duration::from_secs(5);
+const CROSS_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Timeout for verification when two origins disagree. Slightly below the default viewer timeout.
-const DISPUTE: Duration = Duration::from_secs(24);
+const DISPUTE_TIMEOUT: Duration = Duration::from_secs(24);
 
 impl Task {
     /// Accepts a body that two origins agree on, or waits for verification if they disagree. If no second origin
@@ -38,7 +38,7 @@ impl Task {
     ///
     /// # Errors
     /// [`ShedReason::Verify`] if the origins disagree and verification times out.
-    pub(super) async fn settle(
+    pub(super) async fn cross_check_or_verify(
         &self,
         failover: &mut Failover,
         entry: Arc<Entry>,
@@ -47,30 +47,35 @@ impl Task {
     ) -> Result<BodyVerdict, FillError> {
         let opinion = tokio::select! {
             biased;
-            found = &mut finding => return Ok(self.found(found.ok(), entry, sources)),
-            opinion = timeout(PATIENCE, self.opinion(failover, &entry)) => opinion.ok().flatten(),
+            found = &mut finding => return Ok(self.verdict_from(found.ok(), entry, sources)),
+            opinion = timeout(CROSS_CHECK_TIMEOUT, self.compare_with_next_origin(failover, &entry)) => opinion.ok().flatten(),
         };
-        let Some(Opinion::Other(other)) = opinion else {
+        let Some(CrossCheck::Other(other)) = opinion else {
             return Ok(BodyVerdict::Kept(entry, sources, Some(finding)));
         };
-        match timeout(DISPUTE, finding).await {
+        match timeout(DISPUTE_TIMEOUT, finding).await {
             Ok(found) => {
                 if matches!(found, Ok(true)) {
                     other.lied(&self.fill.key.id);
                 }
-                Ok(self.found(found.ok(), entry, sources))
+                Ok(self.verdict_from(found.ok(), entry, sources))
             }
             Err(_) => Err(FillError::Shed(ShedReason::Verify)),
         }
     }
 
     /// Converts a verification result, if there is one, into a verdict.
-    fn found(&self, matches: Option<bool>, entry: Arc<Entry>, sources: Vec<From>) -> BodyVerdict {
+    fn verdict_from(
+        &self,
+        matches: Option<bool>,
+        entry: Arc<Entry>,
+        sources: Vec<From>,
+    ) -> BodyVerdict {
         match matches {
             Some(false) => BodyVerdict::Wrong(sources),
             Some(true) => {
                 let entry = Arc::new(entry.verified(Level::Full, self.etag(Level::Full)));
-                self.shared.tell(self.fill.key, &entry);
+                self.shared.announce_verified(self.fill.key, &entry);
                 BodyVerdict::Kept(entry, sources, None)
             }
             None => BodyVerdict::Kept(entry, sources, None),
@@ -79,7 +84,11 @@ impl Task {
 
     /// Compares the entry with the copy from the next origin that serves the blob; `None` if none does. That origin
     /// stays in the failover order, because it is the next source if the first copy is corrupt.
-    async fn opinion(&self, failover: &mut Failover, entry: &Entry) -> Option<Opinion> {
+    async fn compare_with_next_origin(
+        &self,
+        failover: &mut Failover,
+        entry: &Entry,
+    ) -> Option<CrossCheck> {
         let record = entry.record();
         let mut download = loop {
             let permit = failover.next().ok()?;
@@ -92,7 +101,7 @@ impl Task {
         let origin = Arc::clone(download.origin());
         failover.put_back(Arc::clone(&origin));
         if download.total() != record.total {
-            return Some(Opinion::Other(origin));
+            return Some(CrossCheck::Other(origin));
         }
         let mut hasher = blake3::Hasher::new();
         loop {
@@ -103,9 +112,9 @@ impl Task {
                 }
                 Ok(None) if hasher.finalize() == record.digest => {
                     origin.served();
-                    return Some(Opinion::Same);
+                    return Some(CrossCheck::Same);
                 }
-                Ok(None) => return Some(Opinion::Other(origin)),
+                Ok(None) => return Some(CrossCheck::Other(origin)),
                 Err(error) => {
                     failover.failed(&origin, &error);
                     return None;

@@ -12,7 +12,7 @@ use super::{
     error::{FillError, Tried},
     failover::Failover,
     receive::PartialBody,
-    request::Way,
+    request::FillSource,
     task::Task,
     upstream::Upstream,
     verification::BodyVerdict,
@@ -25,8 +25,8 @@ use crate::{
 
 impl Task {
     /// Returns whether CID verification alone proves that the bytes are the requested content.
-    pub(super) fn is_proved_by_blocks(&self) -> bool {
-        matches!(self.way, Way::Ipfs(_))
+    pub(super) fn is_verified_by_cid(&self) -> bool {
+        matches!(self.way, FillSource::Ipfs(_))
     }
 
     /// Fetches a body, or the requested part of it.
@@ -34,51 +34,54 @@ impl Task {
         self.charge.spend();
         let asked = *self.asked.get_or_init(|| self.shared.cache.log().positions.known());
         self.adopted.get_or_init(|| asked);
-        if !self.is_proved_by_blocks() {
+        if !self.is_verified_by_cid() {
             // Start fetching the verification hashes in the background.
             self.coming();
         }
-        let opened = body.open().await.map_err(|error| self.without_blocks(error))?;
-        let rows = match self.is_proved_by_blocks() {
+        let opened = body.open().await.map_err(|error| self.map_ipfs_error(error))?;
+        let rows = match self.is_verified_by_cid() {
             true => Ok(None),
-            false => self.rows_for(opened.size()).await,
+            false => self.row_verifier_for(opened.size()).await,
         };
         let partial = rows.and_then(|rows| self.begin(opened.size(), rows));
-        let mut partial = partial.map_err(|trouble| self.ended_by(trouble))?;
+        let mut partial = partial.map_err(|trouble| self.stop_reason(trouble))?;
         partial.begin_part(Upstream::Ipfs);
         let range = match self.fill.key.part {
             // The first block already gave the length.
             Part::Probe => 0..0,
             _ => partial.base..partial.base + partial.length,
         };
-        let mut reading = opened.read(range).map_err(|error| self.without_blocks(error))?;
-        while let Some(bytes) = reading.next().await.map_err(|error| self.without_blocks(error))? {
+        let mut reading = opened.read(range).map_err(|error| self.map_ipfs_error(error))?;
+        while let Some(bytes) = reading.next().await.map_err(|error| self.map_ipfs_error(error))? {
             match partial.rows {
                 Some(_) => {
-                    let proved = self.prove(&mut partial, &bytes).await;
-                    proved.map_err(|trouble| self.ended_by(trouble))?;
+                    let proved = self.verify_rows(&mut partial, &bytes).await;
+                    proved.map_err(|trouble| self.stop_reason(trouble))?;
                 }
                 None => self.append(&mut partial, &bytes),
             }
         }
-        self.keep(partial).await
+        self.admit_ipfs_body(partial).await
     }
 
     /// Converts a failure into the final outcome, since there is no other source to try.
-    fn ended_by(&self, trouble: Trouble) -> Stop {
+    fn stop_reason(&self, trouble: Trouble) -> Stop {
         match trouble {
             Trouble::Stop(stop) => stop,
-            Trouble::Large { total } if self.is_proved_by_blocks() => Stop::Large { total },
+            Trouble::Large { total } if self.is_verified_by_cid() => Stop::Large { total },
             // The copy does not match the blob, or cannot be verified.
             _ => FillError::Corrupt { tried: Tried::default() }.into(),
         }
     }
 
     /// Builds a cache entry from the received body and admits it.
-    async fn keep(&self, mut partial: PartialBody) -> Result<(Arc<Entry>, Source), Stop> {
+    async fn admit_ipfs_body(
+        &self,
+        mut partial: PartialBody,
+    ) -> Result<(Arc<Entry>, Source), Stop> {
         let digest = partial.end_part();
         let PartialBody { sources, held, total, rows, .. } = partial;
-        let (entry, finding) = if self.is_proved_by_blocks() {
+        let (entry, finding) = if self.is_verified_by_cid() {
             let slices = self.fill.state.borrow().slices.clone();
             let entry = self.entry(total, digest, slices, held);
             (Arc::new(entry.verified(Level::Full, self.etag(Level::Full))), None)
@@ -98,7 +101,7 @@ impl Task {
         };
         self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
         if let Some((finding, sources)) = finding {
-            self.check_later(finding, Arc::clone(&entry), sources);
+            self.await_late_verification(finding, Arc::clone(&entry), sources);
         }
         Ok((entry, Source::Ipfs))
     }
@@ -118,7 +121,7 @@ impl Task {
     }
 
     /// Converts an IPFS error into a fill error. A missing IPFS copy does not mean that the blob is missing.
-    fn without_blocks(&self, error: IpfsError) -> FillError {
-        if self.is_proved_by_blocks() { error.into() } else { FillError::Abandoned }
+    fn map_ipfs_error(&self, error: IpfsError) -> FillError {
+        if self.is_verified_by_cid() { error.into() } else { FillError::Abandoned }
     }
 }

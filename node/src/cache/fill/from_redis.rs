@@ -6,7 +6,8 @@ use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt, stream};
 
 use super::{
-    error::FillError, failover::Failover, request::Way, state::Head, task::Task, upstream::Upstream,
+    error::FillError, failover::Failover, request::FillSource, state::Head, task::Task,
+    upstream::Upstream,
 };
 use crate::{
     cache::redis::{FIND_COST, Found},
@@ -93,7 +94,7 @@ impl Task {
         let entry = Arc::new(Entry::new(record.clone(), self.etag(record.level), slices, held));
         self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
         if rest.is_some() {
-            self.shared.share(self.fill.key, &entry);
+            self.shared.offer_to_redis(self.fill.key, &entry);
         }
         self.recheck_sometimes(&entry, None);
         Ok(FromRedis::Whole(entry))
@@ -126,7 +127,7 @@ impl Task {
         self.charge.spend();
         let id = self.fill.key.id;
         let attested = found.attested();
-        if let Way::Ipfs(body) = &self.way {
+        if let FillSource::Ipfs(body) = &self.way {
             let start = n as u64 * SLICE as u64;
             return Box::pin(self.read_slice(body, start..start + attested.slice_len(n))).await;
         }
@@ -219,7 +220,7 @@ impl Task {
     /// stolen.
     pub(super) fn recheck_sometimes(&self, entry: &Arc<Entry>, upstream: Option<Upstream>) {
         // What comes from IPFS has another name than its bytes would have on Walrus.
-        if !self.is_proved_by_blocks() && rand::random::<f64>() < self.shared.limits.recheck {
+        if !self.is_verified_by_cid() && rand::random::<f64>() < self.shared.limits.recheck {
             self.recheck(Arc::clone(entry), upstream);
         }
     }

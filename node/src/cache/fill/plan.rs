@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use wcdn_proto::BlobId;
 use wcdn_walrus::SliverHashes;
 
-use super::ranges::{Ended, Failure};
+use super::ranges::{PieceFailure, PieceResult};
 use crate::origin::{
     Need, Origin, Permit,
     attempt::{AttemptError, time_to_read},
@@ -23,7 +23,7 @@ pub(super) type Piece = Range<u64>;
 
 /// Download state of a body's rows, and the origins that serve them.
 pub(super) struct Plan {
-    loads: Vec<Load>,
+    loads: Vec<OriginLoad>,
     waiting: VecDeque<Piece>,
     /// Pieces in flight, with their start times.
     asked: Vec<(Piece, Instant)>,
@@ -37,7 +37,7 @@ pub(super) struct Plan {
 }
 
 /// An origin and its share of this download.
-struct Load {
+struct OriginLoad {
     origin: Arc<Origin>,
     under_way: usize,
     /// Number of consecutive late pieces.
@@ -45,11 +45,11 @@ struct Load {
 }
 
 /// Maximum concurrent piece requests per origin.
-const AT_ONCE: usize = 4;
+const MAX_PIECES_PER_ORIGIN: usize = 4;
 
 /// Consecutive late pieces after which an origin is dropped. Storage nodes that are down explain a few, but not this
 /// many.
-const MOST_LATE: usize = 16;
+const MAX_CONSECUTIVE_LATE: usize = 16;
 
 /// Minimum time before a piece is late and storage nodes are asked for it. A cold read through an
 /// aggregator takes about 2.3 s on mainnet, however fast its cache hits are.
@@ -109,7 +109,7 @@ impl Deadlines {
 impl Plan {
     /// Plans the download of `body`, which must start at a row boundary, from these origins.
     pub(super) fn new(hashes: &SliverHashes, body: &Range<u64>, origins: Vec<Arc<Origin>>) -> Self {
-        let load = |origin| Load { origin, under_way: 0, late: 0 };
+        let load = |origin| OriginLoad { origin, under_way: 0, late: 0 };
         let step = hashes.row_len() as u64;
         let pieces = (0..).map(|n| body.start + n * step).take_while(|start| *start < body.end);
         let piece = |start| start..body.end.min(start + step);
@@ -131,7 +131,7 @@ impl Plan {
     pub(super) fn next(&mut self) -> Option<(Permit, Piece)> {
         self.waiting.front()?;
         self.loads.sort_by_key(|load| load.under_way);
-        let is_free = |load: &&mut Load| load.under_way < AT_ONCE;
+        let is_free = |load: &&mut OriginLoad| load.under_way < MAX_PIECES_PER_ORIGIN;
         let (load, permit) = self.loads.iter_mut().filter(is_free).find_map(|load| {
             let permit = load.origin.acquire(Need::Part).ok()?;
             Some((load, permit))
@@ -153,8 +153,8 @@ impl Plan {
     }
 
     /// Records the result of a piece request.
-    pub(super) fn ended(&mut self, id: &BlobId, ended: Ended) {
-        let Ended { piece, origin, took, result } = ended;
+    pub(super) fn record_result(&mut self, id: &BlobId, ended: PieceResult) {
+        let PieceResult { piece, origin, took, result } = ended;
         self.asked.retain(|(asked, _)| *asked != piece);
         let mut loads = self.loads.iter_mut();
         let load = loads.find(|load| Arc::ptr_eq(&load.origin, &origin));
@@ -168,7 +168,7 @@ impl Plan {
             None => &mut gone,
         };
         let (mut is_late, mut lacks_route) = (false, false);
-        if matches!(result, Err(Failure::Late)) {
+        if matches!(result, Err(PieceFailure::Late)) {
             self.deadlines.record_timeout(took);
         }
         let is_of_use = match result {
@@ -176,27 +176,29 @@ impl Plan {
                 origin.served();
                 *late = 0;
                 self.deadlines.record_arrival(took);
-                self.found(piece.start, slices);
+                self.add_piece(piece.start, slices);
                 return;
             }
-            Err(Failure::Lied) => {
+            Err(PieceFailure::Lied) => {
                 origin.lied(id);
                 false
             }
             // It has no `/byte-range`, but may serve the whole blob.
-            Err(Failure::Broke(AttemptError::Refused(error))) if error.is_byte_range_unusable() => {
+            Err(PieceFailure::Broke(AttemptError::Refused(error)))
+                if error.is_byte_range_unusable() =>
+            {
                 lacks_route = true;
                 false
             }
-            Err(Failure::Broke(error)) if !error.may_be_about_blob() => {
+            Err(PieceFailure::Broke(error)) if !error.may_be_about_blob() => {
                 origin.failed(&error);
                 false
             }
             // Storage nodes may be down, which is not the origin's fault.
-            Err(Failure::Late | Failure::Broke(_)) => {
+            Err(PieceFailure::Late | PieceFailure::Broke(_)) => {
                 *late += 1;
                 is_late = true;
-                *late < MOST_LATE
+                *late < MAX_CONSECUTIVE_LATE
             }
         };
         if !is_of_use {
@@ -222,7 +224,7 @@ impl Plan {
     }
 
     /// Returns the pieces that are missing, late or likely to be late, in offset order.
-    pub(super) fn late(&self, is_likely: impl Fn(&Piece) -> bool) -> Vec<Piece> {
+    pub(super) fn late_pieces(&self, is_likely: impl Fn(&Piece) -> bool) -> Vec<Piece> {
         let patience = self.deadlines.late_after();
         let is_late =
             |(piece, since): &&(Piece, Instant)| since.elapsed() >= patience || is_likely(piece);
@@ -241,7 +243,7 @@ impl Plan {
     }
 
     /// Adds a verified piece from any source.
-    pub(super) fn found(&mut self, start: u64, slices: Vec<Bytes>) {
+    pub(super) fn add_piece(&mut self, start: u64, slices: Vec<Bytes>) {
         self.missing.retain(|piece| piece.start != start);
         if start >= self.next {
             self.here.insert(start, slices);
@@ -249,7 +251,7 @@ impl Plan {
     }
 
     /// Removes and returns the next piece in order, if it has arrived.
-    pub(super) fn in_order(&mut self) -> Option<Vec<Bytes>> {
+    pub(super) fn pop_in_order(&mut self) -> Option<Vec<Bytes>> {
         let slices = self.here.remove(&self.next)?;
         self.next += slices.iter().map(|slice| slice.len() as u64).sum::<u64>();
         Some(slices)

@@ -18,8 +18,8 @@ use super::{
     plan::{Piece, Plan},
     receive::PartialBody,
     recovery::Recovery,
-    row_proofs::Rows,
-    slicing::{self, Slicing},
+    row_proofs::RowVerifier,
+    slicing::{self, Slicer},
     task::Task,
     upstream::Upstream,
 };
@@ -32,15 +32,15 @@ use crate::{
 };
 
 /// Result of requesting one piece.
-pub(super) struct Ended {
+pub(super) struct PieceResult {
     pub(super) piece: Piece,
     pub(super) origin: Arc<Origin>,
     pub(super) took: Duration,
-    pub(super) result: Result<Vec<Bytes>, Failure>,
+    pub(super) result: Result<Vec<Bytes>, PieceFailure>,
 }
 
 /// Reason that a piece request failed.
-pub(super) enum Failure {
+pub(super) enum PieceFailure {
     /// The request timed out.
     Late,
     /// The bytes failed verification.
@@ -50,13 +50,13 @@ pub(super) enum Failure {
 }
 
 /// Minimum size of a blob that is fetched in ranges. An aggregator reads smaller blobs within seconds.
-const LARGE: u64 = 16 << 20;
+const MIN_RANGED_BYTES: u64 = 16 << 20;
 
 /// Interval between checks for an origin with spare capacity.
-const PAUSE: Duration = Duration::from_millis(50);
+const CAPACITY_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Maximum consecutive capacity checks before falling back to a whole-blob download.
-const PAUSES: u32 = 100;
+const MAX_CAPACITY_POLLS: u32 = 100;
 
 impl Task {
     /// Returns the blob's hashes if it should be fetched in ranges. Otherwise never completes.
@@ -68,7 +68,7 @@ impl Task {
         if may_range
             && let Some(coming) = self.coming()
             && let Some(hashes) = coming.within(Duration::MAX).await
-            && hashes.length() >= LARGE
+            && hashes.length() >= MIN_RANGED_BYTES
         {
             return hashes;
         }
@@ -87,7 +87,8 @@ impl Task {
         let partial = match partial {
             Some(partial) => partial,
             none => {
-                let begun = self.begin(hashes.length(), Some(Rows::new(Arc::clone(&hashes))));
+                let begun =
+                    self.begin(hashes.length(), Some(RowVerifier::new(Arc::clone(&hashes))));
                 none.insert(begun.map_err(|trouble| match trouble {
                     Trouble::Stop(stop) => stop,
                     // The slice was requested on the basis of a length reported earlier.
@@ -109,13 +110,13 @@ impl Task {
         let is_recently_certified = self.shared.cache.is_recently_certified(&self.fill.key.id);
         let mut recovery = Recovery::new(self, &hashes);
         let (mut under_way, mut pauses) = (FuturesUnordered::new(), 0);
-        while partial.got < partial.length && pauses < PAUSES {
+        while partial.got < partial.length && pauses < MAX_CAPACITY_POLLS {
             while let Some((permit, piece)) = plan.next() {
                 let permit = permit.bypassing_cached_404(is_recently_certified);
-                under_way.push(self.range(permit, piece, &hashes, plan.timeout()));
+                under_way.push(self.fetch_piece(permit, piece, &hashes, plan.timeout()));
             }
-            let late = if recovery.is_free() {
-                plan.late(|piece| recovery.is_likely(piece))
+            let late = if recovery.can_start() {
+                plan.late_pieces(|piece| recovery.is_likely_missing(piece))
             } else {
                 Vec::new()
             };
@@ -125,22 +126,22 @@ impl Task {
             if plan.is_stuck() || plan.has_missing() && recovery.has_failed() {
                 break;
             }
-            let next_late = plan.next_late().filter(|_| recovery.is_free());
+            let next_late = plan.next_late().filter(|_| recovery.can_start());
             tokio::select! {
                 Some(ended) = under_way.next() => {
                     pauses = 0;
-                    plan.ended(&self.fill.key.id, ended);
+                    plan.record_result(&self.fill.key.id, ended);
                 }
-                found = recovery.found() => {
+                found = recovery.wait_for_batch() => {
                     pauses = 0;
                     for (start, row) in found {
-                        plan.found(start, slicing::cut(start - partial.base, &row));
+                        plan.add_piece(start, slicing::split_into_slices(start - partial.base, &row));
                     }
                 }
                 () = sleep_until(next_late.unwrap_or_else(Instant::now)), if next_late.is_some() => {}
-                () = sleep(PAUSE), if under_way.is_empty() && !recovery.is_busy() => pauses += 1,
+                () = sleep(CAPACITY_POLL_INTERVAL), if under_way.is_empty() && !recovery.is_busy() => pauses += 1,
             }
-            while let Some(rows) = plan.in_order() {
+            while let Some(rows) = plan.pop_in_order() {
                 self.add(partial, rows);
             }
         }
@@ -148,32 +149,33 @@ impl Task {
         Ok(())
     }
 
-    async fn range(
+    async fn fetch_piece(
         &self,
         permit: Permit,
         piece: Piece,
         hashes: &Arc<SliverHashes>,
         patience: Duration,
-    ) -> Ended {
+    ) -> PieceResult {
         let (origin, asked) = (Arc::clone(permit.origin()), Instant::now());
-        let result = match timeout(patience, self.read(permit, &piece, hashes.length())).await {
-            Ok(Ok(slices)) => {
-                let (id, range) = (self.fill.key.id, piece.clone());
-                let hashes = Arc::clone(hashes);
-                match self.shared.verifier.rows(id, hashes, range, slices.clone()).await {
-                    Some(true) => Ok(slices),
-                    Some(false) => Err(Failure::Lied),
-                    None => Err(Failure::Late),
+        let result =
+            match timeout(patience, self.download_piece(permit, &piece, hashes.length())).await {
+                Ok(Ok(slices)) => {
+                    let (id, range) = (self.fill.key.id, piece.clone());
+                    let hashes = Arc::clone(hashes);
+                    match self.shared.verifier.rows(id, hashes, range, slices.clone()).await {
+                        Some(true) => Ok(slices),
+                        Some(false) => Err(PieceFailure::Lied),
+                        None => Err(PieceFailure::Late),
+                    }
                 }
-            }
-            // An aggregator waits 10 s for a storage node that is down, so silence is not its fault.
-            Ok(Err(AttemptError::Silent(_))) | Err(_) => Err(Failure::Late),
-            Ok(Err(error)) => Err(Failure::Broke(error)),
-        };
-        Ended { piece, origin, took: asked.elapsed(), result }
+                // An aggregator waits 10 s for a storage node that is down, so silence is not its fault.
+                Ok(Err(AttemptError::Silent(_))) | Err(_) => Err(PieceFailure::Late),
+                Ok(Err(error)) => Err(PieceFailure::Broke(error)),
+            };
+        PieceResult { piece, origin, took: asked.elapsed(), result }
     }
 
-    async fn read(
+    async fn download_piece(
         &self,
         permit: Permit,
         piece: &Piece,
@@ -183,11 +185,11 @@ impl Task {
         let mut download =
             Download::open_byte_range(permit, &id, piece.clone(), total, fetch).await?;
         let base = self.slice().map_or(0, |slice| slice.start);
-        let mut slicing = Slicing::new(piece.start - base..piece.end - base);
+        let mut slicing = Slicer::new(piece.start - base..piece.end - base);
         while let Some(more) = download.next().await? {
             self.shared.metrics.origin.bytes.inc_by(more.len() as u64);
             slicing.extend(&more);
         }
-        Ok(slicing.complete())
+        Ok(slicing.take_complete())
     }
 }

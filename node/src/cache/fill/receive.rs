@@ -11,8 +11,8 @@ use bytes::{Buf as _, Bytes, BytesMut};
 use super::{
     assemble::{Source, Stop, Trouble},
     error::FillError,
-    row_proofs::Rows,
-    slicing::{self, Slicing},
+    row_proofs::RowVerifier,
+    slicing::{self, Slicer},
     state::Head,
     task::Task,
     upstream::{Download, Upstream},
@@ -45,13 +45,13 @@ pub(super) struct PartialBody {
     pub(super) sources: Vec<Source>,
     pub(super) attested: Option<Attestation>,
     /// What proves it as it comes.
-    pub(super) rows: Option<Rows>,
+    pub(super) rows: Option<RowVerifier>,
     /// Whether no range gives the rest, so that all of the blob is asked for again.
     pub(super) takes_whole: bool,
     /// Whether readers may have bytes before the fill has ended.
     streams: bool,
     /// The slice that grows, where nobody may see it before.
-    unseen: Slicing,
+    unseen: Slicer,
     /// Of all bytes so far.
     hasher: blake3::Hasher,
     /// Of those of the last source, where others came before.
@@ -62,7 +62,7 @@ impl PartialBody {
     /// From here on the bytes are those of another upstream.
     pub(super) fn begin_part(&mut self, upstream: Upstream) {
         self.end_part();
-        self.rows.iter_mut().for_each(Rows::begin_part);
+        self.rows.iter_mut().for_each(RowVerifier::begin_part);
         self.part = (self.got > 0).then(Box::default);
         self.sources.push(Source { upstream, range: self.got..self.got, digest: None });
     }
@@ -111,7 +111,7 @@ impl Task {
             }
             Some(partial) => partial,
             none => {
-                let rows = self.rows_for(download.total()).await?;
+                let rows = self.row_verifier_for(download.total()).await?;
                 let begun = self.begin(download.total(), rows);
                 none.insert(begun.map_err(|trouble| trouble.of(&download))?)
             }
@@ -127,7 +127,7 @@ impl Task {
             bytes.advance(known);
             skip -= known as u64;
             match partial.rows {
-                Some(_) => self.prove(partial, &bytes).await?,
+                Some(_) => self.verify_rows(partial, &bytes).await?,
                 None => self.append(partial, &bytes),
             }
         }
@@ -189,9 +189,13 @@ impl Task {
     }
 
     /// Makes room for a body, now that its length is known.
-    pub(super) fn begin(&self, total: u64, rows: Option<Rows>) -> Result<PartialBody, Trouble> {
+    pub(super) fn begin(
+        &self,
+        total: u64,
+        rows: Option<RowVerifier>,
+    ) -> Result<PartialBody, Trouble> {
         let limits = &self.shared.limits;
-        if total > limits.encodable && !self.is_proved_by_blocks() {
+        if total > limits.encodable && !self.is_verified_by_cid() {
             return Err(AttemptError::ImpossibleLength(total).into());
         }
         let (base, length) = match self.slice() {
@@ -227,7 +231,7 @@ impl Task {
                 Part::Whole | Part::Patch { .. } => length > limits.hold,
                 Part::Beginning | Part::Slice(_) => true,
             },
-            unseen: Slicing::new(0..length),
+            unseen: Slicer::new(0..length),
             hasher: blake3::Hasher::new(),
             part: None,
         })
@@ -250,13 +254,13 @@ impl Task {
     /// Adds bytes, and shows them to readers who may have them already.
     pub(super) fn append(&self, partial: &mut PartialBody, bytes: &[u8]) {
         if partial.streams {
-            self.add(partial, slicing::cut(partial.got, bytes));
+            self.add(partial, slicing::split_into_slices(partial.got, bytes));
             return;
         }
         partial.count(bytes);
         partial.got += bytes.len() as u64;
         partial.unseen.extend(bytes);
-        let slices = partial.unseen.complete();
+        let slices = partial.unseen.take_complete();
         self.fill.state.send_if_modified(|state| {
             state.got = partial.got;
             state.slices.extend(slices);
@@ -265,7 +269,7 @@ impl Task {
         partial.end_source();
     }
 
-    /// Adds pieces as [`Slicing`] makes them, which readers have from now on.
+    /// Adds pieces as [`Slicer`] makes them, which readers have from now on.
     pub(super) fn add(&self, partial: &mut PartialBody, pieces: Vec<Bytes>) {
         for piece in pieces {
             partial.count(&piece);
@@ -300,7 +304,7 @@ impl Task {
         }
         let limits = &self.shared.limits;
         let is_slice = self.slice().is_some();
-        let is_proved = partial.rows.is_some() || self.is_proved_by_blocks();
+        let is_proved = partial.rows.is_some() || self.is_verified_by_cid();
         let level = if is_proved { Level::Full } else { Level::Origin };
         let etag = self.etag(level);
         let source =

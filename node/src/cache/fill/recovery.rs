@@ -9,26 +9,26 @@ use wcdn_walrus::SliverHashes;
 use super::task::Task;
 
 /// Recovered bytes, each with its offset in the blob.
-type Found = Vec<(u64, Bytes)>;
+type RecoveredRows = Vec<(u64, Bytes)>;
 
 /// Recovery of a body's missing rows from storage nodes, one batch at a time.
 pub(super) struct Recovery<'a> {
     task: &'a Task,
     hashes: Arc<SliverHashes>,
-    under_way: Option<BoxFuture<'a, Found>>,
+    under_way: Option<BoxFuture<'a, RecoveredRows>>,
     /// Number of consecutive batches that recovered nothing.
     failures: u32,
 }
 
 /// Maximum rows and bytes per batch. A single row may exceed the byte limit.
-const MOST: usize = 32;
-const MOST_BYTES: usize = 8 << 20;
+const MAX_BATCH_ROWS: usize = 32;
+const MAX_BATCH_BYTES: usize = 8 << 20;
 
 /// Memory overhead of a symbol's proof, in bytes.
-const PROOF: usize = 400;
+const PROOF_BYTES: usize = 400;
 
 /// Consecutive failed batches after which recovery stops.
-const MOST_FAILURES: u32 = 2;
+const MAX_FAILURES: u32 = 2;
 
 impl<'a> Recovery<'a> {
     pub(super) fn new(task: &'a Task, hashes: &Arc<SliverHashes>) -> Self {
@@ -36,7 +36,7 @@ impl<'a> Recovery<'a> {
     }
 
     /// Returns whether a new batch can start.
-    pub(super) fn is_free(&self) -> bool {
+    pub(super) fn can_start(&self) -> bool {
         !self.is_busy() && !self.has_failed()
     }
 
@@ -47,11 +47,11 @@ impl<'a> Recovery<'a> {
 
     /// Returns whether recovery has stopped after repeated failures.
     pub(super) fn has_failed(&self) -> bool {
-        self.failures >= MOST_FAILURES
+        self.failures >= MAX_FAILURES
     }
 
     /// Returns whether a range request for this piece is likely to fail, because its storage node failed recently.
-    pub(super) fn is_likely(&self, piece: &Range<u64>) -> bool {
+    pub(super) fn is_likely_missing(&self, piece: &Range<u64>) -> bool {
         let row = self.hashes.rows_of(piece).start;
         let storage_nodes = self.task.shared.verifier.storage_nodes();
         storage_nodes
@@ -62,10 +62,10 @@ impl<'a> Recovery<'a> {
     /// body.
     pub(super) fn begin(&mut self, lost: &[Range<u64>]) {
         let (task, hashes) = (self.task, Arc::clone(&self.hashes));
-        let count = (MOST_BYTES / hashes.row_len()).clamp(1, MOST).min(lost.len());
+        let count = (MAX_BATCH_BYTES / hashes.row_len()).clamp(1, MAX_BATCH_ROWS).min(lost.len());
         let lost = lost[..count].to_vec();
         // Reserve memory for the symbols, the decoder and the decoded rows.
-        let storage_nodes = PROOF * usize::from(hashes.encoding().columns());
+        let storage_nodes = PROOF_BYTES * usize::from(hashes.encoding().columns());
         let room =
             task.shared.cache.reserve((count * (4 * hashes.row_len() + storage_nodes)) as u64);
         let (Some(room), Some(storage_nodes)) = (room, task.shared.verifier.storage_nodes()) else {
@@ -90,7 +90,7 @@ impl<'a> Recovery<'a> {
     ///
     /// # Cancel safety
     /// Cancel safe.
-    pub(super) async fn found(&mut self) -> Found {
+    pub(super) async fn wait_for_batch(&mut self) -> RecoveredRows {
         let Some(under_way) = &mut self.under_way else { return std::future::pending().await };
         let found = under_way.await;
         self.under_way = None;

@@ -16,12 +16,12 @@ pub(super) struct FillRequest {
     pub(super) least: Position,
     /// Whether the request comes from a peer.
     pub(super) is_peers: bool,
-    pub(super) way: Way,
+    pub(super) way: FillSource,
 }
 
 /// Network from which a fill fetches its bytes.
 #[derive(Debug, Clone)]
-pub(crate) enum Way {
+pub(crate) enum FillSource {
     /// Walrus, through peers or aggregators.
     Walrus,
     /// IPFS, with each block verified against its CID.
@@ -32,7 +32,7 @@ pub(crate) enum Way {
 
 impl FillRequest {
     /// Creates a request on behalf of a viewer of this node.
-    pub(super) fn of_viewer(key: Key, total: Option<u64>, way: &Way) -> Self {
+    pub(super) fn for_viewer(key: Key, total: Option<u64>, way: &FillSource) -> Self {
         Self { key, total, least: Position::ORIGIN, is_peers: false, way: way.clone() }
     }
 }

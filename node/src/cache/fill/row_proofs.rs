@@ -15,16 +15,16 @@ use super::{
 use crate::{cache::length, entry::Part, overload::ShedReason};
 
 /// Hashes that verify a body, and the bytes awaiting verification.
-pub(super) struct Rows {
+pub(super) struct RowVerifier {
     pub(super) hashes: Arc<SliverHashes>,
     /// Unverified bytes from the current source, starting at a row boundary.
     waiting: BytesMut,
 }
 
 /// Minimum bytes to verify at once. Shorter rows are batched.
-const TOGETHER: usize = 256 << 10;
+const MIN_BATCH_BYTES: usize = 256 << 10;
 
-impl Rows {
+impl RowVerifier {
     pub(super) fn new(hashes: Arc<SliverHashes>) -> Self {
         Self { hashes, waiting: BytesMut::new() }
     }
@@ -41,7 +41,10 @@ impl Task {
     ///
     /// # Errors
     /// [`Trouble::Lied`] if `total` is not the blob's length.
-    pub(super) async fn rows_for(&self, total: u64) -> Result<Option<Rows>, Trouble> {
+    pub(super) async fn row_verifier_for(
+        &self,
+        total: u64,
+    ) -> Result<Option<RowVerifier>, Trouble> {
         let limits = &self.shared.limits;
         let leaves_early = match self.fill.key.part {
             Part::Whole => total > limits.hold,
@@ -66,7 +69,7 @@ impl Task {
                 Err(Trouble::Stop(Stop::Failed(FillError::Unverifiable { total })))
             }
             Some(hashes) if hashes.length() != total => Err(Trouble::Lied),
-            hashes => Ok(hashes.map(Rows::new)),
+            hashes => Ok(hashes.map(RowVerifier::new)),
         }
     }
 
@@ -74,25 +77,25 @@ impl Task {
     ///
     /// # Errors
     /// [`Trouble::Lied`] if a row is corrupt. Readers never receive that row.
-    pub(super) async fn prove(
+    pub(super) async fn verify_rows(
         &self,
         partial: &mut PartialBody,
         bytes: &[u8],
     ) -> Result<(), Trouble> {
         let (got, length) = (partial.got, partial.length);
-        let Some(Rows { hashes, waiting }) = &mut partial.rows else { return Ok(()) };
+        let Some(RowVerifier { hashes, waiting }) = &mut partial.rows else { return Ok(()) };
         waiting.extend_from_slice(bytes);
         let is_end = got + waiting.len() as u64 >= length;
         let complete = match is_end {
             true => waiting.len(),
             false => waiting.len() - waiting.len() % hashes.row_len(),
         };
-        if complete == 0 || complete < TOGETHER && !is_end {
+        if complete == 0 || complete < MIN_BATCH_BYTES && !is_end {
             return Ok(());
         }
         let (rows, start) = (waiting.split_to(complete), partial.base + got);
         let (hashes, range) = (Arc::clone(hashes), start..start + complete as u64);
-        let slices = slicing::cut(got, &rows);
+        let slices = slicing::split_into_slices(got, &rows);
         drop(rows);
         if waiting.is_empty() {
             // Release the remainder, which would keep the whole buffer allocated during verification.

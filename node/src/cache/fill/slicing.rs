@@ -10,7 +10,7 @@ use crate::entry::SLICE;
 
 /// A splitter that copies consecutive bytes of a body into slices.
 #[derive(Debug)]
-pub(super) struct Slicing {
+pub(super) struct Slicer {
     /// Offset of the next byte in the body.
     at: u64,
     end: u64,
@@ -18,7 +18,7 @@ pub(super) struct Slicing {
     partial: BytesMut,
 }
 
-impl Slicing {
+impl Slicer {
     /// Creates a splitter for this range of the body.
     pub(super) fn new(range: Range<u64>) -> Self {
         let Range { start: at, end } = range;
@@ -44,16 +44,16 @@ impl Slicing {
     }
 
     /// Takes the buffers that have reached a slice boundary or the end of the range.
-    pub(super) fn complete(&mut self) -> Vec<Bytes> {
+    pub(super) fn take_complete(&mut self) -> Vec<Bytes> {
         mem::take(&mut self.complete)
     }
 }
 
 /// Splits `bytes`, which start at offset `at` in the body, into slices.
-pub(super) fn cut(at: u64, bytes: &[u8]) -> Vec<Bytes> {
-    let mut slicing = Slicing::new(at..at + bytes.len() as u64);
+pub(super) fn split_into_slices(at: u64, bytes: &[u8]) -> Vec<Bytes> {
+    let mut slicing = Slicer::new(at..at + bytes.len() as u64);
     slicing.extend(bytes);
-    slicing.complete()
+    slicing.take_complete()
 }
 
 #[cfg(test)]
@@ -71,14 +71,14 @@ mod tests {
         ) {
             let length: usize = pieces.iter().sum();
             let body: Vec<u8> = (0..=250).cycle().take(length).collect();
-            let mut slicing = Slicing::new(at..at + length as u64);
+            let mut slicing = Slicer::new(at..at + length as u64);
             let mut rest = &body[..];
             for piece in pieces {
                 let (now, later) = rest.split_at(piece);
                 slicing.extend(now);
                 rest = later;
             }
-            let cut = slicing.complete();
+            let cut = slicing.take_complete();
             prop_assert!(cut.concat() == body);
             let mut start = at;
             for bytes in &cut {

@@ -19,7 +19,7 @@ use super::{
     error::FillError,
     failover::Failover,
     from_redis::FromRedis,
-    request::{FillRequest, Way},
+    request::{FillRequest, FillSource},
     state::{Outcome, State},
     upstream::Upstream,
     verification::BodyVerdict,
@@ -36,7 +36,7 @@ use crate::{
 pub(super) struct Task {
     pub(super) shared: Arc<Shared>,
     pub(super) fill: Arc<Fill>,
-    pub(super) way: Way,
+    pub(super) way: FillSource,
     /// Length of the blob, where it was known before.
     pub(super) total: Option<u64>,
     /// What the bytes must not be older than, by the word of a peer.
@@ -139,7 +139,7 @@ impl Task {
             }
         };
         // First, so that whoever hears of a failure may try another way at once, and does not join this one again.
-        self.shared.leave(&self.fill);
+        self.shared.remove_finished(&self.fill);
         self.fill.state.send_modify(|state| {
             if !matches!(outcome, Outcome::Done(..)) {
                 // Their room has been given back.
@@ -218,7 +218,7 @@ impl Task {
                 let state = self.fill.state.borrow();
                 state.length.is_some_and(|length| length.saturating_sub(state.got) > LITTLE)
             };
-            if much_left && self.shared.give_up(&self.fill) {
+            if much_left && self.shared.remove_if_idle(&self.fill) {
                 return;
             }
         }
@@ -243,11 +243,13 @@ impl Task {
             return Ok((entry, Source::Redis));
         }
         let (entry, source) = match &self.way {
-            Way::Walrus => self.gather().await?,
-            Way::Ipfs(body) | Way::Copy(body) => Box::pin(self.read_blocks(body)).await?,
+            FillSource::Walrus => self.gather().await?,
+            FillSource::Ipfs(body) | FillSource::Copy(body) => {
+                Box::pin(self.read_blocks(body)).await?
+            }
         };
         if source != Source::Peer {
-            self.shared.share(self.fill.key, &entry);
+            self.shared.offer_to_redis(self.fill.key, &entry);
         }
         Ok((entry, source))
     }
@@ -273,7 +275,7 @@ impl Task {
                     }
                     self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
                     if let Some(finding) = finding {
-                        self.check_later(finding, Arc::clone(&entry), sources.clone());
+                        self.await_late_verification(finding, Arc::clone(&entry), sources.clone());
                     }
                     return Ok((entry, source_of(&sources)));
                 }
@@ -293,7 +295,7 @@ impl Task {
 
     /// Whether slices of a large blob of `total` bytes can be proved: that is worth a wait, since it decides for all of them.
     async fn proves_slices(&self, total: u64) -> bool {
-        if self.is_proved_by_blocks() {
+        if self.is_verified_by_cid() {
             return true;
         }
         match self.coming().filter(|_| self.shared.limits.proves_rows) {

@@ -54,7 +54,8 @@ impl Task {
         };
         let verdict = match verdict {
             Some(Verdict::Late(finding)) => {
-                return Box::pin(self.settle(failover, entry, finding, sources)).await;
+                return Box::pin(self.cross_check_or_verify(failover, entry, finding, sources))
+                    .await;
             }
             verdict => verdict,
         };
@@ -75,7 +76,7 @@ impl Task {
                 let upstream = sources.last().map(|source| source.upstream.clone());
                 self.recheck_sometimes(&entry, upstream);
             }
-            Some(Verdict::Match) => self.shared.tell(self.fill.key, &entry),
+            Some(Verdict::Match) => self.shared.announce_verified(self.fill.key, &entry),
             Some(_) => {}
         }
         Ok(BodyVerdict::Kept(entry, sources, None))
@@ -113,7 +114,12 @@ impl Task {
     }
 
     /// Marks an entry as verified, or evicts it, when its delayed verification finishes.
-    pub(super) fn check_later(&self, finding: Finding, entry: Arc<Entry>, sources: Vec<From>) {
+    pub(super) fn await_late_verification(
+        &self,
+        finding: Finding,
+        entry: Arc<Entry>,
+        sources: Vec<From>,
+    ) {
         let (shared, key) = (Arc::clone(&self.shared), self.fill.key);
         let shutdown = self.shared.shutdown.clone();
         self.shared.tasks.spawn(async move {
@@ -125,8 +131,8 @@ impl Task {
                 Ok(true) => {
                     let entry = Arc::new(entry.verified(Level::Full, etag::etag(&key.id)));
                     shared.cache.admit(key, Arc::clone(&entry));
-                    shared.share(key, &entry);
-                    shared.tell(key, &entry);
+                    shared.offer_to_redis(key, &entry);
+                    shared.announce_verified(key, &entry);
                 }
                 Ok(false) => {
                     shared.cache.remove(&key);

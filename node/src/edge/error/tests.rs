@@ -41,12 +41,20 @@ fn who_is_not_admitted_is_told_what_would_help() {
         (error.code().status().as_u16(), error.body(Family::Cdn, "r-1"))
     };
     for (refused, status, words) in [
-        (Refused::NoKey, 401, "x-api-key"),
-        (Refused::NoLink, 403, "requires a signed URL"),
-        (Refused::Key, 403, "does not have read access"),
-        (Refused::Link(LinkRefused::Ended), 403, "the signed URL has expired; request a new one"),
-        (Refused::Expired(jiff::Timestamp::UNIX_EPOCH), 403, "expired at 1970-01-01T00:00:00Z"),
-        (Refused::Link(LinkRefused::Network), 403, "not valid from your IP address"),
+        (AccessDenied::NoKey, 401, "x-api-key"),
+        (AccessDenied::NoLink, 403, "requires a signed URL"),
+        (AccessDenied::Key, 403, "does not have read access"),
+        (
+            AccessDenied::Link(LinkRefused::Ended),
+            403,
+            "the signed URL has expired; request a new one",
+        ),
+        (
+            AccessDenied::Expired(jiff::Timestamp::UNIX_EPOCH),
+            403,
+            "expired at 1970-01-01T00:00:00Z",
+        ),
+        (AccessDenied::Link(LinkRefused::Network), 403, "not valid from your IP address"),
     ] {
         let (code, body) = told(refused);
         let body = std::str::from_utf8(&body).unwrap().to_owned();

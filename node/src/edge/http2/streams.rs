@@ -24,7 +24,7 @@ use crate::{
     clients::InFlight,
     config::Limits,
     edge::timeouts::{Action, Progress, SendRate},
-    event_log::{Log, guard::Subject},
+    event_log::{Log, guard::GuardedIds},
 };
 
 /// The requests under way on a connection.
@@ -51,7 +51,7 @@ struct Bytes {
     /// Given to the system.
     sent: AtomicU64,
     /// What they are of, if that may come to be withheld.
-    subject: OnceLock<Subject>,
+    subject: OnceLock<GuardedIds>,
     /// Whether it was cut because that came to be withheld.
     is_cut: AtomicBool,
 }
@@ -102,7 +102,7 @@ impl Streams {
 impl Bytes {
     fn owe_withheld(&self, log: &Log) -> bool {
         self.handed.load(SeqCst) > self.sent.load(Relaxed)
-            && self.subject.get().is_some_and(|subject| subject.is_withheld(log))
+            && self.subject.get().is_some_and(|subject| subject.is_blocked(log))
     }
 
     fn cut(&self) -> bool {
@@ -112,7 +112,7 @@ impl Bytes {
 
 impl Stream {
     /// Notes what the response is of, before any of it is handed over.
-    pub(crate) fn sends(&self, subject: Subject) {
+    pub(crate) fn sends(&self, subject: GuardedIds) {
         let _is_first = self.bytes.subject.set(subject).is_ok();
     }
 

@@ -10,7 +10,7 @@ use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId};
 
 use crate::{
-    cache::fill::Way,
+    cache::fill::FillSource,
     edge::{
         Edge,
         blocked::may_ask,
@@ -22,16 +22,16 @@ use crate::{
 };
 
 /// Timeout for fetching a copy.
-const PATIENCE: Duration = Duration::from_secs(10);
+const COPY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns whether the error is an upstream failure that the other network might avoid.
-fn has_failed(error: &ServeError) -> bool {
+fn is_upstream_failure(error: &ServeError) -> bool {
     matches!(error.code(), Code::OriginsBusy | Code::OriginsTimedOut | Code::OriginsFailed)
 }
 
 /// Returns whether to try Walrus after this gateway error. Blocked or rate-limited requests are not retried.
 pub(super) fn may_be_on_walrus(error: &ServeError) -> bool {
-    error.code() == Code::BlobNotFound || has_failed(error)
+    error.code() == Code::BlobNotFound || is_upstream_failure(error)
 }
 
 /// Fetches a blob from IPFS after aggregators failed, and verifies it against its blob ID as usual. A "not found" from
@@ -39,13 +39,13 @@ pub(super) fn may_be_on_walrus(error: &ServeError) -> bool {
 ///
 /// # Errors
 /// `error`, if no copy is available.
-pub(in crate::edge) async fn of_blob(
+pub(in crate::edge) async fn blob_from_ipfs(
     edge: &Edge,
     asked: &Asked,
     id: BlobId,
     error: ServeError,
 ) -> Result<Found, ServeError> {
-    if !has_failed(&error) || !edge.ipfs.has_gateways() {
+    if !is_upstream_failure(&error) || !edge.ipfs.has_gateways() {
         return Err(error);
     }
     // Larger blobs are read in slices, which could not be verified.
@@ -53,27 +53,28 @@ pub(in crate::edge) async fn of_blob(
     let Some(copied) = copied.filter(|copied| copied.length <= edge.fills.whole()) else {
         return Err(error);
     };
-    let fills = edge.fills.by(Way::Copy(Arc::new(edge.ipfs.file(&copied.cid))));
-    within(edge, "ipfs", lookup::body(edge, &fills, asked, id)).await.ok_or(error)
+    let fills = edge.fills.by(FillSource::Copy(Arc::new(edge.ipfs.file(&copied.cid))));
+    fetch_with_timeout(edge, "ipfs", lookup::body(edge, &fills, asked, id)).await.ok_or(error)
 }
 
 /// Fetches an IPFS file from Walrus, if it has a known copy there that is not blocked.
-pub(super) async fn of_cid(edge: &Edge, asked: &Asked, cid: &Cid) -> Option<Found> {
+pub(super) async fn cid_from_walrus(edge: &Edge, asked: &Asked, cid: &Cid) -> Option<Found> {
     let blob = edge.ipfs.copies().of_cid(cid).await?.blob;
     may_ask(&edge.log, &ContentId::Blob(blob)).ok()?;
-    let mut found = within(edge, "walrus", lookup::body(edge, &edge.fills, asked, blob)).await?;
+    let mut found =
+        fetch_with_timeout(edge, "walrus", lookup::body(edge, &edge.fills, asked, blob)).await?;
     // Only the control plane's mapping links these bytes to the CID; it is not verified.
     found.facts.name_is_immutable = false;
     Some(found)
 }
 
 /// Fetches a copy with a timeout, and records the result in metrics.
-async fn within(
+async fn fetch_with_timeout(
     edge: &Edge,
     network: &'static str,
     looked_for: impl Future<Output = Result<Found, ServeError>>,
 ) -> Option<Found> {
-    let found = timeout(PATIENCE, looked_for).await.ok().and_then(Result::ok);
-    edge.ipfs.metrics().copied(network, if found.is_some() { "served" } else { "failed" });
+    let found = timeout(COPY_TIMEOUT, looked_for).await.ok().and_then(Result::ok);
+    edge.ipfs.metrics().record_fallback(network, if found.is_some() { "served" } else { "failed" });
     found
 }

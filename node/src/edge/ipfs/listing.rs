@@ -30,17 +30,17 @@ use crate::{
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Maximum page size in bytes.
-const MOST: usize = 256 << 10;
+const MAX_PAGE_BYTES: usize = 256 << 10;
 
 /// Upper bounds on an entry's line: bytes per byte of its name, and fixed overhead.
-const LONGER: usize = 10;
-const FRAME: usize = 100;
+const MAX_NAME_EXPANSION: usize = 10;
+const LINE_OVERHEAD: usize = 100;
 
 /// Builds the listing response.
 ///
 /// # Errors
 /// If the cache has no memory for the page.
-pub(super) fn answer(
+pub(super) fn respond(
     edge: &Edge,
     asked: &Asked,
     folder: &Cid,
@@ -78,7 +78,7 @@ fn page(folder: &Cid, entries: &[Entry]) -> String {
     );
     let mut left = entries.len();
     for entry in entries {
-        if page.len() + LONGER * entry.name.len() + FRAME > MOST {
+        if page.len() + MAX_NAME_EXPANSION * entry.name.len() + LINE_OVERHEAD > MAX_PAGE_BYTES {
             break;
         }
         let link = utf8_percent_encode(&entry.name, ENCODED);
@@ -135,7 +135,11 @@ mod tests {
         let name = |n| format!("{n}{}", "<".repeat(100));
         let entries: Vec<_> = (0..20_000).map(|n| entry(&name(n))).collect();
         let page = page(&CID.parse().unwrap(), &entries);
-        assert!(page.len() < MOST + FRAME && page.contains(" more\n"), "{}", page.len());
+        assert!(
+            page.len() < MAX_PAGE_BYTES + LINE_OVERHEAD && page.contains(" more\n"),
+            "{}",
+            page.len()
+        );
         let page = self::page(&CID.parse().unwrap(), &[entry(&"x".repeat(1 << 20))]);
         assert!(page.contains("and 1 more"));
     }

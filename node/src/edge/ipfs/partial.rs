@@ -48,7 +48,7 @@ pub(super) async fn range_only(
 }
 
 async fn read(edge: &Edge, asked: &Asked, cid: &Cid, etag: HeaderValue) -> Option<Found> {
-    let body = Some(edge.ipfs.file(cid)).filter(|body| body.may_be_long())?;
+    let body = Some(edge.ipfs.file(cid)).filter(|body| body.may_span_blocks())?;
     let charge = edge.fills.charge(asked.account()).ok()?;
     charge.spend();
     let opened = body.open().await.ok()?;

@@ -56,7 +56,7 @@ impl<'a> IpfsRequest<'a> {
     ///
     /// # Errors
     /// [`Code::InvalidId`], [`Code::InvalidIdentifier`].
-    pub(super) fn read(sent: &'a PathAndQuery) -> Result<Self, ServeError> {
+    pub(super) fn parse(sent: &'a PathAndQuery) -> Result<Self, ServeError> {
         let (path, query) = (sent.path(), sent.query());
         // Skip the leading slash and the `ipfs` or `cdn` segment.
         let below = path.splitn(3, '/').last().unwrap_or_default();
@@ -78,13 +78,17 @@ impl<'a> IpfsRequest<'a> {
             Some("raw") => Format::Block,
             Some(_) => Format::Other,
         };
-        let download = Download::of(query);
+        let download = Download::from_query(query);
         Ok(Self { root, names, path, query, format, has_format_parameter, download })
     }
 
     /// Applies the `Accept` header, unless the query names the format.
     pub(super) fn negotiate(self, headers: &HeaderMap) -> Self {
-        if self.has_format_parameter { self } else { Self { format: accepted(headers), ..self } }
+        if self.has_format_parameter {
+            self
+        } else {
+            Self { format: format_from_accept(headers), ..self }
+        }
     }
 
     /// Validates the request.
@@ -118,7 +122,7 @@ impl<'a> IpfsRequest<'a> {
 }
 
 /// Chooses the format by `Accept`: the supported media range with the highest weight. A block wins a tie.
-fn accepted(headers: &HeaderMap) -> Format {
+fn format_from_accept(headers: &HeaderMap) -> Format {
     let values = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
     let (mut block, mut file, mut other) = (0.0_f32, 0.0_f32, 0.0_f32);
     for range in values.flat_map(|value| value.split(',')) {
@@ -157,20 +161,20 @@ mod tests {
     }
 
     fn refusal(path: &str) -> Code {
-        IpfsRequest::read(&sent(path)).unwrap_err().code()
+        IpfsRequest::parse(&sent(path)).unwrap_err().code()
     }
 
     #[test]
     fn a_path_is_a_cid_and_the_names_behind_it() {
         for prefix in ["/ipfs", "/cdn"] {
             let sent = sent(&format!("{prefix}/{CID}/a%20b//%C3%BC.txt?x&cb=1"));
-            let request = IpfsRequest::read(&sent).unwrap();
+            let request = IpfsRequest::parse(&sent).unwrap();
             assert_eq!((request.root.to_string(), request.name()), (CID.to_owned(), "\u{fc}.txt"));
             assert_eq!(request.names, ["a b", "\u{fc}.txt"]);
             assert_eq!((request.format, request.disposition()), (Format::File, None));
         }
         let encoded = sent(&format!("/ipfs/{}/a", CID.replacen('b', "%62", 1)));
-        assert_eq!(IpfsRequest::read(&encoded).unwrap().root.to_string(), CID);
+        assert_eq!(IpfsRequest::parse(&encoded).unwrap().root.to_string(), CID);
         assert_eq!(refusal("/ipfs/x"), Code::InvalidId);
         assert_eq!(refusal(&format!("/ipfs/{CID}/%FF")), Code::InvalidIdentifier);
         let deep = format!("/ipfs/{CID}{}", "/x".repeat(MAX_DEPTH + 1));
@@ -181,19 +185,19 @@ mod tests {
     fn the_query_tells_the_form_and_the_name() {
         let sent = |query: &str| sent(&format!("/ipfs/{CID}/report?{query}"));
         let checked = |query: &str| {
-            let checked = IpfsRequest::read(&sent(query)).unwrap().check(&HeaderMap::new());
+            let checked = IpfsRequest::parse(&sent(query)).unwrap().check(&HeaderMap::new());
             checked.map_err(|error| error.code())
         };
         assert_eq!(checked("format=raw"), Ok(()));
         assert_eq!(checked("format=car"), Err(Code::NotAcceptable));
         let download = sent("filename=a+b%22%C3%A9.pdf&download=true");
-        let request = IpfsRequest::read(&download).unwrap();
+        let request = IpfsRequest::parse(&download).unwrap();
         assert_eq!(request.name(), "a b\"\u{e9}.pdf");
         assert_eq!(
             request.disposition().unwrap(),
             "attachment; filename=\"a b__.pdf\"; filename*=UTF-8''a%20b%22%C3%A9%2Epdf"
         );
-        let inline = IpfsRequest::read(&sent("filename=a.txt")).unwrap().disposition();
+        let inline = IpfsRequest::parse(&sent("filename=a.txt")).unwrap().disposition();
         assert_eq!(inline.unwrap(), "inline; filename=\"a.txt\"");
     }
 
@@ -212,7 +216,7 @@ mod tests {
         ] {
             let sent = sent(&format!("/ipfs/{CID}{query}"));
             let headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(accept))]);
-            let request = IpfsRequest::read(&sent).unwrap().negotiate(&headers);
+            let request = IpfsRequest::parse(&sent).unwrap().negotiate(&headers);
             assert_eq!(request.format, expected, "{query} {accept}");
         }
     }
@@ -221,7 +225,7 @@ mod tests {
     fn a_service_worker_is_for_one_root_at_most() {
         let worker = HeaderMap::from_iter([(SERVICE_WORKER, HeaderValue::from_static("script"))]);
         let checked = |path: &str| {
-            let checked = IpfsRequest::read(&sent(path)).unwrap().check(&worker);
+            let checked = IpfsRequest::parse(&sent(path)).unwrap().check(&worker);
             checked.map_err(|error| error.code())
         };
         assert_eq!(checked(&format!("/ipfs/{CID}")), Err(Code::ServiceWorker));

@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// Path resolver for one request.
-pub(super) struct Walk<'a> {
+pub(super) struct PathResolver<'a> {
     edge: &'a Edge,
     account: &'a Account,
     /// Whether the request has `Cache-Control: only-if-cached`.
@@ -32,7 +32,7 @@ pub(super) struct Walk<'a> {
 }
 
 /// The kind of content that a CID identifies.
-pub(super) enum Thing {
+pub(super) enum CidKind {
     File,
     /// A folder, or the root shard of a large one.
     Folder(Arc<Node>),
@@ -41,7 +41,7 @@ pub(super) enum Thing {
 /// Maximum depth of a sharded folder, limited by the length of a name's hash.
 const MAX_SHARDS: usize = 32;
 
-impl<'a> Walk<'a> {
+impl<'a> PathResolver<'a> {
     pub(super) fn new(edge: &'a Edge, asked: &'a Asked) -> Self {
         let mut wishes = asked.headers.get_all(CACHE_CONTROL).iter();
         let is_only_if_cached = wishes.any(|wish| {
@@ -56,7 +56,11 @@ impl<'a> Walk<'a> {
     ///
     /// # Errors
     /// [`Code::IpfsNotFound`] if a segment does not exist.
-    pub(super) async fn along(&self, root: &Cid, names: &[String]) -> Result<Vec<Cid>, ServeError> {
+    pub(super) async fn resolve_path(
+        &self,
+        root: &Cid,
+        names: &[String],
+    ) -> Result<Vec<Cid>, ServeError> {
         let (mut cids, mut here) = (vec![root.clone()], root.clone());
         for name in names {
             let entry = match here.codec() {
@@ -101,7 +105,7 @@ impl<'a> Walk<'a> {
     ///
     /// # Errors
     /// [`Code::NotAcceptable`] if it is neither.
-    pub(super) async fn thing(&self, cid: &Cid) -> Result<Thing, ServeError> {
+    pub(super) async fn kind_of(&self, cid: &Cid) -> Result<CidKind, ServeError> {
         let is_file = match cid.codec() {
             Codec::Raw => true,
             Codec::DagPb => self.is_known_file(cid),
@@ -112,15 +116,15 @@ impl<'a> Walk<'a> {
             }
         };
         if is_file {
-            return Ok(Thing::File);
+            return Ok(CidKind::File);
         }
         let node = self.node(cid).await?;
         match &*node {
             Node::File(file) => {
                 file.parts.iter().try_for_each(|part| verifiable(&part.cid))?;
-                Ok(Thing::File)
+                Ok(CidKind::File)
             }
-            Node::Folder(_) | Node::Shard(_) => Ok(Thing::Folder(Arc::clone(&node))),
+            Node::Folder(_) | Node::Shard(_) => Ok(CidKind::Folder(Arc::clone(&node))),
             Node::Symlink(_) => {
                 let message = "this path is a symbolic link, which the edge does not follow";
                 Err(ServeError::new(Code::IpfsNotFound, message))
@@ -138,8 +142,8 @@ impl<'a> Walk<'a> {
     async fn node(&self, cid: &Cid) -> Result<Arc<Node>, ServeError> {
         let Self { edge, account, until, .. } = self;
         verifiable(cid)?;
-        super::may_ask(&edge.log, cid)?;
-        if let Some(node) = edge.ipfs.known(cid) {
+        super::check_not_blocked(&edge.log, cid)?;
+        if let Some(node) = edge.ipfs.cached_node(cid) {
             return Ok(node);
         }
         if self.is_only_if_cached {

@@ -12,15 +12,15 @@ use wcdn_proto::{
     pb::edge::v1::Access,
 };
 
-use super::{Visit, path::NamedPath};
+use super::{NamedRequest, path::NamedPath};
 use crate::{
     edge::{api_key, error::ServeError},
-    names::{Known, Names, Vault},
+    names::{Names, Resolution, Vault},
 };
 
 /// The audience that a response is authorized for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Admitted {
+pub(super) enum Audience {
     /// Any client.
     Everybody,
     /// Only the requesting client, until this Unix time in milliseconds.
@@ -29,7 +29,7 @@ pub(super) enum Admitted {
 
 /// Reason that access was denied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(in crate::edge) enum Refused {
+pub(in crate::edge) enum AccessDenied {
     /// The request has no credentials.
     #[error(
         "this vault requires authentication; send an API key with read access in the x-api-key header, or use a \
@@ -58,9 +58,9 @@ pub(in crate::edge) enum Refused {
     Nobody,
 }
 
-impl Refused {
+impl AccessDenied {
     /// Returns the kind of credential presented, as a metric label.
-    fn shown(self) -> &'static str {
+    fn credential_label(self) -> &'static str {
         match self {
             Self::NoKey | Self::NoLink | Self::Nobody => "nothing",
             Self::Key => "key",
@@ -82,7 +82,7 @@ impl Refused {
     }
 }
 
-impl Admitted {
+impl Audience {
     /// Returns the `Cache-Control` header for this audience.
     pub(super) fn cache_control(
         self,
@@ -91,10 +91,10 @@ impl Admitted {
         is_checked: bool,
     ) -> HeaderValue {
         match self {
-            Self::Everybody => vault.for_everybody(is_checked).clone(),
+            Self::Everybody => vault.public_cache_control(is_checked).clone(),
             Self::Until(until_ms) => {
                 let left_ms = until_ms.saturating_sub(names.clock().now_ms());
-                vault.for_somebody(is_checked, left_ms / 1_000)
+                vault.private_cache_control(is_checked, left_ms / 1_000)
             }
         }
     }
@@ -103,44 +103,47 @@ impl Admitted {
 /// Authorizes a request. Returns its audience, or `Break` with an API key whose permissions must be looked up first.
 ///
 /// # Errors
-/// [`Refused`], or an error if signed URLs or API keys cannot be verified yet.
-pub(super) fn admit(
-    visit: &Visit<'_>,
+/// [`AccessDenied`], or an error if signed URLs or API keys cannot be verified yet.
+pub(super) fn authorize(
+    visit: &NamedRequest<'_>,
     vault: &Vault,
-) -> Result<ControlFlow<KeyId, Admitted>, ServeError> {
-    let Visit { edge, asked, path, view, .. } = visit;
+) -> Result<ControlFlow<KeyId, Audience>, ServeError> {
+    let NamedRequest { edge, asked, path, view, .. } = visit;
     // These vaults can admit a request without a valid signed URL, but never one that was signed for another vault.
     if matches!(vault.access(), Access::Public | Access::Key)
         && let Err(refused) = check_issuer(visit, vault, path)?
     {
-        let refused = Refused::Link(refused);
-        edge.names.metrics().refused(refused.shown());
+        let refused = AccessDenied::Link(refused);
+        edge.names.metrics().record_denied(refused.credential_label());
         return Err(refused.into());
     }
     if vault.access() == Access::Public {
-        return Ok(ControlFlow::Continue(Admitted::Everybody));
+        return Ok(ControlFlow::Continue(Audience::Everybody));
     }
-    let link = path.link.as_deref().map(|link| check(visit, vault, link)).transpose()?;
+    let link =
+        path.link.as_deref().map(|link| verify_signed_url(visit, vault, link)).transpose()?;
     let key = || {
         let key = api_key::known(edge, &asked.headers)?;
-        let reads = match view.reads(vault, &key.id) {
-            Known::Something(until_ms) if until_ms <= edge.names.clock().now_ms() => Known::Nothing,
+        let reads = match view.read_access_until(vault, &key.id) {
+            Resolution::Something(until_ms) if until_ms <= edge.names.clock().now_ms() => {
+                Resolution::Nothing
+            }
             reads => reads,
         };
         Some((key.id, reads))
     };
     decide(vault.access(), link, key).map_err(|refused| {
-        if refused == Refused::NoKey && api_key::may_be_told(edge, &asked.headers) {
+        if refused == AccessDenied::NoKey && api_key::may_be_told(edge, &asked.headers) {
             return ServeError::unresolved();
         }
-        edge.names.metrics().refused(refused.shown());
+        edge.names.metrics().record_denied(refused.credential_label());
         refused.with_expiry(path.link.as_deref()).into()
     })
 }
 
 /// Returns the prefix for a redirect to the path `to` in the same vault. That is the request's own prefix, except where a
 /// signed URL to a public vault does not cover the target: the target is then addressed by name.
-pub(super) fn redirect_base<'a>(visit: &Visit<'a>, vault: &Vault, to: &str) -> Cow<'a, str> {
+pub(super) fn redirect_base<'a>(visit: &NamedRequest<'a>, vault: &Vault, to: &str) -> Cow<'a, str> {
     let base = visit.path.base;
     if visit.path.link.is_none() || vault.access() != Access::Public {
         return base.into();
@@ -156,7 +159,7 @@ pub(super) fn redirect_base<'a>(visit: &Visit<'a>, vault: &Vault, to: &str) -> C
 /// Checks that a signed URL was signed for this vault and path, and not for an earlier vault of the same name. It may have
 /// expired or been revoked. A URL that contains the vault's ID needs no check, because IDs are never reused.
 fn check_issuer(
-    visit: &Visit<'_>,
+    visit: &NamedRequest<'_>,
     vault: &Vault,
     path: &NamedPath<'_>,
 ) -> Result<Result<(), LinkRefused>, ServeError> {
@@ -174,12 +177,12 @@ fn check_issuer(
 }
 
 /// Verifies a signed URL for the request's path.
-fn check(
-    visit: &Visit<'_>,
+fn verify_signed_url(
+    visit: &NamedRequest<'_>,
     vault: &Vault,
     link: &str,
 ) -> Result<Result<Link, LinkRefused>, ServeError> {
-    let Visit { edge, asked, path, .. } = visit;
+    let NamedRequest { edge, asked, path, .. } = visit;
     let pepper = edge.names.pepper().ok_or_else(ServeError::unresolved)?;
     let now_ms = edge.names.clock().now_ms();
     let usage = LinkUse { now_s: now_ms / 1_000, client: asked.client, is_head: asked.is_head };
@@ -191,27 +194,27 @@ fn check(
 fn decide(
     access: Access,
     link: Option<Result<Link, LinkRefused>>,
-    key: impl FnOnce() -> Option<(KeyId, Known<u64>)>,
-) -> Result<ControlFlow<KeyId, Admitted>, Refused> {
+    key: impl FnOnce() -> Option<(KeyId, Resolution<u64>)>,
+) -> Result<ControlFlow<KeyId, Audience>, AccessDenied> {
     let link = match (access, link) {
-        (Access::Public, _) => return Ok(ControlFlow::Continue(Admitted::Everybody)),
-        (Access::Unspecified, _) => return Err(Refused::Nobody),
+        (Access::Public, _) => return Ok(ControlFlow::Continue(Audience::Everybody)),
+        (Access::Unspecified, _) => return Err(AccessDenied::Nobody),
         (_, Some(Ok(link))) => {
             let until_ms = link.until_s.saturating_mul(1_000);
-            return Ok(ControlFlow::Continue(Admitted::Until(until_ms)));
+            return Ok(ControlFlow::Continue(Audience::Until(until_ms)));
         }
-        (_, link) => link.and_then(Result::err).map(Refused::Link),
+        (_, link) => link.and_then(Result::err).map(AccessDenied::Link),
     };
     if access != Access::Key {
-        return Err(link.unwrap_or(Refused::NoLink));
+        return Err(link.unwrap_or(AccessDenied::NoLink));
     }
     match key() {
-        Some((_, Known::Something(until_ms))) => {
-            Ok(ControlFlow::Continue(Admitted::Until(until_ms)))
+        Some((_, Resolution::Something(until_ms))) => {
+            Ok(ControlFlow::Continue(Audience::Until(until_ms)))
         }
-        Some((key, Known::Unknown)) => Ok(ControlFlow::Break(key)),
-        Some((_, Known::Nothing)) => Err(link.unwrap_or(Refused::Key)),
-        None => Err(link.unwrap_or(Refused::NoKey)),
+        Some((key, Resolution::Unknown)) => Ok(ControlFlow::Break(key)),
+        Some((_, Resolution::Nothing)) => Err(link.unwrap_or(AccessDenied::Key)),
+        None => Err(link.unwrap_or(AccessDenied::NoKey)),
     }
 }
 
@@ -227,8 +230,8 @@ mod tests {
     fn decided(
         access: Access,
         link: Option<Result<(), LinkRefused>>,
-        key: Option<Known<u64>>,
-    ) -> Result<ControlFlow<KeyId, Admitted>, Refused> {
+        key: Option<Resolution<u64>>,
+    ) -> Result<ControlFlow<KeyId, Audience>, AccessDenied> {
         let good =
             Link { until_s: END, key: 1, covers: Covers::File, is_head_only: false, network: None };
         let link = link.map(|link| link.map(|()| good));
@@ -242,39 +245,39 @@ mod tests {
     #[test]
     fn only_an_expired_signed_url_reports_its_expiry_time() {
         let link = Some("1798761600~1~f~signature");
-        let expired = Refused::Link(LinkRefused::Ended);
+        let expired = AccessDenied::Link(LinkRefused::Ended);
         assert_eq!(
             expired.with_expiry(link).to_string(),
             "the signed URL expired at 2027-01-01T00:00:00Z; request a new one"
         );
         assert_eq!(expired.with_expiry(Some("18446744073709551615~1~f~signature")), expired);
-        let modified = Refused::Link(LinkRefused::Changed);
+        let modified = AccessDenied::Link(LinkRefused::Changed);
         assert_eq!(modified.with_expiry(link), modified);
     }
 
     #[test]
     fn who_is_shown_a_file_depends_on_the_vault_and_on_what_is_shown() {
-        const EVERYBODY: Result<ControlFlow<KeyId, Admitted>, Refused> =
-            Ok(ControlFlow::Continue(Admitted::Everybody));
-        let until = |until_ms| Ok(ControlFlow::Continue(Admitted::Until(until_ms)));
+        const EVERYBODY: Result<ControlFlow<KeyId, Audience>, AccessDenied> =
+            Ok(ControlFlow::Continue(Audience::Everybody));
+        let until = |until_ms| Ok(ControlFlow::Continue(Audience::Until(until_ms)));
         let (ended, good) = (Some(Err(LinkRefused::Ended)), Some(Ok(())));
-        let link_ended = Err(Refused::Link(LinkRefused::Ended));
-        let reads = || Some(Known::Something(7));
+        let link_ended = Err(AccessDenied::Link(LinkRefused::Ended));
+        let reads = || Some(Resolution::Something(7));
         for (access, link, key, expected) in [
             (Access::Public, None, None, EVERYBODY),
-            (Access::Public, ended, Some(Known::Nothing), EVERYBODY),
-            (Access::Key, None, None, Err(Refused::NoKey)),
+            (Access::Public, ended, Some(Resolution::Nothing), EVERYBODY),
+            (Access::Key, None, None, Err(AccessDenied::NoKey)),
             (Access::Key, None, reads(), until(7)),
-            (Access::Key, None, Some(Known::Nothing), Err(Refused::Key)),
-            (Access::Key, None, Some(Known::Unknown), Ok(ControlFlow::Break(id()))),
-            (Access::Key, good, Some(Known::Nothing), until(END * 1_000)),
+            (Access::Key, None, Some(Resolution::Nothing), Err(AccessDenied::Key)),
+            (Access::Key, None, Some(Resolution::Unknown), Ok(ControlFlow::Break(id()))),
+            (Access::Key, good, Some(Resolution::Nothing), until(END * 1_000)),
             (Access::Key, ended, reads(), until(7)),
-            (Access::Key, ended, Some(Known::Nothing), link_ended.clone()),
+            (Access::Key, ended, Some(Resolution::Nothing), link_ended.clone()),
             (Access::Key, ended, None, link_ended.clone()),
-            (Access::Private, None, reads(), Err(Refused::NoLink)),
+            (Access::Private, None, reads(), Err(AccessDenied::NoLink)),
             (Access::Private, good, None, until(END * 1_000)),
             (Access::Private, ended, reads(), link_ended),
-            (Access::Unspecified, good, reads(), Err(Refused::Nobody)),
+            (Access::Unspecified, good, reads(), Err(AccessDenied::Nobody)),
         ] {
             assert_eq!(decided(access, link, key.clone()), expected, "{access:?} {link:?} {key:?}");
         }

@@ -5,7 +5,7 @@ use http::{
     header::{CONTENT_DISPOSITION, CONTENT_ENCODING},
 };
 
-use super::terms::{Lead, Said};
+use super::headers::{HeaderOverrides, ResolvedFile};
 use crate::{
     content::{
         media_type::{self, MPEG_TS, MediaType},
@@ -23,12 +23,12 @@ const COMPRESSED: [&str; 4] = [".gz", ".br", ".zst", ".unityweb"];
 /// An encoding describes stored bytes, so the rules for `name` apply. The rules for `path` apply too, except to a
 /// fallback page that is not named as compressed: a missing `a.js.gz` must not mark `404.html` as gzip.
 pub(super) fn with_encoding(
-    said: Option<Box<Said>>,
+    said: Option<Box<HeaderOverrides>>,
     rules: &Rules,
     path: &str,
     name: &str,
     is_fallback: bool,
-) -> Option<Box<Said>> {
+) -> Option<Box<HeaderOverrides>> {
     if !rules.has_encodings() {
         return said;
     }
@@ -51,15 +51,15 @@ pub(super) fn with_encoding(
 
 /// Sets `Content-Disposition` if the query asks for it. An error page is never offered as the download.
 pub(super) fn with_download(
-    said: Option<Box<Said>>,
+    said: Option<Box<HeaderOverrides>>,
     path: &str,
     query: Option<&str>,
     status: StatusCode,
-) -> Option<Box<Said>> {
+) -> Option<Box<HeaderOverrides>> {
     if query.is_none() || status != StatusCode::OK {
         return said;
     }
-    let download = Download::of(query);
+    let download = Download::from_query(query);
     let value = download.disposition(path.rsplit('/').next().unwrap_or_default());
     let Some(value) = value.and_then(|value| HeaderValue::try_from(value).ok()) else {
         return said;
@@ -72,7 +72,7 @@ pub(super) fn with_download(
     Some(said)
 }
 
-impl Lead {
+impl ResolvedFile {
     /// Corrects what the bytes contradict. The control plane never sees the bytes of linked content, and `_headers`
     /// applies to paths whatever they hold.
     pub(in crate::edge) fn checked_against(mut self, about: &About) -> Self {

@@ -51,7 +51,7 @@ impl<'a> NamedPath<'a> {
             return Err(PathError::Unknown);
         }
         let name = name.map(decoded).transpose()?;
-        name.iter().try_for_each(|name| check(name))?;
+        name.iter().try_for_each(|name| validate_name(name))?;
         Ok(Self { link, vault, name, base })
     }
 
@@ -98,17 +98,17 @@ fn decoded(text: &str) -> Result<Cow<'_, str>, PathError> {
 }
 
 /// Error for a name with an empty, "." or ".." segment.
-pub(super) const UNFIT: PathError =
+pub(super) const INVALID_SEGMENT: PathError =
     PathError::Identifier("has a path segment that is empty, \".\" or \"..\"");
 
 /// Returns whether a segment is empty, as in "a//b". No file has such a name, but a website can still serve its
 /// fallback page.
-pub(super) fn has_empty_part(name: &str) -> bool {
+pub(super) fn has_empty_segment(name: &str) -> bool {
     name.starts_with('/') || name.contains("//")
 }
 
 /// Validates a file or folder name. Empty segments are allowed here.
-fn check(name: &str) -> Result<(), PathError> {
+fn validate_name(name: &str) -> Result<(), PathError> {
     if name.len() > MAX_NAME {
         return Err(PathError::Identifier("is longer than 1,024 bytes"));
     }
@@ -116,7 +116,7 @@ fn check(name: &str) -> Result<(), PathError> {
         return Err(PathError::Identifier("contains control characters"));
     }
     match name.split('/').any(|part| matches!(part, "." | "..")) {
-        true => Err(UNFIT),
+        true => Err(INVALID_SEGMENT),
         false => Ok(()),
     }
 }
@@ -172,7 +172,7 @@ mod tests {
         ] {
             let path = format!("/cdn/n/v/{name}");
             let read = NamedPath::parse(&path).unwrap();
-            assert_eq!(has_empty_part(read.name()), expected, "{name}");
+            assert_eq!(has_empty_segment(read.name()), expected, "{name}");
         }
     }
 
@@ -217,7 +217,7 @@ mod tests {
     proptest! {
         #[test]
         fn a_name_is_the_same_however_it_is_encoded(name in "[^/\\p{C}]{1,20}(/[^/\\p{C}]{1,20})?") {
-            prop_assume!(check(&name).is_ok());
+            prop_assume!(validate_name(&name).is_ok());
             let encoded: String = name.bytes().map(|byte| format!("%{byte:02X}")).collect();
             let path = format!("/cdn/n/v/{encoded}");
             let read = NamedPath::parse(&path).unwrap();

@@ -6,37 +6,40 @@ use http::StatusCode;
 use moka::sync::Cache;
 use wcdn_proto::ContentId;
 
-use super::{Decision, Open, overrides::with_encoding, path::has_empty_part, terms::Said};
+use super::{
+    AuthorizedRequest, Decision, headers::HeaderOverrides, overrides::with_encoding,
+    path::has_empty_segment,
+};
 use crate::{
     cache::fill::{Obtained, Ready, Want},
     clients::Account,
     config,
     edge::{Edge, error::ServeError, lookup, serve::Asked},
     entry::Entry,
-    names::{File, Known},
+    names::{File, Resolution},
     quilt,
     site::{HEADERS, MAX_FILE, REDIRECTS, Rules, Search, Step},
 };
 
 /// Names of the rule files, which are parsed but never served.
-pub(super) const RULES: [&str; 2] = [REDIRECTS, HEADERS];
+pub(super) const RULE_FILE_NAMES: [&str; 2] = [REDIRECTS, HEADERS];
 
 /// Content IDs of a website's rule files; `None` for a file that is missing or blocked.
 pub(super) type RuleFiles = [Option<ContentId>; 2];
 
 /// Cache of parsed rules, keyed by the content IDs of the rule files.
 #[derive(Debug)]
-pub(crate) struct Sites(Cache<RuleFiles, Arc<Rules>, foldhash::fast::RandomState>);
+pub(crate) struct SiteRulesCache(Cache<RuleFiles, Arc<Rules>, foldhash::fast::RandomState>);
 
 /// Maximum length of a file name in bytes.
 const MAX_NAME: usize = 1_024;
 
-impl Sites {
+impl SiteRulesCache {
     /// Creates an empty cache with the configured memory limit.
     pub(crate) fn new(config: &config::Names) -> Self {
         let weight =
             |_: &RuleFiles, rules: &Arc<Rules>| u32::try_from(rules.size()).unwrap_or(u32::MAX);
-        let cache = Cache::builder().max_capacity(config.for_rules()).weigher(weight);
+        let cache = Cache::builder().max_capacity(config.site_rules_bytes()).weigher(weight);
         Self(cache.build_with_hasher(foldhash::fast::RandomState::default()))
     }
 
@@ -47,7 +50,7 @@ impl Sites {
 }
 
 /// Routes a request to a website vault.
-pub(super) fn decide(open: Open<'_>) -> Result<Decision, ServeError> {
+pub(super) fn decide(open: AuthorizedRequest<'_>) -> Result<Decision, ServeError> {
     let (visit, query) = (open.visit, open.visit.query());
     let Some(path) = &visit.path.name else {
         // Relative links resolve correctly only after a trailing slash.
@@ -55,13 +58,15 @@ pub(super) fn decide(open: Open<'_>) -> Result<Decision, ServeError> {
         return open.redirect(&format!("/{query}"), StatusCode::TEMPORARY_REDIRECT);
     };
     let mut files = RuleFiles::default();
-    for (name, file) in RULES.into_iter().zip(&mut files) {
+    for (name, file) in RULE_FILE_NAMES.into_iter().zip(&mut files) {
         match visit.view.file(&open.vault, name) {
-            Known::Something(found) => {
+            Resolution::Something(found) => {
                 *file = Some(found.content).filter(|content| !visit.edge.log.withholds(content));
             }
-            Known::Nothing => {}
-            Known::Unknown => return Ok(open.ask(RULES.map(str::to_owned).to_vec())),
+            Resolution::Nothing => {}
+            Resolution::Unknown => {
+                return Ok(open.query_paths(RULE_FILE_NAMES.map(str::to_owned).to_vec()));
+            }
         }
     }
     let Some(rules) = visit.rules(&files) else { return Ok(Decision::Read(files)) };
@@ -74,20 +79,20 @@ pub(super) fn decide(open: Open<'_>) -> Result<Decision, ServeError> {
             }
             Step::Look(name) => {
                 last = match visit.view.file(&open.vault, &name) {
-                    Known::Something(file) => Some((file, name)),
-                    Known::Nothing => None,
-                    Known::Unknown => {
+                    Resolution::Something(file) => Some((file, name)),
+                    Resolution::Nothing => None,
+                    Resolution::Unknown => {
                         let others = search.names().into_iter().filter(|name| is_served(name));
-                        return Ok(open.ask([name].into_iter().chain(others).collect()));
+                        return Ok(open.query_paths([name].into_iter().chain(others).collect()));
                     }
                 }
             }
             Step::Serve(status) => {
                 let (file, name) = last.ok_or_else(ServeError::nameless)?;
-                let said = Said::of(&rules, path);
+                let said = HeaderOverrides::for_path(&rules, path);
                 let said = with_encoding(said, &rules, path, &name, search.stands_in());
                 let said = match search.stands_in() {
-                    true => said.map(|said| said.of_stand_in(&open.vault)),
+                    true => said.map(|said| said.for_fallback_page(&open.vault)),
                     false => said,
                 };
                 return open.serve(file, status, said);
@@ -99,14 +104,17 @@ pub(super) fn decide(open: Open<'_>) -> Result<Decision, ServeError> {
 }
 
 fn is_served(name: &str) -> bool {
-    !name.is_empty() && name.len() <= MAX_NAME && !has_empty_part(name) && !RULES.contains(&name)
+    !name.is_empty()
+        && name.len() <= MAX_NAME
+        && !has_empty_segment(name)
+        && !RULE_FILE_NAMES.contains(&name)
 }
 
 /// Loads, parses and caches a website's rules.
 ///
 /// # Errors
 /// If a rule file cannot be fetched. A file that is not on Walrus counts as empty.
-pub(super) async fn read(
+pub(super) async fn load_rules(
     edge: &Edge,
     asked: &Asked,
     files: RuleFiles,
@@ -114,7 +122,7 @@ pub(super) async fn read(
     let (mut bytes, mut are_there) = ([Vec::new(), Vec::new()], true);
     for (file, bytes) in files.into_iter().zip(&mut bytes) {
         let Some(content) = file else { continue };
-        match entry(edge, asked.account(), content).await {
+        match fetch_rule_entry(edge, asked.account(), content).await {
             Ok(Some(entry)) if is_readable(&entry) => *bytes = entry.slices().concat(),
             Ok(_) => {}
             // The file may appear shortly, so do not cache these rules.
@@ -135,7 +143,7 @@ pub(crate) async fn rule_file(edge: &Edge, content: ContentId) -> Option<Vec<u8>
     if edge.log.withholds(&content) {
         return Some(Vec::new());
     }
-    match entry(edge, &edge.viewers.clients.own_account(), content).await {
+    match fetch_rule_entry(edge, &edge.viewers.clients.own_account(), content).await {
         Ok(Some(entry)) if is_readable(&entry) => Some(entry.slices().concat()),
         Ok(_) => Some(Vec::new()),
         Err(error) => error.is_absence().then(Vec::new),
@@ -143,7 +151,7 @@ pub(crate) async fn rule_file(edge: &Edge, content: ContentId) -> Option<Vec<u8>
 }
 
 /// Fetches a rule file. Returns `None`, without waiting for the whole body, if it exceeds the size limit.
-async fn entry(
+async fn fetch_rule_entry(
     edge: &Edge,
     account: &Account,
     content: ContentId,

@@ -117,7 +117,7 @@ impl FakePeer {
         tasks.spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 let (acceptor, answer, asks) = (acceptor.clone(), answer.clone(), asks.clone());
-                let executor = crate::peer::executor::Tasks::on(&conversing);
+                let executor = crate::peer::executor::TrackedExecutor::new(&conversing);
                 conversing.spawn(async move {
                     let Ok(stream) = acceptor.accept(stream).await else { return };
                     let service = service_fn(move |request: Request<Incoming>| {

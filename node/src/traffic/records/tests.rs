@@ -6,7 +6,7 @@ use super::*;
 const RECORD_MS: u64 = 10_000;
 
 fn records() -> Records {
-    Records::new(Numbers { series: 7, first: 1, told: 0 })
+    Records::new(Numbering { series: 7, first: 1, told: 0 })
 }
 
 /// Closes a record of the n-th ten seconds, with so many bytes.
@@ -18,7 +18,7 @@ fn close(records: &mut Records, n: u64, bytes: u64) {
 }
 
 fn told(records: &mut Records) -> Vec<(u64, u64)> {
-    records.tell().iter().map(|record| (record.number, record.bytes)).collect()
+    records.next_batch().iter().map(|record| (record.number, record.bytes)).collect()
 }
 
 fn bytes(records: &Records) -> u64 {
@@ -30,13 +30,13 @@ fn what_was_not_answered_is_told_again_under_the_same_numbers() {
     let mut records = records();
     (0..3).for_each(|n| close(&mut records, n, 10 + n));
     assert_eq!(told(&mut records), [(1, 10), (2, 11), (3, 12)]);
-    assert_eq!(records.answered(1), 1);
+    assert_eq!(records.acknowledge(1), 1);
     close(&mut records, 3, 13);
     assert_eq!(told(&mut records), [(2, 11), (3, 12), (4, 13)]);
     // A late answer to the first report.
-    assert_eq!(records.answered(1), 0);
-    assert_eq!((records.answered(4), records.len(), records.bytes()), (3, 0, 0));
-    assert_eq!(records.numbers(), Numbers { series: 7, first: 5, told: 0 });
+    assert_eq!(records.acknowledge(1), 0);
+    assert_eq!((records.acknowledge(4), records.len(), records.bytes()), (3, 0, 0));
+    assert_eq!(records.numbers(), Numbering { series: 7, first: 5, told: 0 });
 }
 
 #[test]
@@ -44,14 +44,14 @@ fn a_store_or_a_folder_that_was_put_back_begins_a_new_series_and_nothing_is_lost
     let mut records = records();
     (0..4).for_each(|n| close(&mut records, n, 10 + n));
     told(&mut records);
-    assert_eq!(records.answered(3), 3);
+    assert_eq!(records.acknowledge(3), 3);
     told(&mut records);
-    assert_eq!(records.answered(1), 0, "the store has forgotten 2 and 3");
+    assert_eq!(records.acknowledge(1), 0, "the store has forgotten 2 and 3");
     assert!(records.numbers().series > 7);
     assert_eq!(told(&mut records), [(1, 13)]);
     close(&mut records, 4, 14);
     let series = records.numbers().series;
-    assert_eq!(records.answered(99), 1, "what was told before is there, and more");
+    assert_eq!(records.acknowledge(99), 1, "what was told before is there, and more");
     assert!(records.numbers().series > series);
     assert_eq!(told(&mut records), [(1, 14)]);
 }
@@ -64,7 +64,7 @@ fn after_a_day_records_of_a_minute_are_put_together_and_those_with_numbers_stay(
     for n in 100..20_000 {
         close(&mut records, n, 1);
         records.shrink();
-        assert!(records.len() <= MOST_RECORDS);
+        assert!(records.len() <= MAX_RECORDS);
     }
     assert_eq!(bytes(&records), 20_000, "none is lost");
     assert_eq!(told(&mut records), first);
@@ -105,7 +105,7 @@ fn bytes_have_a_bound_as_well_and_in_the_end_all_is_one() {
         records.add(part.encode_to_vec().into());
         records.close();
         records.shrink();
-        assert!(records.bytes() <= MOST_BYTES);
+        assert!(records.bytes() <= MAX_BYTES);
     }
     let requests = records.closed().flat_map(|record| decoded(record.encoded.clone()).contents);
     assert_eq!(requests.map(|it| it.requests).sum::<u64>(), u64::from(DAYS * CONTENTS));
@@ -129,11 +129,11 @@ fn a_report_is_no_larger_than_control_planes_take() {
     records.close();
     let (mut reports, mut contents) = (0, 0);
     while records.len() > 0 {
-        let report = records.tell();
-        assert!(report.iter().map(|it| it.encoded_len() + 5).sum::<usize>() <= MOST_TOLD_BYTES);
+        let report = records.next_batch();
+        assert!(report.iter().map(|it| it.encoded_len() + 5).sum::<usize>() <= MAX_REPORT_BYTES);
         contents += report.iter().map(|it| it.contents.len()).sum::<usize>();
         reports += 1;
-        records.answered(report.last().unwrap().number);
+        records.acknowledge(report.last().unwrap().number);
     }
     assert_eq!(contents, 40_000);
     assert!(reports > 1);
@@ -180,25 +180,25 @@ proptest! {
                     close(&mut records, closed, 1);
                     closed += 1;
                 }
-                Step::Tell => report = records.tell(),
+                Step::Tell => report = records.next_batch(),
                 Step::Store { is_answered } => {
                     let (number, _) = store(&report);
                     if is_answered && !report.is_empty() {
-                        records.answered(number);
+                        records.acknowledge(number);
                     }
                 }
                 Step::Shrink => {
                     let begin = records.numbers().told;
-                    if let Some(run) = records.run(60_000) {
+                    if let Some(run) = records.mergeable_run(60_000) {
                         prop_assert!(run.start >= begin);
-                        records.join(run);
+                        records.merge_run(run);
                     }
                 }
             }
         }
         while records.len() > 0 {
-            let (number, _) = store(&records.tell());
-            records.answered(number);
+            let (number, _) = store(&records.next_batch());
+            records.acknowledge(number);
         }
         prop_assert_eq!(store(&[]).1, closed);
     }

@@ -5,7 +5,7 @@ use std::{cmp::Reverse, collections::HashSet};
 use csv::StringRecord;
 use wcdn_proto::{ContentId, InvalidLine, written::with_formulas};
 
-use super::{Damaged, List, Row, line_of};
+use super::{InvalidRow, List, Row, line_of};
 
 /// Titles of ID columns, in order of precedence: the blob ID of a file in a quilt identifies the whole quilt.
 const IDS: [&str; 9] =
@@ -46,7 +46,7 @@ impl Columns {
         let first_row = sample.iter().position(has_id).unwrap_or(sample.len());
         let (above, rows) = sample.split_at(first_row);
         let candidates = above.iter().enumerate().filter_map(|(at, record)| {
-            let columns = Self::of(record);
+            let columns = Self::from_header(record);
             let fits = rows.first().is_some_and(|row| columns.read(row).is_ok());
             let known = columns.ids.len() + usize::from(columns.name.is_some());
             // A single word or a comment can look like a header by accident.
@@ -72,7 +72,7 @@ impl Columns {
         (columns, Some(at))
     }
 
-    fn of(header: &StringRecord) -> Self {
+    fn from_header(header: &StringRecord) -> Self {
         let titles: Vec<String> = header.iter().map(title).collect();
         let all = |known: &[&str]| -> Vec<usize> {
             known.iter().filter_map(|it| titles.iter().position(|title| title == it)).collect()
@@ -96,7 +96,7 @@ impl Columns {
         let unknown =
             (0..header.len()).filter(|at| !self.ids.contains(at) && self.media != Some(*at));
         let unknown: Vec<usize> = unknown.filter(|at| !values(*at).is_empty()).collect();
-        let is_text = |at: &usize| values(*at).into_iter().any(|it| !is_figure(it) && !is_id(it));
+        let is_text = |at: &usize| values(*at).into_iter().any(|it| !is_numeric(it) && !is_id(it));
         let texts: Vec<usize> = unknown.iter().copied().filter(is_text).collect();
         let are_file_names = |at: &usize| {
             let values = values(*at);
@@ -130,7 +130,7 @@ impl Columns {
                      \"name\", or remove the other columns to name files by ID",
                     titles(&texts)
                 );
-                list.damaged.push(Damaged { line, problem });
+                list.damaged.push(InvalidRow { line, problem });
             }
             None if !unknown.is_empty() => {
                 list.warnings.push(format!(
@@ -178,7 +178,7 @@ pub(super) fn is_header(record: &StringRecord) -> bool {
 fn likely_name<'a>(cells: &[&'a str]) -> &'a str {
     let mut cells = cells.iter().copied().filter(|cell| !cell.is_empty());
     let first = cells.next().unwrap_or_default();
-    cells.find(|cell| is_figure(first) && has_extension(cell)).unwrap_or(first)
+    cells.find(|cell| is_numeric(first) && has_extension(cell)).unwrap_or(first)
 }
 
 fn is_id(cell: &str) -> bool {
@@ -186,7 +186,7 @@ fn is_id(cell: &str) -> bool {
 }
 
 /// Whether a cell is a number, a size or a date.
-fn is_figure(cell: &str) -> bool {
+fn is_numeric(cell: &str) -> bool {
     const UNITS: [&str; 9] = ["", "b", "kb", "mb", "gb", "kib", "mib", "gib", "tz"];
     let letters: String = cell.chars().filter(|c| c.is_alphabetic()).collect();
     cell.contains(|c: char| c.is_ascii_digit()) && UNITS.contains(&letters.to_lowercase().as_str())
@@ -196,7 +196,7 @@ fn has_extension(cell: &str) -> bool {
     let extension = cell.rsplit_once('.').map_or("", |(_, extension)| extension);
     (1..=5).contains(&extension.len())
         && extension.chars().all(|c| c.is_ascii_alphanumeric())
-        && !is_figure(cell)
+        && !is_numeric(cell)
         && !cell.contains('@')
 }
 

@@ -3,7 +3,7 @@ use wcdn_proto::{BlobId, QuiltPatchId, written::without_formulas};
 
 use super::*;
 
-fn read(text: &str) -> (Vec<Row>, Vec<Damaged>) {
+fn read(text: &str) -> (Vec<Row>, Vec<InvalidRow>) {
     let list = super::read(text);
     (list.rows, list.damaged)
 }

@@ -15,7 +15,7 @@ use wcdn_proto::pb::admin::v1::ChannelKind;
 
 use super::*;
 use crate::alerting::{
-    channels::{Retry, Settings, Way},
+    channels::{Notifier, Retry, Settings},
     message::samples::message,
 };
 
@@ -82,7 +82,9 @@ async fn mail_leaves_over_tls_with_the_password_and_not_before() {
     ];
     let settings = settings.map(|(name, value)| (name.to_owned(), value)).into();
     let settings = Settings::read(ChannelKind::Email, settings, None).unwrap();
-    let Ok(Way::Email(mail)) = Way::parse(ChannelKind::Email, &settings) else { panic!("mail") };
+    let Ok(Notifier::Email(mail)) = Notifier::parse(ChannelKind::Email, &settings) else {
+        panic!("mail")
+    };
 
     let serving = async {
         let (mut open, mut hidden) = (Vec::new(), Vec::new());
@@ -120,7 +122,9 @@ async fn each_recipient_has_its_own_result_and_a_retry_addresses_only_the_rest()
     ];
     let settings = settings.map(|(name, value)| (name.to_owned(), value)).into();
     let settings = Settings::read(ChannelKind::Email, settings, None).unwrap();
-    let Ok(Way::Email(mail)) = Way::parse(ChannelKind::Email, &settings) else { panic!("mail") };
+    let Ok(Notifier::Email(mail)) = Notifier::parse(ChannelKind::Email, &settings) else {
+        panic!("mail")
+    };
     let (message, relay, to) = (message("a"), Relay::new(true), mail.recipients());
     let serve = async || {
         let (mut stream, mut commands) =

@@ -14,7 +14,7 @@ use crate::{model::vault::VaultId, nodes::tracker::State, refusal::Refusal};
 const MAX_REDIRECTS: usize = 5;
 
 /// Number of edges that are asked for a rule file, one after the other.
-const EDGES: usize = 3;
+const MAX_EDGE_ATTEMPTS: usize = 3;
 
 /// How long each edge has to return it.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
@@ -86,7 +86,7 @@ impl Resolver<'_> {
         nodes.retain(|node| node.has_session && node.state != State::Lost);
         // A retry then reaches other edges, in case these are too old to respond.
         rand::seq::SliceRandom::shuffle(&mut nodes[..], &mut rand::rng());
-        for node in nodes.iter().take(EDGES) {
+        for node in nodes.iter().take(MAX_EDGE_ATTEMPTS) {
             let ask = Ask { content: content.to_vec().into(), read_rules: true, ..Ask::default() };
             let answer = self.nodes.sessions.request(&node.who.node, ask, READ_TIMEOUT).await;
             if let Some(redirects) = answer.ok().and_then(|answer| answer.rules) {

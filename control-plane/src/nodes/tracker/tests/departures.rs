@@ -10,8 +10,13 @@ fn awaited(tracker: &Tracker, id: &str) -> Vec<String> {
     tracker.receipt(id).unwrap().0.nodes.into_iter().map(|line| line.node).collect()
 }
 
-fn stored(who: Registered, departure: Option<Departure>) -> Vec<Known> {
-    vec![Known { who, applied: at(0), lost_ago: departure.map(|_| Duration::ZERO), departure }]
+fn stored(who: NodeRegistration, departure: Option<Departure>) -> Vec<PersistedNode> {
+    vec![PersistedNode {
+        who,
+        applied: at(0),
+        lost_ago: departure.map(|_| Duration::ZERO),
+        departure,
+    }]
 }
 
 #[tokio::test]
@@ -53,7 +58,7 @@ async fn a_node_that_returns_is_awaited_again() {
 #[tokio::test]
 async fn an_old_process_that_stops_does_not_remove_its_successor() {
     let (mut tracker, clock) = two();
-    tracker.registered(Registered { incarnation: 2, ..who("b", true) }, at(0), 3, clock.0);
+    tracker.registered(NodeRegistration { incarnation: 2, ..who("b", true) }, at(0), 3, clock.0);
     assert!(!tracker.stopped(&name("b"), 2, clock.0));
     tracker.unsaved(clock.0);
     tracker.learn(stored(who("b", true), Some(Departure::Stopped)), clock.0);

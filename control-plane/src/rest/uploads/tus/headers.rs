@@ -27,7 +27,7 @@ const UPLOAD_CHECKSUM: HeaderName = HeaderName::from_static("upload-checksum");
 pub(super) const VERSION: HeaderValue = HeaderValue::from_static("1.0.0");
 
 /// The content type of upload data.
-pub(super) const BYTES: &str = "application/offset+octet-stream";
+pub(super) const UPLOAD_CONTENT_TYPE: &str = "application/offset+octet-stream";
 
 /// An upload's role in the concatenation extension.
 #[derive(Debug, PartialEq, Eq)]
@@ -124,15 +124,15 @@ pub(super) fn checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal>
 ///
 /// # Errors
 /// If there is a body of another content type.
-pub(super) fn brings_bytes(headers: &HeaderMap) -> Result<bool, Problem> {
+pub(super) fn has_upload_body(headers: &HeaderMap) -> Result<bool, Problem> {
     let kind = text(headers, &CONTENT_TYPE)?.split(';').next().unwrap_or_default();
-    if kind.trim().eq_ignore_ascii_case(BYTES) {
+    if kind.trim().eq_ignore_ascii_case(UPLOAD_CONTENT_TYPE) {
         return Ok(true);
     }
     let is_empty = headers.get(CONTENT_LENGTH).is_none_or(|length| length == "0");
     match is_empty && !headers.contains_key(TRANSFER_ENCODING) {
         true => Ok(false),
-        false => Err(Problem::MediaType { wanted: BYTES }),
+        false => Err(Problem::MediaType { wanted: UPLOAD_CONTENT_TYPE }),
     }
 }
 

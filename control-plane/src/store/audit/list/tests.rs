@@ -3,7 +3,7 @@ use sqlx::{AssertSqlSafe, Row as _};
 use super::*;
 use crate::{
     model::{
-        audit::{Class, Draft},
+        audit::{AuditDraft, Class},
         author::Author,
     },
     store::testing::{Backend, on_both},
@@ -100,16 +100,16 @@ async fn no_list_looks_at_the_whole_log_or_sorts_it(on: Backend) {
     }
 }
 
-async fn write(store: &Store, number: u64, drafts: &[Draft]) {
+async fn write(store: &Store, number: u64, drafts: &[AuditDraft]) {
     store.write_audit("test", number, drafts).await.unwrap();
 }
 
 /// One entry of each kind that tests tell apart.
-fn drafts() -> Vec<Draft> {
+fn drafts() -> Vec<AuditDraft> {
     let author = |key_id: &str, name: &str| Author {
         key_id: key_id.to_owned(),
         request_id: format!("of {name}"),
-        ..Author::program(name)
+        ..Author::internal(name)
     };
     let mut drafts = Vec::new();
     for class in [Class::Operation, Class::System] {
@@ -117,7 +117,7 @@ fn drafts() -> Vec<Draft> {
             // One is named as another one's id is, and one as its own.
             for by in [author(ID, "ci"), author("abcdefghjk", ID), author(ID, ID), author("", "")] {
                 let target = format!("{action} {}", by.name);
-                drafts.push(Draft { target, ..Draft::done(class, action, by) });
+                drafts.push(AuditDraft { target, ..AuditDraft::done(class, action, by) });
             }
         }
     }

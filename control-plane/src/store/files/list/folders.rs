@@ -4,7 +4,7 @@
 //! the index, and a seek to the end of that range skips its contents.
 
 use super::{
-    FileQuery, Last, load,
+    FileQuery, ListPosition, load,
     scan::{BUDGET, Scan},
 };
 use crate::{
@@ -31,12 +31,12 @@ impl Store {
     pub(crate) async fn list_level(
         &self,
         query: &FileQuery,
-        after: Last,
+        after: ListPosition,
         most: u32,
-    ) -> Result<Vec<(Last, Entry)>, StoreError> {
+    ) -> Result<Vec<(ListPosition, Entry)>, StoreError> {
         let mut tx = self.read_by_index().await?;
         let mut scan = Scan { query, budget: BUDGET, after, wanted: most };
-        let (mut found, mut ids) = (Vec::<(Last, Option<String>)>::new(), Vec::new());
+        let (mut found, mut ids) = (Vec::<(ListPosition, Option<String>)>::new(), Vec::new());
         let mut has_more = true;
         while has_more && found.len() < most as usize {
             let mut select = Statement::new(&tx, "SELECT f.vault, f.name, f.id FROM (");
@@ -52,10 +52,10 @@ impl Store {
                 let folder = subfolder(&name, &query.prefix);
                 let position = if let Some(folder) = folder {
                     // UTF-8 never contains this byte, so the position follows every name in the folder.
-                    Last { vault, name: [folder, &[u8::MAX]].concat(), id: String::new() }
+                    ListPosition { vault, name: [folder, &[u8::MAX]].concat(), id: String::new() }
                 } else {
                     ids.push(id.clone());
-                    Last { vault, name: name.clone(), id }
+                    ListPosition { vault, name: name.clone(), id }
                 };
                 if position != scan.after {
                     let folder = folder.map(|it| String::from_utf8_lossy(it).into_owned());

@@ -7,14 +7,14 @@
 use sqlx::{AnyConnection, Connection as _, Executor as _};
 use wcdn_proto::ContentId;
 
-use super::{FileQuery, Last, end_of, order};
+use super::{FileQuery, ListPosition, order, prefix_upper_bound};
 use crate::{
-    model::vault::Reach,
+    model::vault::VaultScope,
     store::{
         StoreError, Tx,
         statement::Statement,
-        uploaded::behind,
-        vaults::{containing, within},
+        uploaded::content_upper_bound,
+        vaults::{contains_pattern, restrict_to_reach},
     },
 };
 
@@ -42,7 +42,7 @@ pub(super) struct Scan<'a> {
     pub(super) query: &'a FileQuery,
     pub(super) budget: Budget,
     /// Files up to this one were already returned or rejected.
-    pub(super) after: Last,
+    pub(super) after: ListPosition,
     /// Number of files that are still wanted.
     pub(super) wanted: u32,
 }
@@ -63,7 +63,7 @@ impl Scan<'_> {
     pub(super) async fn run(
         mut self,
         tx: &mut Tx,
-    ) -> Result<(Vec<String>, Option<Last>), StoreError> {
+    ) -> Result<(Vec<String>, Option<ListPosition>), StoreError> {
         let (FileQuery { text, tag, content, ids, .. }, mut found) = (self.query, Vec::new());
         let is_complete = if !ids.is_empty() {
             self.take(tx, Source::Ids, &mut found).await?;
@@ -110,7 +110,7 @@ impl Scan<'_> {
         select.push(") f LIMIT 1 OFFSET ").bind(i64::from(rows) - 1);
         let last = select.build_as().fetch_optional(&mut **tx).await?;
         let Some((vault, name, id)) = last else { return Ok(true) };
-        self.after = Last { vault, name, id };
+        self.after = ListPosition { vault, name, id };
         Ok(false)
     }
 
@@ -168,7 +168,10 @@ impl Scan<'_> {
         } else {
             // The inner LIMIT or OFFSET keeps the planner from walking the files in list order instead.
             if source == Source::Trigrams {
-                select.push(COLUMNS).push("files f WHERE f.folded LIKE ").bind(containing(text));
+                select
+                    .push(COLUMNS)
+                    .push("files f WHERE f.folded LIKE ")
+                    .bind(contains_pattern(text));
                 select.push(" OFFSET 0");
             } else {
                 select.push(COLUMNS).push("(SELECT DISTINCT c.id FROM (");
@@ -179,7 +182,7 @@ impl Scan<'_> {
             self.bounds(&mut select);
         }
         if !text.is_empty() {
-            select.push(" AND f.folded LIKE ").bind(containing(text)).push(" ESCAPE '\\'");
+            select.push(" AND f.folded LIKE ").bind(contains_pattern(text)).push(" ESCAPE '\\'");
         }
         if tag.contains('\n') {
             select.push(" AND 1 = 0");
@@ -225,7 +228,7 @@ impl Scan<'_> {
         let FileQuery { vault, reach, prefix, trashed, .. } = self.query;
         let (first_vault, first_name) = self.start();
         select.push(COLUMNS);
-        if vault.is_some() || (*reach == Reach::All && prefix.is_empty()) {
+        if vault.is_some() || (*reach == VaultScope::All && prefix.is_empty()) {
             select.push("files f WHERE ");
             self.bounds(select);
             select.push(order(self.query)).push(" LIMIT ").bind(i64::from(rows));
@@ -235,7 +238,7 @@ impl Scan<'_> {
         let is_sqlite = on.backend_name() == "SQLite";
         select.push(if is_sqlite { "vaults v CROSS JOIN files f WHERE v.id IN (" } else { "(" });
         select.push("SELECT v.id FROM vaults v WHERE v.id >= ").bind(first_vault.clone());
-        within(select, reach);
+        restrict_to_reach(select, reach);
         if is_sqlite {
             select.push(") AND ");
         } else {
@@ -244,7 +247,7 @@ impl Scan<'_> {
                 .push(COLUMNS)
                 .push("files f WHERE ");
         }
-        self.unseen(select);
+        self.push_common_bounds(select);
         select.push(" AND f.vault = v.id AND f.name >= CASE WHEN v.id = ").bind(first_vault);
         select.push(" THEN ").bind(first_name).push(" ELSE ").bind(prefix.as_bytes().to_vec());
         select.push(if is_sqlite { " END ORDER BY v.id, f.name" } else { " END ORDER BY f.name" });
@@ -259,7 +262,7 @@ impl Scan<'_> {
     fn bounds(&self, select: &mut Statement) {
         let FileQuery { vault, reach, prefix, .. } = self.query;
         let (first_vault, first_name) = self.start();
-        self.unseen(select);
+        self.push_common_bounds(select);
         if vault.is_some() {
             select
                 .push(" AND f.vault = ")
@@ -277,20 +280,20 @@ impl Scan<'_> {
                 select.push(" AND f.name >= ").bind(prefix.as_bytes().to_vec());
             }
         }
-        if *reach != Reach::All {
+        if *reach != VaultScope::All {
             select.push(" AND (SELECT 1 FROM vaults v WHERE v.id = ");
             match vault {
                 Some(vault) => select.bind(vault.to_string()),
                 None => select.push("f.vault"),
             };
-            within(select, reach);
+            restrict_to_reach(select, reach);
             select.push(") IS NOT NULL");
         }
     }
 
     /// Adds the conditions that are the same in every vault.
-    fn unseen(&self, select: &mut Statement) {
-        let Last { name, id, .. } = &self.after;
+    fn push_common_bounds(&self, select: &mut Statement) {
+        let ListPosition { name, id, .. } = &self.after;
         if self.query.trashed {
             // Several files in the trash can have the same name.
             select.push("f.trashed_at_ms > 0 AND NOT (f.vault = ").bind(self.start().0);
@@ -299,7 +302,7 @@ impl Scan<'_> {
         } else {
             select.push("f.trashed_at_ms = 0");
         }
-        if let Some(end) = end_of(self.query.prefix.as_bytes()) {
+        if let Some(end) = prefix_upper_bound(self.query.prefix.as_bytes()) {
             select.push(" AND f.name < ").bind(end);
         }
     }
@@ -322,7 +325,7 @@ fn has_content(select: &mut Statement, content: &ContentId) {
         ContentId::Patch(_) => select.push(" AND b.content = ").bind(content.to_vec()),
         ContentId::Blob(blob) => {
             select.push(" AND b.content >= ").bind(content.to_vec());
-            select.push(" AND b.content < ").bind(behind(blob))
+            select.push(" AND b.content < ").bind(content_upper_bound(blob))
         }
     };
 }

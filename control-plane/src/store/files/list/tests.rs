@@ -22,11 +22,11 @@ on_both!(
 
 fn all() -> FileQuery {
     let (vault, prefix, text, tag, content, trashed, ids) = Default::default();
-    FileQuery { vault, reach: Reach::All, prefix, text, tag, content, trashed, ids }
+    FileQuery { vault, reach: VaultScope::All, prefix, text, tag, content, trashed, ids }
 }
 
-fn owners(names: &[&str]) -> Reach {
-    Reach::Only { owners: names.iter().map(ToString::to_string).collect(), vaults: Vec::new() }
+fn owners(names: &[&str]) -> VaultScope {
+    VaultScope::Only { owners: names.iter().map(ToString::to_string).collect(), vaults: Vec::new() }
 }
 
 /// Reads a list to its end. Returns its files, and the positions at which a scan ran out of budget.
@@ -35,8 +35,8 @@ async fn read(
     query: &FileQuery,
     most: u32,
     budget: Budget,
-) -> (Vec<File>, Vec<Last>) {
-    let (mut files, mut resumed, mut after) = (Vec::new(), Vec::new(), Last::default());
+) -> (Vec<File>, Vec<ListPosition>) {
+    let (mut files, mut resumed, mut after) = (Vec::new(), Vec::new(), ListPosition::default());
     loop {
         let batch = store.list_within(query, &after, most, budget).await.unwrap();
         let is_full = batch.files.len() == most as usize;
@@ -46,23 +46,23 @@ async fn read(
                 resumed.push(last.clone());
                 last.token()
             }
-            None if is_full => Last::encode(files.last().unwrap()),
+            None if is_full => ListPosition::encode(files.last().unwrap()),
             None => return (files, resumed),
         };
-        after = Last::decode(&token).unwrap();
+        after = ListPosition::decode(&token).unwrap();
     }
 }
 
 #[test]
 fn whatever_begins_so_lies_before_its_end() {
-    assert_eq!(end_of(b"ab"), Some(b"ac".to_vec()));
-    assert_eq!(end_of(&[7, 255, 255]), Some(vec![8]));
-    assert_eq!(end_of(&[255]), None);
+    assert_eq!(prefix_upper_bound(b"ab"), Some(b"ac".to_vec()));
+    assert_eq!(prefix_upper_bound(&[7, 255, 255]), Some(vec![8]));
+    assert_eq!(prefix_upper_bound(&[255]), None);
 }
 
 async fn every_filter_returns_each_match_once_whatever_the_budget(on: Backend) {
     let (_fresh, store) = on.store().await;
-    let (by, mut vaults) = (Author::program("test"), Vec::new());
+    let (by, mut vaults) = (Author::internal("test"), Vec::new());
     for owner in ["ann", "ben", "cem"] {
         let vault = add_vault(&store, owner).await;
         // The first three go to the trash, two of them under one name.
@@ -100,7 +100,7 @@ async fn every_filter_returns_each_match_once_whatever_the_budget(on: Backend) {
         for (vault, names) in
             [(None, &[][..]), (None, &["ann", "cem"]), (Some(&vaults[1]), &["ben"])]
         {
-            let reach = if names.is_empty() { Reach::All } else { owners(names) };
+            let reach = if names.is_empty() { VaultScope::All } else { owners(names) };
             let is_visible = |file: &&File| names.is_empty() || names.contains(&&*file.vault_name);
             for filter in &filters {
                 let query = FileQuery {
@@ -138,8 +138,9 @@ async fn no_list_reads_the_whole_store(on: Backend) {
     let (_fresh, store) = plan::seeded(on).await;
     store.clone().build_indexes().await;
     let large = store.vault("large").await.unwrap().unwrap().id;
-    let middle = Last { vault: large.to_string(), name: b"0008/".to_vec(), id: "x".into() };
-    let past_folder = Last { name: b"0008/\xff".to_vec(), id: String::new(), ..middle.clone() };
+    let middle = ListPosition { vault: large.to_string(), name: b"0008/".to_vec(), id: "x".into() };
+    let past_folder =
+        ListPosition { name: b"0008/\xff".to_vec(), id: String::new(), ..middle.clone() };
     let content = Some(ContentId::Blob(BlobId::from_bytes([7; 32])));
     let mut cases = vec![
         (FileQuery { tag: "rare".into(), ..all() }, Source::Tag),
@@ -164,7 +165,7 @@ async fn no_list_reads_the_whole_store(on: Backend) {
         }
     }
     for (query, source) in cases {
-        for after in [Last::default(), middle.clone(), past_folder.clone()] {
+        for after in [ListPosition::default(), middle.clone(), past_folder.clone()] {
             let mut tx = store.read_by_index().await.unwrap();
             if source == Source::Trigrams {
                 sqlx::query("SET LOCAL enable_bitmapscan = on").execute(&mut *tx).await.unwrap();
@@ -187,7 +188,7 @@ async fn no_list_reads_the_whole_store(on: Backend) {
 
 /// Reads a folder level to its end, `most` entries at a time. Returns their names.
 async fn read_level(store: &Store, query: &FileQuery, most: u32) -> Vec<String> {
-    let (mut names, mut after) = (Vec::new(), Last::default());
+    let (mut names, mut after) = (Vec::new(), ListPosition::default());
     loop {
         let batch = store.list_level(query, after, most).await.unwrap();
         assert!(batch.len() <= most as usize);
@@ -196,7 +197,7 @@ async fn read_level(store: &Store, query: &FileQuery, most: u32) -> Vec<String> 
             Entry::Folder(name) => name.clone(),
         }));
         let Some((last, _)) = batch.get(most as usize - 1) else { return names };
-        after = Last::decode(&last.token()).unwrap();
+        after = ListPosition::decode(&last.token()).unwrap();
     }
 }
 
@@ -206,7 +207,7 @@ async fn a_level_has_each_file_and_folder_once_in_byte_order(on: Backend) {
     add_file(&store, &other, "other/x", 0).await;
     for name in ["gone", "gone", "old/x", "old/x"] {
         let file = add_file(&store, &vault, name, 0).await;
-        store.set_trashed(&file, true, &Author::program("test")).await.unwrap().unwrap();
+        store.set_trashed(&file, true, &Author::internal("test")).await.unwrap().unwrap();
     }
     // "." and "0" are the neighbours of "/". A linguistic collation would interleave these names.
     for name in ["B/x", "a", "a.txt", "a/b/c", "a/\u{10348}", "a0", "b/x", "\u{e9}/x", "\u{e9}/y/z"]

@@ -6,7 +6,7 @@ use crate::{
     model::vault::VaultId,
     store::{
         Store, StoreError,
-        files::{DAMAGED, list::end_of},
+        files::{DAMAGED, list::prefix_upper_bound},
         sql,
         statement::Statement,
     },
@@ -47,7 +47,7 @@ impl Store {
         let mut select =
             Statement::new(&readers, "SELECT name FROM files WHERE trashed_at_ms = 0 AND vault = ");
         select.bind(vault.to_string()).push(" AND name >= ").bind(prefix.as_bytes().to_vec());
-        if let Some(end) = end_of(prefix.as_bytes()) {
+        if let Some(end) = prefix_upper_bound(prefix.as_bytes()) {
             select.push(" AND name < ").bind(end);
         }
         select.push(" ORDER BY name LIMIT ").bind(sql(most as u64));

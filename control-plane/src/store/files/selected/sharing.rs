@@ -10,12 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_proto::{BlobId, ContentId};
 
-use super::{brought, file_matches};
+use super::{exclude_linked_content, file_matches};
 use crate::{
-    model::{file_change::Selector, vault::Reach},
+    model::{file_change::Selector, vault::VaultScope},
     store::{
-        ROWS, Store, StoreError, Tx, files::blob, statement::Statement, uploaded::behind,
-        vaults::within,
+        ROWS, Store, StoreError, Tx, files::blob, statement::Statement,
+        uploaded::content_upper_bound, vaults::restrict_to_reach,
     },
 };
 
@@ -60,7 +60,7 @@ const UNPROTECTED: &str = ") SELECT a.place FROM a WHERE \
     AND (SELECT 1";
 
 /// Row `b` is an upload, or an import from before `a.since`. A later import does not stop the uploader from evicting.
-const HAS_STANDING: &str = " AND (LENGTH(b.digest) > 0 OR b.received_at_ms <= a.since)";
+const PROTECTS_BLOB: &str = " AND (LENGTH(b.digest) > 0 OR b.received_at_ms <= a.since)";
 
 impl Store {
     /// Returns those of `ids` that are the content of a file that `selector` matches.
@@ -84,10 +84,10 @@ impl Store {
     /// Returns the claimed blobs that a caller with this reach may evict.
     pub(crate) async fn evictable(
         &self,
-        reach: &Reach,
+        reach: &VaultScope,
         claims: &Claims,
     ) -> Result<Vec<BlobId>, StoreError> {
-        if *reach == Reach::All {
+        if *reach == VaultScope::All {
             return Ok(claims.keys().copied().collect());
         }
         let mut evictable = Vec::new();
@@ -120,24 +120,28 @@ impl Store {
 pub(super) fn claims_statement(tx: &Tx, selector: &Selector, ids: &[BlobId]) -> Statement {
     let mut select = Statement::new(tx, "WITH a (place, behind) AS (VALUES ");
     select.rows(ids, |row, id| {
-        row.bind(id.as_bytes().to_vec()).bind(behind(id));
+        row.bind(id.as_bytes().to_vec()).bind(content_upper_bound(id));
     });
     select.push(") SELECT a.place, (SELECT b.received_at_ms").push(ROWS_OF_BLOB);
-    brought(&mut select, &selector.reach);
+    exclude_linked_content(&mut select, &selector.reach);
     select.push(HAS_FILE);
     file_matches(&mut select, selector);
     select.push(END_HAS_FILE).push(END_ROWS).push(" FROM a");
     select
 }
 
-pub(super) fn evictable_statement(tx: &Tx, reach: &Reach, claims: &[(&BlobId, &i64)]) -> Statement {
+pub(super) fn evictable_statement(
+    tx: &Tx,
+    reach: &VaultScope,
+    claims: &[(&BlobId, &i64)],
+) -> Statement {
     let mut select = Statement::new(tx, "WITH a (place, behind, since) AS (VALUES ");
     select.rows(claims, |row, (id, since)| {
-        row.bind(id.as_bytes().to_vec()).bind(behind(id)).bind(**since);
+        row.bind(id.as_bytes().to_vec()).bind(content_upper_bound(id)).bind(**since);
     });
-    select.push(UNPROTECTED).push(ROWS_OF_BLOB).push(HAS_STANDING).push(HAS_FILE);
+    select.push(UNPROTECTED).push(ROWS_OF_BLOB).push(PROTECTS_BLOB).push(HAS_FILE);
     select.push(" AND NOT (1 = 1");
-    within(&mut select, reach);
+    restrict_to_reach(&mut select, reach);
     select.push(")").push(END_HAS_FILE).push(END_ROWS).push(" IS NULL");
     select
 }
@@ -192,10 +196,13 @@ async fn lock(tx: &mut Tx, released: &[Released]) -> Result<(), StoreError> {
 pub(super) fn unused_statement(tx: &Tx, candidates: &[((BlobId, &str), i64)]) -> Statement {
     let mut select = Statement::new(tx, "WITH a (place, behind, owner, since) AS (VALUES ");
     select.rows(candidates, |row, ((id, owner), since)| {
-        row.bind(id.as_bytes().to_vec()).bind(behind(id)).bind((*owner).to_owned()).bind(*since);
+        row.bind(id.as_bytes().to_vec())
+            .bind(content_upper_bound(id))
+            .bind((*owner).to_owned())
+            .bind(*since);
     });
     // `b.owner` only spares the lookups for the owner's own rows. It is out of date after a vault changes hands.
-    select.push(UNPROTECTED).push(ROWS_OF_BLOB).push(" AND b.owner <> a.owner").push(HAS_STANDING);
+    select.push(UNPROTECTED).push(ROWS_OF_BLOB).push(" AND b.owner <> a.owner").push(PROTECTS_BLOB);
     select.push(HAS_FILE).push(" AND v.owner <> a.owner").push(END_HAS_FILE).push(END_ROWS);
     select.push(" IS NULL");
     select

@@ -56,7 +56,7 @@ fn seeded(number: u32) -> BlobId {
 }
 
 fn of(owner: &str) -> Selector {
-    Selector::all(Reach::Only { owners: vec![owner.to_owned()], vaults: Vec::new() })
+    Selector::all(VaultScope::Only { owners: vec![owner.to_owned()], vaults: Vec::new() })
 }
 
 async fn scan(store: &Store, selector: &Selector) -> Claims {
@@ -69,8 +69,8 @@ async fn scan(store: &Store, selector: &Selector) -> Claims {
 
 #[test]
 fn a_pattern_stands_for_itself_but_for_its_signs() {
-    assert_eq!(like("Img_*.p?g"), "img\\_%.p_g");
-    assert_eq!(like("100%"), "100\\%");
+    assert_eq!(glob_to_like("Img_*.p?g"), "img\\_%.p_g");
+    assert_eq!(glob_to_like("100%"), "100\\%");
 }
 
 async fn a_scan_finds_every_file_even_if_many_share_a_name(on: Backend) {
@@ -119,7 +119,7 @@ async fn a_tenant_evicts_only_what_no_one_else_has_a_claim_on(on: Backend) {
     let claims = store.claims(&of("ann"), &all).await.unwrap();
     assert_eq!(claims, scan(&store, &of("ann")).await);
     assert_eq!(store.evictable(&of("ann").reach, &claims).await.unwrap(), [2, 5, 6].map(seeded));
-    assert_eq!(store.evictable(&Reach::All, &claims).await.unwrap(), all);
+    assert_eq!(store.evictable(&VaultScope::All, &claims).await.unwrap(), all);
     let claims = store.claims(&of("ben"), &all).await.unwrap();
     assert_eq!(Vec::from_iter(claims.keys().copied()), [0, 3].map(seeded));
     assert!(store.evictable(&of("ben").reach, &claims).await.unwrap().is_empty());

@@ -1,13 +1,13 @@
 use crate::{
     model::{
         author::Author,
-        vault::{Reach, VaultId},
+        vault::{VaultId, VaultScope},
     },
     store::{
         Store, now_ms,
         testing::{Backend, add_file, add_vault, on_both},
         traffic::{
-            Asked, Record, Step, Subject, Taken, Tally,
+            ContentTraffic, Record, Step, Subject, Tally, TrafficFilter,
             tests::{record, told, turn},
         },
     },
@@ -21,8 +21,13 @@ on_both!(
 
 const DAY_MS: u64 = 86_400_000;
 
-fn taken(content: &[u8], requests: u64, vault: &str) -> Taken {
-    Taken { content: content.to_vec(), requests, bytes: 10 * requests, vault: vault.to_owned() }
+fn taken(content: &[u8], requests: u64, vault: &str) -> ContentTraffic {
+    ContentTraffic {
+        content: content.to_vec(),
+        requests,
+        bytes: 10 * requests,
+        vault: vault.to_owned(),
+    }
 }
 
 async fn report(store: &Store, record: Record) {
@@ -32,17 +37,20 @@ async fn report(store: &Store, record: Record) {
 /// Returns the requests and bytes billed to an owner.
 async fn billed(store: &Store, owner: &str) -> (u64, u64) {
     let lines = store
-        .figures::<Tally>(&Asked::all(Subject::Vault, Step::Month, 0, u64::MAX))
+        .traffic_rows::<Tally>(&TrafficFilter::all(Subject::Vault, Step::Month, 0, u64::MAX))
         .await
         .unwrap();
     let own = lines.iter().filter(|line| line.owner == owner);
     own.fold((0, 0), |sum, line| (sum.0 + line.figures.requests, sum.1 + line.figures.bytes))
 }
 
-async fn top(store: &Store, vault: &VaultId) -> Vec<Taken> {
-    let reach = Reach::Only { owners: Vec::new(), vaults: vec![vault.clone()] };
-    let asked = Asked { reach, ..Asked::all(Subject::VaultContents, Step::Day, 0, u64::MAX) };
-    store.contents(&asked, false).await.unwrap()
+async fn top(store: &Store, vault: &VaultId) -> Vec<ContentTraffic> {
+    let reach = VaultScope::Only { owners: Vec::new(), vaults: vec![vault.clone()] };
+    let asked = TrafficFilter {
+        reach,
+        ..TrafficFilter::all(Subject::VaultContents, Step::Day, 0, u64::MAX)
+    };
+    store.top_contents(&asked, false).await.unwrap()
 }
 
 async fn identical_bytes_are_billed_to_the_vault_in_the_url(on: Backend) {
@@ -64,12 +72,15 @@ async fn identical_bytes_are_billed_to_the_vault_in_the_url(on: Backend) {
     let fence = turn(&store).await;
     for is_packed in [false, true] {
         if is_packed {
-            store.pack_contents(now + DAY_MS, fence).await.unwrap();
+            store.compact_contents(now + DAY_MS, fence).await.unwrap();
         }
         assert_eq!(top(&store, &ann).await, [taken(&shared, 5, ann.as_str())]);
         assert_eq!(top(&store, &bob).await, [taken(&shared, 50, bob.as_str())]);
-        let all = Asked::all(Subject::RegionContents, Step::Hour, 0, u64::MAX);
-        assert_eq!(store.contents(&all, false).await.unwrap(), [taken(&shared, 55, bob.as_str())]);
+        let all = TrafficFilter::all(Subject::RegionContents, Step::Hour, 0, u64::MAX);
+        assert_eq!(
+            store.top_contents(&all, false).await.unwrap(),
+            [taken(&shared, 55, bob.as_str())]
+        );
         let by_time = store.content_by_time(&all, &shared).await.unwrap();
         assert_eq!(by_time.values().map(|it| it.requests).collect::<Vec<_>>(), [55]);
     }
@@ -98,7 +109,7 @@ async fn requests_reported_by_an_older_edge_are_attributed_by_file(on: Backend) 
 async fn a_vault_that_was_deleted_before_the_report_is_still_billed(on: Backend) {
     let (_fresh, store) = on.store().await;
     let bob = add_vault(&store, "bob").await;
-    store.remove_vault(&bob, &Author::program("test")).await.unwrap().unwrap();
+    store.remove_vault(&bob, &Author::internal("test")).await.unwrap().unwrap();
     let contents = vec![taken(&[1; 32], 9, bob.as_str())];
     report(&store, Record { contents, ..record(1, now_ms(), &[]) }).await;
     assert_eq!(billed(&store, "bob").await, (9, 90));

@@ -35,7 +35,10 @@ impl Scene {
     pub(super) async fn fail(&self, n: u8, publisher: &str, frost: u64, outcome: Outcome) {
         let of = [key(n)];
         let attempt = attempt(self, &of, publisher, frost);
-        assert_eq!(self.store.begin_attempt(self.fence, &attempt).await.unwrap(), Begun::Yes);
+        assert_eq!(
+            self.store.begin_attempt(self.fence, &attempt).await.unwrap(),
+            AttemptStart::Yes
+        );
         self.store.fail_attempt(self.fence, &attempt, outcome).await.unwrap();
     }
 
@@ -60,8 +63,8 @@ async fn server_errors_count_once_for_each_blob_and_publisher(on: Backend) {
         purchases.iter().map(|it| (&*it.publisher, it.attempts)).collect();
     assert_eq!(attempts, BTreeMap::from([("one", 4), ("two", 2)]));
     scene.upload("b", 2, 0).await;
-    assert_eq!(scene.begin(2, 1).await, Begun::TooDear);
-    assert_eq!(scene.begin(1, 50).await, Begun::Yes, "a retry draws on its hold");
+    assert_eq!(scene.begin(2, 1).await, AttemptStart::TooDear);
+    assert_eq!(scene.begin(1, 50).await, AttemptStart::Yes, "a retry draws on its hold");
 }
 
 async fn a_hold_is_released_when_nothing_was_bought(on: Backend) {
@@ -89,11 +92,11 @@ async fn a_reused_purchase_counts_once_and_is_recorded_as_an_estimate(on: Backen
     for (n, outcome) in [(1, Outcome::ServerError), (2, Outcome::Unknown)] {
         scene.upload(&n.to_string(), n, 0).await;
         scene.fail(n, "one", 30, outcome).await;
-        assert_eq!(scene.begin(n, 30).await, Begun::Yes);
+        assert_eq!(scene.begin(n, 30).await, AttemptStart::Yes);
         let mut certification = scene.certification(5, n, &[(n, ContentId::Blob(blob(n)))], 40, 30);
         certification.estimated_cost_frost = 30;
         let mut tx = scene.store.write().await.unwrap();
-        certify::blobs(&mut tx, &certification, sql(now_ms())).await.unwrap();
+        certify::mark_certified(&mut tx, &certification, sql(now_ms())).await.unwrap();
         tx.commit().await.unwrap();
         assert_eq!(scene.spent().await, 30 * i64::from(n));
         let stored = scene.version(&n.to_string()).await.stored;

@@ -1,7 +1,7 @@
 //! Expiry warnings, renewals, and expiry itself.
 
 use super::*;
-use crate::store::uploaded::ends::{Census, Ending};
+use crate::store::uploaded::expiry::{ExpiryTotals, UpcomingExpiry};
 
 on_both!(
     an_end_is_told_once_and_renewals_are_those_that_are_wanted,
@@ -19,10 +19,10 @@ async fn an_end_is_told_once_and_renewals_are_those_that_are_wanted(on: Backend)
         let told = async |days: u32| {
             // As if it had been stored a day before that.
             let at_ms = now_ms() + (u64::from(days) + 1) * DAY_MS;
-            let ending = Ending { epoch: 40, at_ms, days };
-            let mut census = Census::new(ending, 0);
+            let ending = UpcomingExpiry { epoch: 40, at_ms, days };
+            let mut census = ExpiryTotals::new(ending, 0);
             census.add(&scene.store.expiry_page(40, None, 10).await.unwrap());
-            let told = scene.store.tell_end(scene.fence, &census, 1).await.unwrap();
+            let told = scene.store.record_expiry_warnings(scene.fence, &census, 1).await.unwrap();
             told.into_iter().map(|files| (files.vault, files.files)).collect::<Vec<_>>()
         };
         let one = vec![("photos".to_owned(), 1)];

@@ -2,16 +2,16 @@
 
 use super::*;
 use crate::{
-    model::vault::Reach,
-    store::files::{FileQuery, Last},
+    model::vault::VaultScope,
+    store::files::{FileQuery, ListPosition},
 };
 
 on_both!(a_file_is_found_by_what_one_of_its_versions_is);
 
-async fn names(scene: &Scene, content: ContentId, reach: Reach) -> Vec<String> {
+async fn names(scene: &Scene, content: ContentId, reach: VaultScope) -> Vec<String> {
     let (vault, prefix, text, tag, trashed, ids) = Default::default();
     let query = FileQuery { vault, reach, prefix, text, tag, content: Some(content), trashed, ids };
-    let files = scene.store.list_files(&query, &Last::default(), 9).await.unwrap().files;
+    let files = scene.store.list_files(&query, &ListPosition::default(), 9).await.unwrap().files;
     files.iter().map(|file| file.name.as_str().to_owned()).collect()
 }
 
@@ -22,7 +22,10 @@ async fn a_file_is_found_by_what_one_of_its_versions_is(on: Backend) {
     }
     let alone = |n| ContentId::Blob(blob(n));
     let patch = |n: u8| ContentId::Patch(QuiltPatchId::new(blob(9), n.into(), 9).unwrap());
-    assert!(names(&scene, alone(1), Reach::All).await.is_empty(), "nobody knows where it will be");
+    assert!(
+        names(&scene, alone(1), VaultScope::All).await.is_empty(),
+        "nobody knows where it will be"
+    );
     scene.certify(9, &[(1, patch(1)), (2, patch(2))], 40, 0).await;
     scene.certify(3, &[(3, alone(3))], 40, 0).await;
     for (content, expected) in [
@@ -32,8 +35,8 @@ async fn a_file_is_found_by_what_one_of_its_versions_is(on: Backend) {
         (alone(3), &["a"]),
         (alone(1), &[]),
     ] {
-        assert_eq!(names(&scene, content, Reach::All).await, expected, "{content}");
+        assert_eq!(names(&scene, content, VaultScope::All).await, expected, "{content}");
     }
-    let another = Reach::Only { owners: vec!["ann".to_owned()], vaults: Vec::new() };
+    let another = VaultScope::Only { owners: vec!["ann".to_owned()], vaults: Vec::new() };
     assert!(names(&scene, patch(1), another).await.is_empty());
 }

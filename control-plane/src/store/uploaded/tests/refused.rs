@@ -30,7 +30,7 @@ async fn what_every_publisher_refuses_is_told_once_for_each_reason(on: Backend) 
         let ids = [key(1)];
         scene
             .store
-            .postpone_refused(scene.fence, &ids[0].blob(), &ids, problem, at_ms)
+            .postpone_rejected(scene.fence, &ids[0].blob(), &ids, problem, at_ms)
             .await
             .unwrap();
     };
@@ -42,7 +42,7 @@ async fn what_every_publisher_refuses_is_told_once_for_each_reason(on: Backend) 
     assert_eq!((next_try().await, told(&scene.store).await.len()), (9, 1));
     refuse("it is too large for one and two", 11).await;
     assert_eq!(told(&scene.store).await[1..], ["it is too large for one and two"]);
-    assert_eq!(scene.begin(1, 0).await, Begun::Yes);
+    assert_eq!(scene.begin(1, 0).await, AttemptStart::Yes);
     assert_eq!(next_try().await, 0, "somebody is at it");
 
     // Walrus has it, and somebody wants it there for longer.
@@ -58,12 +58,12 @@ async fn somebody_is_needed_for_as_long_as_the_last_try_said_so(on: Backend) {
     let needs_operator = async || scene.version("a").await.stored.needs_operator;
     scene.upload("a", 1, 0).await;
     assert!(!needs_operator().await, "it was not tried yet");
-    store.postpone_refused(fence, &ids[0].blob(), &ids, "it is too large", 7).await.unwrap();
+    store.postpone_rejected(fence, &ids[0].blob(), &ids, "it is too large", 7).await.unwrap();
     assert!(needs_operator().await);
     store.postpone_blobs(fence, &ids, "one is busy", false, 9).await.unwrap();
     assert!(!needs_operator().await);
     store.postpone_blobs(fence, &ids, "its wallet may be empty", true, 11).await.unwrap();
     assert!(needs_operator().await);
-    assert_eq!(scene.begin(1, 0).await, Begun::Yes);
+    assert_eq!(scene.begin(1, 0).await, AttemptStart::Yes);
     assert!(!needs_operator().await, "somebody is at it");
 }

@@ -27,7 +27,7 @@ impl Scene {
         let mut vault =
             Vault { id: VaultId::new(now_ms()), name: name.to_owned(), ..self.vault.clone() };
         (vault.settings.owner, vault.settings.access) = (owner.to_owned(), access);
-        self.store.add_vault(&vault, &Author::program("test")).await.unwrap().unwrap();
+        self.store.add_vault(&vault, &Author::internal("test")).await.unwrap().unwrap();
         std::mem::replace(&mut self.vault, vault)
     }
 
@@ -41,16 +41,16 @@ impl Scene {
         open.retain(|it| it.vault == self.vault.id.as_str());
         let mut certification = self.certification(5, quilt, &[], 40, cost);
         let certified =
-            |(it, n): (&OpenBlob, u16)| Certified { id: it.id, content: patch(quilt, n) };
+            |(it, n): (&PendingBlob, u16)| Certified { id: it.id, content: patch(quilt, n) };
         certification.blobs = open.iter().zip(1..).map(certified).collect();
         let mut tx = self.store.write().await.unwrap();
-        certify::blobs(&mut tx, &certification, sql(now_ms())).await.unwrap();
+        certify::mark_certified(&mut tx, &certification, sql(now_ms())).await.unwrap();
         tx.commit().await.unwrap();
     }
 
     async fn move_file(&self, from: &str, name: &str, to: &Vault) -> Result<(), FileRefused> {
         let change = FileChange { vault: Some(to.id.clone()), ..FileChange::default() };
-        let (id, by) = (self.file_in(from, name).await.id, Author::program("test"));
+        let (id, by) = (self.file_in(from, name).await.id, Author::internal("test"));
         self.store.update_file(&id, 0, change, &by).await.unwrap().map(drop)
     }
 }
@@ -105,7 +105,7 @@ async fn a_shared_row_of_an_older_version_is_split_by_the_next_upload(on: Backen
     let mut certification = scene.certification(53, 9, &[], 90, 500);
     certification.blobs = scene.store.certified_in(&blob(9)).await.unwrap();
     let mut tx = scene.store.write().await.unwrap();
-    certify::blobs(&mut tx, &certification, sql(now_ms())).await.unwrap();
+    certify::mark_certified(&mut tx, &certification, sql(now_ms())).await.unwrap();
     tx.commit().await.unwrap();
     assert_eq!(scene.version("robots").await.stored.cost_frost, 8);
     assert_eq!(scene.file_in("theirs", "old").await.current.stored.cost_frost, 500);
@@ -153,7 +153,7 @@ async fn a_block_by_one_patch_covers_the_same_bytes_in_every_vault(on: Backend) 
     for content in [patch(8, 1), patch(9, 1), ContentId::Blob(blob(1))] {
         let mut tx = scene.store.write().await.unwrap();
         let found =
-            crate::store::uploaded::copies::called(&mut tx, &[&content.into()]).await.unwrap();
+            crate::store::uploaded::aliases::all_ids_of(&mut tx, &[&content.into()]).await.unwrap();
         assert_eq!((found.len(), found[0].len()), (1, 4), "two patches, the blob ID and the CID");
         tx.commit().await.unwrap();
     }
@@ -170,14 +170,14 @@ async fn an_unconfirmed_purchase_stays_with_its_vault(on: Backend) {
 
 async fn retained_bytes_are_retried_or_released(on: Backend) {
     let scene = scene(on, false, false).await;
-    let (store, by) = (&scene.store, Author::program("test"));
+    let (store, by) = (&scene.store, Author::internal("test"));
     for (name, n) in [("a", 1), ("b", 2)] {
         scene.upload(name, n, 0).await;
         scene.give_up(n, "no publisher").await;
     }
     let names = ["place of a".to_owned(), "place of b".to_owned()];
     assert_eq!(store.needed_in_spool(&names).await.unwrap().len(), 2);
-    assert_eq!(store.stored_figures(now_ms() + 9 * DAY_MS).await.unwrap().uploads_retained, 2);
+    assert_eq!(store.alert_metrics(now_ms() + 9 * DAY_MS).await.unwrap().uploads_retained, 2);
     assert_eq!(store.stuck_bytes("somebody").await.unwrap(), 200);
     assert_eq!(store.stuck_bytes("another").await.unwrap(), 0);
     assert_eq!(store.retry_uploads(&VaultId::new(1), None, &by).await.unwrap(), 0);

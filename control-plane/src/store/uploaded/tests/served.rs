@@ -42,18 +42,18 @@ async fn a_version_is_told_to_be_everywhere_once(on: Backend) {
     scene.store.run("UPDATE audit_head SET wanted = 'file.served'").await;
     let regions = BTreeSet::from(["eu", "us"].map(str::to_owned));
     let note = async |fence| {
-        scene.store.note_served_everywhere(fence, &regions, &[blob(1), blob(2)]).await
+        scene.store.mark_served_everywhere(fence, &regions, &[blob(1), blob(2)]).await
     };
     for (name, n) in [("a", 1), ("b", 1), ("c", 2), ("d", 3)] {
         scene.upload(name, n, 0).await;
     }
-    assert!(scene.store.not_served(10).await.unwrap().is_empty(), "Walrus has none of them");
+    assert!(scene.store.unserved_blobs(10).await.unwrap().is_empty(), "Walrus has none of them");
     note(scene.fence).await.unwrap();
     assert!(told(&scene.store).await.is_empty());
     for n in [1, 3] {
         scene.certify(n, &[(n, ContentId::Blob(blob(n)))], 40, 0).await;
     }
-    assert_eq!(scene.store.not_served(10).await.unwrap().len(), 2);
+    assert_eq!(scene.store.unserved_blobs(10).await.unwrap().len(), 2);
     note(scene.fence).await.unwrap();
     let mut first = told(&scene.store).await;
     first.sort_unstable();
@@ -72,5 +72,5 @@ async fn a_version_is_told_to_be_everywhere_once(on: Backend) {
     scene.upload("a", 1, 0).await;
     note(next).await.unwrap();
     assert_eq!(told(&scene.store).await[2..], [("a".to_owned(), 3)]);
-    assert_eq!(scene.store.not_served(10).await.unwrap(), [blob(3)], "some region lacks it");
+    assert_eq!(scene.store.unserved_blobs(10).await.unwrap(), [blob(3)], "some region lacks it");
 }

@@ -19,7 +19,7 @@ on_both!(
 /// What edges are told.
 async fn told(scene: &Scene, action: Action) -> Vec<Change> {
     let (key, most) = (SigningKey::from_seed(&[7; 32]), Most { blocks: 9, pins: 1, keys: 1 });
-    let request = Request { action, by: Author::program("test"), token: None };
+    let request = Request { action, by: Author::internal("test"), token: None };
     let committed = scene.store.append(&Arc::new(key), most, &[request]).await.unwrap();
     committed.outcomes[0].as_ref().unwrap();
     committed.frames.iter().flat_map(|frame| frame.events().changes.clone()).collect()

@@ -24,7 +24,7 @@ on_both!(
 );
 
 fn operator() -> Author {
-    Author::program("test")
+    Author::internal("test")
 }
 
 /// Creates a key that is bound to the owner of the same name.

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
-use super::Told;
+use super::EventDraft;
 use crate::{
-    model::{audit::Draft, media_type::served, webhook::Involved},
+    model::{audit::AuditDraft, media_type::served, webhook::AffectedFile},
     store::{ROWS, StoreError, Tx, row::from_row, statement::Statement},
 };
 
@@ -31,7 +31,7 @@ from_row! {
 }
 
 /// A snapshot of a file version, read within a transaction.
-pub(super) struct FileFacts(Row);
+pub(super) struct VersionSnapshot(Row);
 
 /// Selects versions `r` with their files `f` and blobs `b`.
 macro_rules! select {
@@ -46,7 +46,7 @@ macro_rules! select {
     };
 }
 
-impl FileFacts {
+impl VersionSnapshot {
     /// Reads the current version of a file.
     pub(super) async fn of_file(tx: &mut Tx, id: &str) -> Result<Option<Self>, StoreError> {
         let row: Option<Row> = sqlx::query_as(select!("f.id = $1 AND r.number = f.current"))
@@ -74,11 +74,11 @@ impl FileFacts {
     /// Reads those of these versions that still exist.
     pub(super) async fn of_versions(
         tx: &mut Tx,
-        involved: &[Involved],
+        involved: &[AffectedFile],
     ) -> Result<Vec<Self>, StoreError> {
         let versions = involved.iter().filter_map(|file| match file {
-            Involved::Version { id, number } => Some((id.clone(), *number)),
-            Involved::Gone { .. } | Involved::Of(_) => None,
+            AffectedFile::Version { id, number } => Some((id.clone(), *number)),
+            AffectedFile::Gone { .. } | AffectedFile::Of(_) => None,
         });
         let versions: BTreeSet<(String, i64)> = versions.collect();
         let (versions, mut files) = (Vec::from_iter(versions), Vec::new());
@@ -102,7 +102,7 @@ impl FileFacts {
     }
 
     /// Builds an event of type `kind` about this version.
-    pub(super) fn told(&self, kind: &str, draft: &Draft) -> Told {
+    pub(super) fn to_event(&self, kind: &str, draft: &AuditDraft) -> EventDraft {
         let Row { id, name, vault, vault_name, owner, number, media_type, length, .. } = &self.0;
         let content = ContentId::try_from(&self.0.content[..]).ok();
         let mut data = json!({
@@ -132,15 +132,18 @@ impl FileFacts {
         if !self.0.problem.is_empty() {
             data["problem"] = json!(self.0.problem);
         }
-        file(kind, id, vault, owner, data)
+        file_event(kind, id, vault, owner, data)
     }
 }
 
 /// Builds the events for deleted files. Their vaults still exist at this point.
-pub(super) async fn gone(tx: &mut Tx, draft: &Draft) -> Result<Vec<Told>, StoreError> {
+pub(super) async fn deletion_events(
+    tx: &mut Tx,
+    draft: &AuditDraft,
+) -> Result<Vec<EventDraft>, StoreError> {
     let gone = draft.files.iter().filter_map(|file| match file {
-        Involved::Gone { id, vault, name } => Some((id, vault, name)),
-        Involved::Of(_) | Involved::Version { .. } => None,
+        AffectedFile::Gone { id, vault, name } => Some((id, vault, name)),
+        AffectedFile::Of(_) | AffectedFile::Version { .. } => None,
     });
     let gone: Vec<_> = gone.collect();
     let ids: BTreeSet<&String> = gone.iter().map(|(_, vault, _)| *vault).collect();
@@ -156,13 +159,13 @@ pub(super) async fn gone(tx: &mut Tx, draft: &Draft) -> Result<Vec<Told>, StoreE
         let (vault_name, owner) = vaults.get(vault).cloned().unwrap_or_default();
         let by = &draft.author.name;
         let data = json!({"id": id, "name": name, "vault": vault_name, "vaultId": vault, "by": by});
-        file("file.deleted", id, vault, &owner, data)
+        file_event("file.deleted", id, vault, &owner, data)
     };
     Ok(gone.into_iter().map(told).collect())
 }
 
-fn file(kind: &str, id: &str, vault: &str, owner: &str, data: Value) -> Told {
-    let mut told = Told::new(kind, id, data);
+fn file_event(kind: &str, id: &str, vault: &str, owner: &str, data: Value) -> EventDraft {
+    let mut told = EventDraft::new(kind, id, data);
     (told.event.vault, told.event.owner) = (vault.to_owned(), owner.to_owned());
     told
 }

@@ -31,7 +31,7 @@ use super::{
     CODE, COLUMNS, ROWS, Roots, Turn,
     cells::{Cells, width},
     code::Code,
-    growing::{Growing, PART, PART_LEVEL, Part, SQUARES},
+    cross_trees::{CrossTreeBuilder, PART, PART_LEVEL, Part, TILES_PER_PAUSE},
     trees::{Node, Trees},
 };
 use crate::{
@@ -110,7 +110,8 @@ impl<L: Lanes> Wide<L> {
         let at_once = if self.size > LONG { 1 } else { cells.width() };
         let mut rows = vec![0; at_once * COLUMNS * self.size + SLACK];
         let mut recovery = Vec::new();
-        let mut band = self.bands.get(step).map(|band| (band, Growing::new(&self.trees, 0)));
+        let mut band =
+            self.bands.get(step).map(|band| (band, CrossTreeBuilder::new(&self.trees, 0)));
         for first in (step * PART..(step + 1) * PART).step_by(cells.width()) {
             pause();
             let is_there = self.read_rows(first, &mut cells, &mut rows);
@@ -213,7 +214,7 @@ impl<L: Lanes> Wide<L> {
         let columns = part * PART..((part + 1) * PART).min(CODE);
         let (mut cells, mut code) = (Cells::new(self.size), Code::new(ROWS, self.size));
         let mut line = vec![0; cells.width() * self.size + SLACK];
-        let mut growing = Growing::new(&self.trees, HASHED);
+        let mut growing = CrossTreeBuilder::new(&self.trees, HASHED);
         for first in columns.step_by(cells.width()) {
             let strip = first..(first + cells.width()).min(CODE);
             pause();
@@ -232,7 +233,7 @@ impl<L: Lanes> Wide<L> {
     /// What all steps together have found.
     fn roots(&self, pause: &mut dyn FnMut()) -> Roots {
         let below = (0..(CODE - HASHED) / L::N).flat_map(|at| {
-            if at % SQUARES == 0 {
+            if at % TILES_PER_PAUSE == 0 {
                 pause();
             }
             let mut nodes: Vec<Node<L>> =

@@ -1,0 +1,135 @@
+//! Batch operations on files. Each file succeeds or fails independently.
+
+use std::io;
+
+use serde::Serialize;
+use wcdn_proto::pb::admin::v1::{
+    Change, DeleteFilesRequest, FileResult, RestoreFilesRequest, TrashFilesRequest,
+};
+
+use crate::{
+    args::WaitArgs,
+    client::{Admin, Client},
+    commands::{confirm::confirm, propagation},
+    failure::Failure,
+    outcome::Outcome,
+    output::{Output, complain},
+    receipt::{self, ChangeDocument},
+    text::count,
+};
+
+const CALL_LABEL: &str = "the file update";
+
+/// Per-file results, as JSON.
+#[derive(Debug, Serialize)]
+struct Document<'a> {
+    results: Vec<ResultDocument<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    change: Option<ChangeDocument>,
+}
+
+#[derive(Debug, Serialize)]
+struct ResultDocument<'a> {
+    file: &'a str,
+    id: Option<&'a str>,
+    problem: Option<&'a str>,
+}
+
+pub(super) async fn trash(
+    client: &mut Client,
+    output: &Output,
+    files: Vec<String>,
+    wait: &WaitArgs,
+) -> Result<Outcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.files.trash_files(request).await;
+    let done = client.call(CALL_LABEL, TrashFilesRequest { files }, rpc).await?;
+    let what = "moved to the trash; to undo, run `wcdn files restore`";
+    let show = |change: Option<&Change>| print_results(output, &done.results, what, change);
+    let outcome = propagation::report_change(client, output, done.change, wait, show).await?;
+    print_failures(&done.results);
+    require_all_succeeded(&done.results, "files could not be moved to the trash")
+        .map(|_done| outcome)
+}
+
+pub(super) async fn restore(
+    client: &mut Client,
+    output: &Output,
+    files: Vec<String>,
+    wait: &WaitArgs,
+) -> Result<Outcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.files.restore_files(request).await;
+    let done = client.call(CALL_LABEL, RestoreFilesRequest { files }, rpc).await?;
+    let show = |change: Option<&Change>| print_results(output, &done.results, "restored", change);
+    let outcome = propagation::report_change(client, output, done.change, wait, show).await?;
+    print_failures(&done.results);
+    require_all_succeeded(&done.results, "files could not be restored").map(|_done| outcome)
+}
+
+pub(super) async fn remove(
+    client: &mut Client,
+    output: &Output,
+    files: Vec<String>,
+    yes: bool,
+    wait: &WaitArgs,
+) -> Result<Outcome, Failure> {
+    if !yes {
+        let some = count(files.len() as u64, "file");
+        let question = format!("This permanently deletes {some}, including all versions.");
+        confirm(&question, "cancelled; nothing was deleted")?;
+    }
+    let rpc = async |admin: &mut Admin, request| admin.files.delete_files(request).await;
+    let done = client.call(CALL_LABEL, DeleteFilesRequest { files }, rpc).await?;
+    let is_printed = output.is_json() && (done.change.is_none() || !wait.wait);
+    if is_printed {
+        let change = done.change.as_ref().map(ChangeDocument::from);
+        output.document(&Document { results: documents(&done.results), change })?;
+    }
+    print_failures(&done.results);
+    let outcome = match done.change {
+        Some(change) if !is_printed => receipt::committed(client, output, change, wait).await?,
+        _ => Outcome::Done,
+    };
+    require_all_succeeded(&done.results, "files could not be deleted").map(|_done| outcome)
+}
+
+/// Prints the results of a batch operation.
+fn print_results(
+    output: &Output,
+    results: &[FileResult],
+    done: &str,
+    change: Option<&Change>,
+) -> io::Result<()> {
+    if output.is_json() {
+        let (results, change) = (documents(results), change.map(ChangeDocument::from));
+        return output.document(&Document { results, change });
+    }
+    let some = results.iter().filter(|result| succeeded(result)).count();
+    output.remark(&format!("{} {done}", count(some as u64, "file")))
+}
+
+fn documents(results: &[FileResult]) -> Vec<ResultDocument<'_>> {
+    results.iter().map(ResultDocument::from).collect()
+}
+
+fn print_failures(results: &[FileResult]) {
+    for result in results.iter().filter(|result| !succeeded(result)) {
+        complain(&format!("{}: {}", result.file, result.message));
+    }
+}
+
+fn succeeded(result: &FileResult) -> bool {
+    result.reason.is_empty()
+}
+
+/// Fails unless every file succeeded.
+fn require_all_succeeded(results: &[FileResult], what: &'static str) -> Result<Outcome, Failure> {
+    let (of, failed) = (results.len(), results.iter().filter(|result| !succeeded(result)).count());
+    if failed == 0 { Ok(Outcome::Done) } else { Err(Failure::NotAll { failed, of, what }) }
+}
+
+impl<'a> From<&'a FileResult> for ResultDocument<'a> {
+    fn from(result: &'a FileResult) -> Self {
+        let some = |text: &'a str| Some(text).filter(|text| !text.is_empty());
+        Self { file: &result.file, id: some(&result.id), problem: some(&result.message) }
+    }
+}

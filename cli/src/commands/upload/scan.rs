@@ -1,0 +1,362 @@
+//! Scans the upload's sources for files, and assigns each its name in the vault.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
+    fs::{self, File, Metadata},
+    io::{self, Read, Seek as _, SeekFrom},
+    os::unix::{ffi::OsStrExt as _, fs::MetadataExt as _},
+    path::{Path, PathBuf},
+};
+
+use tokio::task::spawn_blocking;
+use wcdn_proto::composed;
+
+use super::{
+    exclude::{IGNORE_FILE, Rules, contains_working_directory},
+    stdin::Stdin,
+};
+use crate::{args::UploadArgs, failure::UploadError, output::complain, text::count};
+
+/// Files that tools leave in an otherwise empty folder.
+const PLACEHOLDERS: [&str; 5] = [".gitkeep", ".keep", ".gitignore", ".DS_Store", "Thumbs.db"];
+
+/// A file, or standard input, to upload.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct LocalFile {
+    /// Name in the vault.
+    pub(super) name: String,
+    /// `-` for standard input.
+    pub(super) path: PathBuf,
+    /// `None` for standard input, whose length is unknown.
+    pub(super) stamp: Option<FileStamp>,
+}
+
+/// Size and timestamps, used to detect that a file has changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct FileStamp {
+    pub(super) size: u64,
+    /// Seconds and nanoseconds of mtime, then of ctime. The mtime alone can be set back.
+    changed: [i64; 4],
+}
+
+/// The result of scanning the sources.
+#[derive(Debug, Default)]
+pub(super) struct Selection {
+    /// The files to upload, by their names in NFC, as the vault stores them.
+    pub(super) found: BTreeMap<String, LocalFile>,
+    /// Paths that a pattern excludes. Those of folders end with a slash.
+    pub(super) excluded: Vec<PathBuf>,
+    /// Names in NFC of the entries that exist locally and are not uploaded.
+    pub(super) skipped: BTreeSet<String>,
+    /// The sources that are folders.
+    pub(super) folders: Vec<Folder>,
+    /// Entries that are neither regular files nor links to them.
+    left_out: Vec<PathBuf>,
+}
+
+/// A source folder.
+#[derive(Debug)]
+pub(super) struct Folder {
+    /// Name prefix of the folder's files, in NFC: empty, or ending with a slash.
+    pub(super) prefix: String,
+    pub(super) rules: Rules,
+}
+
+/// Collects the files given as arguments and those in the given folders, except for excluded ones.
+///
+/// # Errors
+/// If a source is missing, has no usable name, or has the same name as another.
+pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
+    let (mut finding, mut parents) = (Selection::default(), BTreeMap::new());
+    let folder = args.prefix.trim_matches('/');
+    if args.name.is_some() && args.paths.len() > 1 {
+        return Err(UploadError::ManyNames);
+    }
+    for path in &args.paths {
+        if path.as_os_str() == "-" {
+            let name = args.name.clone().ok_or(UploadError::NoName)?;
+            // Otherwise a failed piped command would replace a file with an empty one. The byte read here is replayed
+            // later.
+            if Stdin::default().read(&mut [0]).is_ok_and(|read| read == 0) {
+                return Err(UploadError::EmptyInput);
+            }
+            finding.add(folder, name, path, None)?;
+            continue;
+        }
+        let about = metadata(path)?;
+        // Of several sources, a shell may have chosen some with a wildcard.
+        let depth = if args.paths.len() > 1 { usize::MAX } else { usize::from(about.is_file()) };
+        if is_excluded(path.ancestors().take(depth), &args.exclude, &mut parents)? {
+            finding.exclude_source(path, folder, about.is_dir())?;
+            continue;
+        }
+        if about.is_dir() {
+            if args.name.is_some() {
+                return Err(UploadError::ManyNames);
+            }
+            let inner = if selects_contents(path) { String::new() } else { utf8_file_name(path)? };
+            let files = finding.walk(path, &join_name(folder, &inner), &args.exclude)?;
+            if files == 0 && args.delete {
+                return Err(UploadError::EmptySource { path: path.clone() });
+            }
+        } else if about.is_file() {
+            let name = args.name.clone().map_or_else(|| utf8_file_name(path), Ok)?;
+            finding.add(folder, name, path, Some(FileStamp::from_metadata(&about)))?;
+        } else {
+            return Err(UploadError::NoFile { path: path.clone() });
+        }
+    }
+    if let [first, others @ ..] = finding.left_out.as_slice() {
+        let more = match others.len() {
+            0 => String::new(),
+            more => format!(" and {} more", count(more as u64, "path")),
+        };
+        complain(&format!(
+            "skipped {}{more}: not a regular file or a symbolic link to one",
+            first.display()
+        ));
+    }
+    finding.excluded.sort();
+    match finding.found.is_empty() {
+        true if finding.excluded.is_empty() => Err(UploadError::Nothing),
+        true => Err(UploadError::AllExcluded),
+        false if args.delete && finding.folders.is_empty() => Err(UploadError::NoFolder),
+        false => Ok(finding),
+    }
+}
+
+/// Whether the patterns exclude one of `paths`: a source and its parent folders. `known` caches the rules of each parent.
+fn is_excluded<'a>(
+    paths: impl Iterator<Item = &'a Path>,
+    patterns: &[String],
+    known: &mut BTreeMap<&'a Path, Rules>,
+) -> Result<bool, UploadError> {
+    for path in paths {
+        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { break };
+        let is_folder = path.is_dir();
+        // An absolute path may start with the working directory, which is never excluded.
+        if is_folder && contains_working_directory(path) {
+            break;
+        }
+        let rules = match known.entry(parent) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => new.insert(Rules::new(parent, patterns)?),
+        };
+        if rules.excludes(&name.to_string_lossy(), is_folder) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns whether a path refers to a folder's contents instead of the folder itself: `dist/`, `.`.
+fn selects_contents(folder: &Path) -> bool {
+    let text = folder.as_os_str().as_bytes();
+    text.ends_with(b"/") || text.ends_with(b"/.") || folder.file_name().is_none()
+}
+
+impl Selection {
+    /// Adds the files in a folder, and returns their number without placeholders. Links to folders are not followed, because
+    /// they could form a cycle.
+    fn walk(&mut self, top: &Path, name: &str, patterns: &[String]) -> Result<usize, UploadError> {
+        let (mut rules, mut files) = (Rules::new(top, patterns)?, 0);
+        let mut folders = vec![(top.to_owned(), String::new())];
+        while let Some((folder, within)) = folders.pop() {
+            let unreadable = |cause| UploadError::Unreadable { path: folder.clone(), cause };
+            for entry in fs::read_dir(&folder).map_err(unreadable)? {
+                let entry = entry.map_err(unreadable)?;
+                let path = entry.path();
+                let kind = entry.file_type().map_err(unreadable)?;
+                let relative = join_name(&within, &entry.file_name().to_string_lossy());
+                let full = join_name(name, &relative);
+                if entry.file_name() == IGNORE_FILE || rules.excludes(&relative, kind.is_dir()) {
+                    self.exclude(&path, &full, kind.is_dir());
+                    continue;
+                }
+                if kind.is_dir() {
+                    let inner = join_name(&within, &utf8_file_name(&path)?);
+                    rules.enter(&path, &inner)?;
+                    folders.push((path, inner));
+                    continue;
+                }
+                match fs::metadata(&path) {
+                    Ok(about) if about.is_file() => {
+                        let stamp = Some(FileStamp::from_metadata(&about));
+                        self.add(&join_name(name, &within), utf8_file_name(&path)?, &path, stamp)?;
+                        let is_placeholder = PLACEHOLDERS
+                            .iter()
+                            .any(|it| entry.file_name().eq_ignore_ascii_case(it));
+                        files += usize::from(!is_placeholder);
+                    }
+                    Err(cause) if !kind.is_symlink() => {
+                        return Err(UploadError::Unreadable { path, cause });
+                    }
+                    // A link to a folder, a dangling link, a socket or a pipe.
+                    _ => {
+                        self.skipped.insert(composed(&full).into_owned());
+                        self.left_out.push(path);
+                    }
+                }
+            }
+        }
+        let prefix = if name.is_empty() { String::new() } else { format!("{}/", composed(name)) };
+        self.folders.push(Folder { prefix, rules });
+        Ok(files)
+    }
+
+    /// Skips a source, and protects the names that it would have under `folder` from `--delete`.
+    fn exclude_source(
+        &mut self,
+        path: &Path,
+        folder: &str,
+        is_folder: bool,
+    ) -> Result<(), UploadError> {
+        if !selects_contents(path) {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            self.exclude(path, &join_name(folder, &name), is_folder);
+            return Ok(());
+        }
+        let unreadable = |cause| UploadError::Unreadable { path: path.to_owned(), cause };
+        for entry in fs::read_dir(path).map_err(unreadable)? {
+            let name = join_name(folder, &entry.map_err(unreadable)?.file_name().to_string_lossy());
+            self.skipped.insert(composed(&name).into_owned());
+        }
+        self.excluded.push(path.join(""));
+        Ok(())
+    }
+
+    fn exclude(&mut self, path: &Path, name: &str, is_folder: bool) {
+        self.skipped.insert(composed(name).into_owned());
+        self.excluded.push(if is_folder { path.join("") } else { path.to_owned() });
+    }
+
+    fn add(
+        &mut self,
+        folder: &str,
+        name: String,
+        path: &Path,
+        stamp: Option<FileStamp>,
+    ) -> Result<(), UploadError> {
+        let (name, path) = (join_name(folder, &name), path.to_owned());
+        let key = composed(&name).into_owned();
+        match self.found.get(&key) {
+            // The same file was given twice.
+            Some(known) if known.path == path => Ok(()),
+            Some(known) => {
+                Err(UploadError::SameName { name, one: known.path.clone(), other: path })
+            }
+            None => {
+                self.found.insert(key, LocalFile { name, path, stamp });
+                Ok(())
+            }
+        }
+    }
+}
+
+impl LocalFile {
+    /// Returns the size in bytes; 0 for standard input.
+    pub(super) fn size(&self) -> u64 {
+        self.stamp.map_or(0, |stamp| stamp.size)
+    }
+
+    /// Whether resuming it is pointless: sending it again takes no longer than asking for the offset, or it comes from a pipe.
+    pub(super) fn is_small(&self) -> bool {
+        self.size() <= 1 << 20
+    }
+
+    /// Returns the upload token. It is stable for the same file and options, so that an interrupted upload resumes.
+    pub(super) fn token(&self, args: &UploadArgs) -> String {
+        let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
+        let path = path.as_os_str().as_bytes();
+        match self.stamp {
+            Some(FileStamp { size, changed }) => {
+                let changed = changed.map(i64::to_le_bytes);
+                self.token_for_content(args, &[path, &size.to_le_bytes(), changed.as_flattened()])
+            }
+            None => self.token_for_content(args, &[path]),
+        }
+    }
+
+    /// Returns the upload token for content that `content` identifies.
+    pub(super) fn token_for_content(&self, args: &UploadArgs, content: &[&[u8]]) -> String {
+        let mut hash = blake3::Hasher::new();
+        let mut part = |bytes: &[u8]| {
+            hash.update(&(bytes.len() as u64).to_le_bytes());
+            hash.update(bytes);
+        };
+        for bytes in content {
+            part(bytes);
+        }
+        for text in [&args.vault, &self.name].into_iter().chain(&args.tags) {
+            part(text.as_bytes());
+        }
+        part(&args.epochs.to_le_bytes());
+        format!("cli-{}", hash.finalize().to_hex())
+    }
+
+    /// Opens the file at offset `from`, after checking that it has not changed.
+    pub(super) fn open(&self, from: u64) -> Result<Box<dyn Read + Send>, UploadError> {
+        if self.stamp.is_none() {
+            return Ok(Box::new(Stdin::default()));
+        }
+        self.check_unchanged()?;
+        let mut file = File::open(&self.path).map_err(|cause| self.unreadable(cause))?;
+        file.seek(SeekFrom::Start(from)).map_err(|cause| self.unreadable(cause))?;
+        Ok(Box::new(file))
+    }
+
+    /// Hashes the whole file.
+    pub(super) async fn hash(&self) -> Result<blake3::Hash, UploadError> {
+        let mut file = self.open(0)?;
+        let hash = spawn_blocking(move || {
+            let mut hasher = blake3::Hasher::new();
+            hasher.update_reader(&mut file).map(|hasher| hasher.finalize())
+        });
+        let hash = hash.await.expect("reading a file does not panic, and is not aborted");
+        hash.map_err(|cause| self.unreadable(cause))
+    }
+
+    /// Converts a read error. An `UploadError` that the reader wrapped in it is passed through.
+    pub(super) fn unreadable(&self, cause: io::Error) -> UploadError {
+        let unreadable = |cause| UploadError::Unreadable { path: self.path.clone(), cause };
+        cause.downcast::<UploadError>().unwrap_or_else(unreadable)
+    }
+
+    /// Checks that the file has not changed since the scan.
+    ///
+    /// # Errors
+    /// [`UploadError::Changed`] if it has.
+    pub(super) fn check_unchanged(&self) -> Result<(), UploadError> {
+        let Some(stamp) = self.stamp else { return Ok(()) };
+        match FileStamp::from_metadata(&metadata(&self.path)?) == stamp {
+            true => Ok(()),
+            false => Err(UploadError::Changed { path: self.path.clone() }),
+        }
+    }
+}
+
+impl FileStamp {
+    fn from_metadata(about: &Metadata) -> Self {
+        let changed = [about.mtime(), about.mtime_nsec(), about.ctime(), about.ctime_nsec()];
+        Self { size: about.len(), changed }
+    }
+}
+
+fn metadata(path: &Path) -> Result<Metadata, UploadError> {
+    fs::metadata(path).map_err(|cause| UploadError::Unreadable { path: path.to_owned(), cause })
+}
+
+/// Returns the last component of a path.
+fn utf8_file_name(path: &Path) -> Result<String, UploadError> {
+    let name = path.file_name().unwrap_or_default().to_str();
+    name.map(str::to_owned).ok_or_else(|| UploadError::NoText { path: path.to_owned() })
+}
+
+/// Joins a folder and a name with `/`. Either may be empty.
+fn join_name(folder: &str, name: &str) -> String {
+    match (folder, name) {
+        ("", name) => name.to_owned(),
+        (folder, "") => folder.to_owned(),
+        (folder, name) => format!("{folder}/{name}"),
+    }
+}

@@ -1,0 +1,19 @@
+//! Client-side encryption. Files are encrypted before upload and decrypted after download, so only vault members can
+//! read them.
+//!
+//! - `keys`: key pairs, and sealing one key to another
+//! - `identity`: the user's own key pair
+//! - `sealing`: resumable encryption of uploads
+//! - `vault`: a vault's keys
+
+mod identity;
+mod keys;
+mod sealing;
+mod vault;
+
+pub(crate) use self::{
+    identity::Identity,
+    keys::{PrivateKey, PublicKey},
+    sealing::{FileEncryptor, Recipients, Seed},
+    vault::{VaultKey, fetch_recipients, secrets, unlock_with_identity, unlock_with_key},
+};

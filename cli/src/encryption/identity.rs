@@ -1,0 +1,88 @@
+//! The user's identity for encrypted vaults: a private key in the configuration folder, created on first use.
+
+use std::{
+    env,
+    fs::{self, DirBuilder, OpenOptions},
+    io::{self, Write as _},
+    os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _},
+    path::{Path, PathBuf},
+};
+
+use super::{PrivateKey, PublicKey};
+use crate::{failure::EncryptionError, files, output::complain};
+
+/// Key derivation context for the root of upload seeds.
+const UPLOAD_SEED_CONTEXT: &str = "wcdn 2026 encrypted uploads";
+
+/// Maximum number of bytes to read from an identity file.
+const MAX_FILE: u64 = 1 << 16;
+
+/// The user's private key and the path of its file.
+#[derive(Debug)]
+pub(crate) struct Identity {
+    pub(crate) key: PrivateKey,
+    pub(crate) path: PathBuf,
+}
+
+impl Identity {
+    /// Loads the identity, creating it if it does not exist.
+    ///
+    /// # Errors
+    /// If the file cannot be located, created or read, or contains no key.
+    pub(crate) fn open() -> Result<Self, EncryptionError> {
+        let path = path().ok_or(EncryptionError::NoHome)?;
+        if !path.exists() {
+            create(&path)
+                .map_err(|cause| EncryptionError::Identity { path: path.clone(), cause })?;
+        }
+        if files::is_world_readable(&path) {
+            complain(&format!(
+                "warning: {0} is accessible to all users; restrict it with: chmod o= {0}",
+                path.display()
+            ));
+        }
+        let text = files::text(&path, MAX_FILE);
+        let text = text.map_err(|cause| EncryptionError::Identity { path: path.clone(), cause })?;
+        let key = text.lines().find_map(|line| line.parse().ok());
+        let key = key.ok_or_else(|| EncryptionError::NoIdentity { path: path.clone() })?;
+        Ok(Self { key, path })
+    }
+
+    pub(crate) fn public(&self) -> PublicKey {
+        self.key.public()
+    }
+
+    /// Derives this identity's root secret for upload seeds.
+    pub(crate) fn upload_seed_root(&self) -> [u8; 32] {
+        blake3::derive_key(UPLOAD_SEED_CONTEXT, self.key.expose().as_bytes())
+    }
+}
+
+/// Returns the identity file's path, next to the configuration file.
+fn path() -> Option<PathBuf> {
+    let set = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let folder = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")))?;
+    Some(folder.join("wcdn/identity"))
+}
+
+/// Creates an identity file atomically. If two processes race, both use the one that was created first.
+fn create(path: &Path) -> io::Result<()> {
+    let folder = path.parent().unwrap_or(path);
+    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    let key = PrivateKey::generate();
+    let written = folder.join(format!(".identity-{:016x}", rand::random::<u64>()));
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&written)?;
+    let text = format!(
+        "# This private key decrypts the vaults that are shared with you. Back it up in a safe place.\n# \
+         public key: {}\n{}\n",
+        key.public(),
+        key.expose()
+    );
+    let done = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
+    let done = done.and_then(|()| match fs::hard_link(&written, path) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
+        linked => linked,
+    });
+    fs::remove_file(&written)?;
+    done
+}

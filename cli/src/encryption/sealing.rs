@@ -1,0 +1,332 @@
+//! Deterministic age encryption for uploads. The ciphertext can be regenerated from any offset, so an interrupted
+//! upload resumes without state on disk.
+//!
+//! ```text
+//! age-encryption.org/v1           the file key, wrapped for the vault's key
+//! -> X25519 SHARE
+//! SEALED KEY
+//! -> X25519 SHARE                 and for the recovery key, which works without a control plane
+//! SEALED KEY
+//! --- MAC                         282 bytes with the nonce
+//! NONCE │ 64 KiB + tag │ 64 KiB + tag │ … │ the rest + tag
+//! ```
+//!
+//! The `age` library generates the header randomly and does not expose its secrets, so it could not reproduce a file.
+//! Here the header is derived from a [`Seed`]. Decryption uses the library.
+
+use std::{
+    fmt,
+    io::{self, Read},
+    mem,
+    sync::Arc,
+};
+
+use aws_lc_rs::{
+    aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey},
+    agreement::{PrivateKey, UnparsedPublicKey, X25519, agree},
+    hkdf::{HKDF_SHA256, Salt},
+    hmac,
+};
+use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
+
+use super::PublicKey;
+
+/// Plaintext bytes per chunk, and the size of each chunk's authentication tag.
+const CHUNK: usize = 64 << 10;
+const TAG: usize = 16;
+
+/// Length of the header and nonce that precede the first chunk.
+const HEADER_LEN: u64 = 282;
+
+/// The public keys that a vault's files are encrypted to: the vault's key and its recovery key.
+#[derive(Debug, Clone)]
+pub(crate) struct Recipients {
+    pub(crate) vault: PublicKey,
+    pub(crate) recovery: PublicKey,
+}
+
+/// The secret from which all of a file's encryption randomness is derived.
+///
+/// Encrypting two different contents with one seed would leak both, so a seed is either random or derived from the
+/// content.
+#[derive(Clone, Copy)]
+pub(crate) struct Seed([u8; 32]);
+
+/// The age header and payload key for encrypting one file.
+pub(crate) struct FileEncryptor {
+    head: Vec<u8>,
+    key: LessSafeKey,
+}
+
+/// A reader that encrypts its source on the fly.
+pub(crate) struct EncryptingReader<R> {
+    sealer: Arc<FileEncryptor>,
+    source: R,
+    /// Index of the next chunk.
+    number: u64,
+    /// Plaintext already read for the next chunk.
+    plain: Vec<u8>,
+    /// Ciphertext to return next, starting at `at`.
+    ready: Vec<u8>,
+    at: usize,
+    /// Bytes to skip at the start of the next chunk.
+    skip: usize,
+    is_over: bool,
+}
+
+impl Seed {
+    /// Returns a random seed, for input that can be read only once.
+    pub(crate) fn random() -> Self {
+        Self(rand::random())
+    }
+
+    /// Derives a file's seed. The same content, name and keys give the same seed for this identity only, so a repeated
+    /// upload yields the same blob and is paid for once.
+    pub(crate) fn from_content(
+        root: &[u8; 32],
+        to: &Recipients,
+        name: &str,
+        content: &blake3::Hash,
+    ) -> Self {
+        let mut hash = blake3::Hasher::new_keyed(root);
+        hash.update(&to.vault.bytes()).update(&to.recovery.bytes());
+        hash.update(content.as_bytes()).update(name.as_bytes());
+        Self(*hash.finalize().as_bytes())
+    }
+
+    /// Returns an identifier that is safe to disclose: it reveals nothing about the seed.
+    pub(crate) fn public_id(self) -> [u8; 32] {
+        self.derive_subkey("wcdn 2026 encrypted upload: name")
+    }
+
+    fn derive_subkey(self, context: &'static str) -> [u8; 32] {
+        blake3::derive_key(context, &self.0)
+    }
+}
+
+impl FileEncryptor {
+    /// Builds the header and payload key. Returns `None` if a recipient key is a low-order point, which would expose
+    /// the file key.
+    pub(crate) fn new(to: &Recipients, seed: Seed) -> Option<Self> {
+        let file_key = seed.derive_subkey("wcdn 2026 encrypted upload: file key");
+        let nonce = seed.derive_subkey("wcdn 2026 encrypted upload: nonce");
+        let (file_key, nonce) = (&file_key[..16], &nonce[..16]);
+        let own = seed.derive_subkey("wcdn 2026 encrypted upload: share");
+        let vault = stanza(&to.vault, &own, file_key)?;
+        let own = seed.derive_subkey("wcdn 2026 encrypted upload: recovery share");
+        let recovery = stanza(&to.recovery, &own, file_key)?;
+        let mut head = format!("age-encryption.org/v1\n{vault}{recovery}---");
+        let mac = hmac::Key::new(hmac::HMAC_SHA256, &hkdf_sha256(&[], b"header", file_key));
+        let mac = hmac::sign(&mac, head.as_bytes());
+        head = format!("{head} {}\n", STANDARD_NO_PAD.encode(mac.as_ref()));
+        let key = cipher(&hkdf_sha256(nonce, b"payload", file_key));
+        Some(Self { head: [head.as_bytes(), nonce].concat(), key })
+    }
+
+    /// Returns the ciphertext length for a plaintext length.
+    pub(crate) fn length(plain: u64) -> u64 {
+        HEADER_LEN + plain + plain.div_ceil(CHUNK as u64).max(1) * TAG as u64
+    }
+
+    /// Returns a reader of the ciphertext from offset `from`. `open` opens the plaintext at a given offset.
+    pub(crate) fn read<R: Read, E>(
+        self: Arc<Self>,
+        from: u64,
+        open: impl FnOnce(u64) -> Result<R, E>,
+    ) -> Result<EncryptingReader<R>, E> {
+        let sealed_chunk = (CHUNK + TAG) as u64;
+        let (ready, behind) = match from.checked_sub(HEADER_LEN) {
+            Some(behind) => (Vec::new(), behind),
+            None => (self.head.iter().skip(to_usize(from)).copied().collect(), 0),
+        };
+        let (number, skip) = (behind / sealed_chunk, to_usize(behind % sealed_chunk));
+        let source = open(number * CHUNK as u64)?;
+        let (plain, at, is_over) = (Vec::new(), 0, false);
+        Ok(EncryptingReader { sealer: self, source, number, plain, ready, at, skip, is_over })
+    }
+}
+
+impl<R: Read> EncryptingReader<R> {
+    /// Encrypts the next chunk. Reads one byte ahead, because the last chunk must be marked as final.
+    fn encrypt_next_chunk(&mut self) -> io::Result<()> {
+        let most = (CHUNK + 1).saturating_sub(self.plain.len()) as u64;
+        self.source.by_ref().take(most).read_to_end(&mut self.plain)?;
+        let rest = self.plain.split_off(self.plain.len().min(CHUNK));
+        self.is_over = rest.is_empty();
+        self.ready = mem::replace(&mut self.plain, rest);
+        let mut nonce = [0; 12];
+        nonce[3..11].copy_from_slice(&self.number.to_be_bytes());
+        nonce[11] = self.is_over.into();
+        seal(&self.sealer.key, nonce, &mut self.ready);
+        self.number += 1;
+        self.at = mem::take(&mut self.skip).min(self.ready.len());
+        Ok(())
+    }
+}
+
+impl<R: Read> Read for EncryptingReader<R> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        while self.at == self.ready.len() {
+            if self.is_over {
+                return Ok(0);
+            }
+            self.encrypt_next_chunk()?;
+        }
+        let read = (&self.ready[self.at..]).read(into)?;
+        self.at += read;
+        Ok(read)
+    }
+}
+
+impl fmt::Debug for Seed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Seed(…)")
+    }
+}
+
+impl fmt::Debug for FileEncryptor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Sealer(…)")
+    }
+}
+
+impl<R> fmt::Debug for EncryptingReader<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Sealed").field("number", &self.number).finish_non_exhaustive()
+    }
+}
+
+/// Builds a header stanza: the file key, wrapped for one recipient with a single-use private key.
+fn stanza(to: &PublicKey, own: &[u8; 32], file_key: &[u8]) -> Option<String> {
+    let own = PrivateKey::from_private_key(&X25519, own).ok()?;
+    let (share, to) = (own.compute_public_key().ok()?, to.bytes());
+    let salt = [share.as_ref(), &to[..]].concat();
+    let peer = UnparsedPublicKey::new(&X25519, &to);
+    let wrapping = agree(&own, peer, (), |shared| {
+        Ok(hkdf_sha256(&salt, b"age-encryption.org/v1/X25519", shared))
+    });
+    let mut sealed = file_key.to_vec();
+    seal(&cipher(&wrapping.ok()?), [0; 12], &mut sealed);
+    let (share, sealed) = (STANDARD_NO_PAD.encode(share.as_ref()), STANDARD_NO_PAD.encode(&sealed));
+    Some(format!("-> X25519 {share}\n{sealed}\n"))
+}
+
+fn hkdf_sha256(salt: &[u8], info: &[u8], secret: &[u8]) -> [u8; 32] {
+    let mut key = [0; 32];
+    let (from, info) = (Salt::new(HKDF_SHA256, salt).extract(secret), [info]);
+    let filled = from.expand(&info, HKDF_SHA256).and_then(|long| long.fill(&mut key));
+    filled.expect("32 bytes are what a key of SHA-256 has");
+    key
+}
+
+fn cipher(key: &[u8; 32]) -> LessSafeKey {
+    LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key).expect("it has 32 bytes"))
+}
+
+fn seal(key: &LessSafeKey, nonce: [u8; 12], bytes: &mut Vec<u8>) {
+    let nonce = Nonce::assume_unique_for_key(nonce);
+    key.seal_in_place_append_tag(nonce, Aad::empty(), bytes).expect("a chunk is not too long");
+}
+
+/// Converts an offset within a chunk or the header to `usize`.
+fn to_usize(place: u64) -> usize {
+    usize::try_from(place).expect("a chunk fits into memory")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::iter;
+
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::encryption::PrivateKey as Key;
+
+    const SEED: Seed = Seed([7; 32]);
+
+    /// Files that the `age` program (1.1.1) opens with either of these keys, by their plain lengths and what they hash to.
+    const KEYS: [&str; 2] = [
+        "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33",
+        "AGE-SECRET-KEY-1AUWY7CWYCQFYV5GQCF5Y77SNHXU35KHHQ340J4FR7A2UKG5Y624QV87K5J",
+    ];
+    const OPENED: [(usize, &str); 5] = [
+        (0, "ae2438369262b2d3409ee6b129f2e3a0873419838fac35c8dc3c4cf6b79c62a6"),
+        (1, "67eb9c43fd14ecd1793f3e5d572545611e17ffc9fba62b19f008ebb4b21d5a45"),
+        (CHUNK, "40c1fcc1b196f318d7fdf2e122cf4e58fb2d619fe25157d95e20a016492ce8bb"),
+        (CHUNK + 1, "f92c271efd998752cc87528bce54de0785b308d6d5f4a252e1e3318397818001"),
+        (3 * CHUNK + 5, "47859a97bb8cfdde5eaea331bade03f7e50bc563149392ee95657ff784d275ca"),
+    ];
+
+    /// The key of a vault, and that of its recovery code.
+    type Keys = [Key; 2];
+
+    fn keys() -> Keys {
+        [(); 2].map(|()| Key::generate())
+    }
+
+    fn public([vault, recovery]: &Keys) -> Recipients {
+        Recipients { vault: vault.public(), recovery: recovery.public() }
+    }
+
+    fn plain(length: usize) -> Vec<u8> {
+        (0..=250).cycle().take(length).collect()
+    }
+
+    fn sealed(to: &Keys, plain: &[u8], from: u64) -> Vec<u8> {
+        let sealer = Arc::new(FileEncryptor::new(&public(to), SEED).unwrap());
+        let open = |at| Ok::<_, io::Error>(&plain[to_usize(at)..]);
+        let mut sealed = Vec::new();
+        sealer.read(from, open).unwrap().read_to_end(&mut sealed).unwrap();
+        sealed
+    }
+
+    #[test]
+    fn files_are_those_that_the_age_program_opens() {
+        let keys: Keys = KEYS.map(|key| key.parse().unwrap());
+        for (length, hash) in OPENED {
+            let sealed = sealed(&keys, &plain(length), 0);
+            assert_eq!(blake3::hash(&sealed).to_hex().as_str(), hash, "{length}");
+        }
+    }
+
+    #[test]
+    fn the_library_opens_what_is_sealed_here_whatever_its_length() {
+        let keys = keys();
+        for length in [0, 1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 3 * CHUNK + 5] {
+            let plain = plain(length);
+            let sealed = sealed(&keys, &plain, 0);
+            assert_eq!(sealed.len() as u64, FileEncryptor::length(length as u64), "{length}");
+            for key in &keys {
+                let file = age::Decryptor::new_buffered(&sealed[..]).unwrap();
+                let mut opened = Vec::new();
+                let mut reader = file.decrypt(iter::once(key.as_identity())).unwrap();
+                reader.read_to_end(&mut opened).unwrap();
+                assert!(opened == plain, "{length}");
+            }
+        }
+    }
+
+    #[test]
+    fn other_contents_and_other_vaults_have_other_seeds() {
+        let (one, other) = (public(&keys()), public(&keys()));
+        let seed = |to: &Recipients, name, content: &[u8]| {
+            Seed::from_content(&[1; 32], to, name, &blake3::hash(content)).public_id()
+        };
+        let first = seed(&one, "a", b"x");
+        assert_eq!(first, seed(&one, "a", b"x"));
+        let others = [seed(&other, "a", b"x"), seed(&one, "b", b"x"), seed(&one, "a", b"y")];
+        assert!(!others.contains(&first));
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(32))]
+
+        #[test]
+        fn a_file_can_be_read_from_any_of_its_bytes_on(length in 0..3 * CHUNK, at: prop::sample::Index) {
+            let (keys, plain) = (keys(), plain(length));
+            let whole = sealed(&keys, &plain, 0);
+            let at = at.index(whole.len());
+            prop_assert!(sealed(&keys, &plain, at as u64) == whole[at..]);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! A vault's keys as the control plane stores them: public keys, and sealed copies of the private keys.
+
+use tonic::Code;
+use wcdn_proto::pb::admin::v1::{ListVaultSecretsRequest, ListVaultSecretsResponse, VaultSecret};
+
+use super::{Identity, PrivateKey, PublicKey, Recipients};
+use crate::{
+    client::{Admin, Client},
+    failure::{EncryptionError, Failure},
+};
+
+const CALL_LABEL: &str = "the vault's encryption keys";
+
+/// A vault key that the user has decrypted, with its number.
+#[derive(Debug, Clone)]
+pub(crate) struct VaultKey {
+    pub(crate) number: u32,
+    pub(crate) key: PrivateKey,
+}
+
+/// Lists a vault's keys, with the copies sealed to `sealed_to`. A control plane that predates encryption yields an
+/// empty list.
+pub(crate) async fn secrets(
+    client: &mut Client,
+    vault: &str,
+    sealed_to: Option<&PublicKey>,
+) -> Result<ListVaultSecretsResponse, Failure> {
+    let recipient = sealed_to.map(|key| key.as_str().to_owned()).unwrap_or_default();
+    let question = ListVaultSecretsRequest { vault: vault.to_owned(), recipient };
+    let rpc = async |admin: &mut Admin, request| admin.members.list_vault_secrets(request).await;
+    match client.call(CALL_LABEL, question, rpc).await {
+        Err(Failure::Refused { status, .. }) if status.code() == Code::Unimplemented => {
+            Ok(ListVaultSecretsResponse::default())
+        }
+        told => told,
+    }
+}
+
+/// Returns the public keys to encrypt uploads to; `None` if the vault is not encrypted.
+pub(crate) async fn fetch_recipients(
+    client: &mut Client,
+    vault: &str,
+) -> Result<Option<Recipients>, Failure> {
+    let told = secrets(client, vault, None).await?;
+    match told.secrets.first() {
+        _ if !told.encrypted => Ok(None),
+        Some(latest) => {
+            let unusable = |_| EncryptionError::Unusable { vault: vault.to_owned() };
+            let recovery = latest.recovery.parse().map_err(unusable)?;
+            Ok(Some(Recipients { vault: latest.recipient.parse().map_err(unusable)?, recovery }))
+        }
+        None => Err(EncryptionError::NoKeys { vault: vault.to_owned() }.into()),
+    }
+}
+
+/// Decrypts a vault's keys with the user's identity. Returns `None` for an unencrypted vault, without loading an
+/// identity.
+///
+/// # Errors
+/// [`EncryptionError::Locked`] if no key is sealed to this user.
+pub(crate) async fn unlock_with_identity(
+    client: &mut Client,
+    vault: &str,
+) -> Result<Option<Vec<VaultKey>>, Failure> {
+    match secrets(client, vault, None).await?.encrypted {
+        true => unlock_with_key(client, vault, &Identity::open()?.key).await,
+        false => Ok(None),
+    }
+}
+
+/// Decrypts the vault keys that are sealed to `by`, newest first. Returns `None` for an unencrypted vault.
+///
+/// # Errors
+/// [`EncryptionError::Locked`] if `by` decrypts none of them.
+pub(crate) async fn unlock_with_key(
+    client: &mut Client,
+    vault: &str,
+    by: &PrivateKey,
+) -> Result<Option<Vec<VaultKey>>, Failure> {
+    let public = by.public();
+    let told = secrets(client, vault, Some(&public)).await?;
+    if !told.encrypted {
+        return Ok(None);
+    }
+    let open = |secret: &VaultSecret| {
+        let key = by.open(&secret.sealed)?;
+        (key.public().as_str() == secret.recipient)
+            .then_some(VaultKey { number: secret.number, key })
+    };
+    let opened: Vec<VaultKey> = told.secrets.iter().filter_map(open).collect();
+    let (vault, recipient) = (vault.to_owned(), public.to_string());
+    match (told.secrets.is_empty(), opened.is_empty()) {
+        (true, _) => Err(EncryptionError::NoKeys { vault }.into()),
+        (false, true) => Err(EncryptionError::Locked { vault, recipient }.into()),
+        (false, false) => Ok(Some(opened)),
+    }
+}

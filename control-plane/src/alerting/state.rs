@@ -1,0 +1,203 @@
+//! The state machine that fires and resolves alerts. It does no I/O.
+//!
+//! An alert fires once its condition has held continuously for the rule's duration, and resolves after being healthy
+//! for as long. An alert that fires three times within an hour is flapping: it notifies once, and resolves only after a
+//! healthy hour.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+/// The result of checking a rule's condition for one subject.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ConditionStatus {
+    Wrong,
+    /// Neither breached nor healthy: within the margin around the threshold.
+    Between,
+    Well,
+    /// No data.
+    Unknown,
+}
+
+/// A change in an alert's state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AlertTransition {
+    /// The alert fires. `comes_and_goes` is set if it is flapping.
+    Begins {
+        comes_and_goes: bool,
+    },
+    Ends(ResolveReason),
+}
+
+/// The reason that an alert resolves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ResolveReason {
+    Well,
+    /// The metric had no data for too long.
+    Forgotten,
+}
+
+/// The state of one rule for one subject. Times are Unix time in milliseconds.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct AlertState {
+    /// ID of the firing alert.
+    pub(crate) alert: Option<String>,
+    /// Whether the notification is still pending because the alert is silenced.
+    pub(crate) is_untold: bool,
+    /// Start of the pending transition: breached while not firing, or healthy while firing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    other_since_ms: Option<u64>,
+    /// Start of the current period without data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unknown_since_ms: Option<u64>,
+    /// Start times of recent alerts, for flap detection.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    began_ms: Vec<u64>,
+}
+
+/// An alert that fires `FLAP_THRESHOLD` times within this window is flapping, and must be healthy for as long to
+/// resolve.
+const FLAP_WINDOW: Duration = Duration::from_secs(3_600);
+const FLAP_THRESHOLD: usize = 3;
+
+/// Minimum healthy time before an alert resolves.
+const MIN_RESOLVE_TIME: Duration = Duration::from_secs(60);
+
+/// Time without data after which an alert resolves, for example because its node was removed.
+const NO_DATA_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+impl AlertState {
+    /// Records an observation and returns any transition. When an alert fires, the caller sets its ID.
+    pub(crate) fn observe(
+        &mut self,
+        sight: ConditionStatus,
+        hold: Duration,
+        now_ms: u64,
+    ) -> Option<AlertTransition> {
+        let lasts = |since: &mut Option<u64>, hold: Duration| {
+            let since = *since.get_or_insert(now_ms);
+            Duration::from_millis(now_ms.saturating_sub(since)) >= hold
+        };
+        let is_on = self.alert.is_some();
+        if sight == ConditionStatus::Unknown {
+            self.other_since_ms = None;
+            let is_forgotten = is_on && lasts(&mut self.unknown_since_ms, NO_DATA_TIMEOUT);
+            return is_forgotten.then(|| self.resolve(ResolveReason::Forgotten));
+        }
+        self.unknown_since_ms = None;
+        let is_other = sight == if is_on { ConditionStatus::Well } else { ConditionStatus::Wrong };
+        if !is_other {
+            self.other_since_ms = None;
+            self.began_ms.retain(|began| is_within_flap_window(*began, now_ms) || is_on);
+            return None;
+        }
+        let calm = if self.began_ms.len() >= FLAP_THRESHOLD {
+            hold.max(FLAP_WINDOW)
+        } else {
+            hold.max(MIN_RESOLVE_TIME)
+        };
+        if !lasts(&mut self.other_since_ms, if is_on { calm } else { hold }) {
+            return None;
+        }
+        if is_on {
+            return Some(self.resolve(ResolveReason::Well));
+        }
+        self.other_since_ms = None;
+        self.began_ms.retain(|began| is_within_flap_window(*began, now_ms));
+        self.began_ms.push(now_ms);
+        Some(AlertTransition::Begins { comes_and_goes: self.began_ms.len() >= FLAP_THRESHOLD })
+    }
+
+    fn resolve(&mut self, end: ResolveReason) -> AlertTransition {
+        let began_ms = std::mem::take(&mut self.began_ms);
+        // A flapping alert has been calm for an hour, so reset its history.
+        let began_ms = if began_ms.len() >= FLAP_THRESHOLD { Vec::new() } else { began_ms };
+        *self = Self { began_ms, ..Self::default() };
+        AlertTransition::Ends(end)
+    }
+}
+
+fn is_within_flap_window(began_ms: u64, now_ms: u64) -> bool {
+    Duration::from_millis(now_ms.saturating_sub(began_ms)) < FLAP_WINDOW
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::{ConditionStatus::*, *};
+
+    const HOLD: Duration = Duration::from_secs(120);
+
+    /// What turns there are, and in which minute, if this is seen minute after minute.
+    fn turns(sights: impl IntoIterator<Item = ConditionStatus>) -> Vec<(u64, AlertTransition)> {
+        let (mut standing, mut turns) = (AlertState::default(), Vec::new());
+        for (minute, sight) in (0..).zip(sights) {
+            let Some(turn) = standing.observe(sight, HOLD, 1_000_000 + minute * 60_000) else {
+                continue;
+            };
+            standing.alert =
+                matches!(turn, AlertTransition::Begins { .. }).then(|| "alr_1".to_owned());
+            turns.push((minute, turn));
+        }
+        turns
+    }
+
+    const BEGINS: AlertTransition = AlertTransition::Begins { comes_and_goes: false };
+    const ENDS: AlertTransition = AlertTransition::Ends(ResolveReason::Well);
+
+    #[test]
+    fn an_alert_begins_and_ends_after_as_long_a_time() {
+        let sights = [Wrong, Wrong, Wrong, Wrong, Well, Well, Well, Well];
+        assert_eq!(turns(sights), [(2, BEGINS), (6, ENDS)]);
+        let brief = [Wrong, Wrong, Well, Wrong, Wrong, Well];
+        assert!(turns(brief).is_empty(), "it never lasted");
+        let noisy = [Wrong, Wrong, Wrong, Well, Well, Between, Well, Wrong, Well, Well];
+        assert_eq!(turns(noisy), [(2, BEGINS)], "it is never well for long");
+    }
+
+    #[test]
+    fn what_comes_and_goes_is_told_as_such_once_and_ends_after_an_hour_of_calm() {
+        let rhythm = [[Wrong; 3], [Well; 3]].concat();
+        let sights = rhythm.into_iter().cycle().take(60).chain([Well; 90]);
+        let turns = turns(sights);
+        assert_eq!(turns.len(), 6, "{turns:?}");
+        assert_eq!(turns[4], (14, AlertTransition::Begins { comes_and_goes: true }));
+        assert_eq!(turns[5], (57 + 60, ENDS));
+    }
+
+    #[test]
+    fn an_alert_goes_on_while_nothing_is_known_and_is_forgotten_after_an_hour() {
+        let seen = [Wrong, Wrong, Wrong].into_iter();
+        assert_eq!(turns(seen.clone().chain([Unknown; 59])), [(2, BEGINS)]);
+        let turns = turns(seen.chain([Unknown; 70]));
+        assert_eq!(turns, [(2, BEGINS), (63, AlertTransition::Ends(ResolveReason::Forgotten))]);
+    }
+
+    proptest! {
+        #[test]
+        fn however_it_goes_turns_alternate_and_are_few(
+            sights in prop::collection::vec(
+                prop::sample::select(vec![Wrong, Wrong, Between, Well, Well, Unknown]), 0..1_440,
+            ),
+        ) {
+            let turns = turns(sights);
+            for pair in turns.windows(2) {
+                let begins = |turn: &AlertTransition| matches!(turn, AlertTransition::Begins { .. });
+                prop_assert!(begins(&pair[0].1) != begins(&pair[1].1));
+            }
+            // Three beginnings, then an hour of calm.
+            for some in turns.windows(8) {
+                prop_assert!(some[7].0 - some[0].0 >= 60, "{some:?}");
+            }
+        }
+
+        #[test]
+        fn what_is_stored_is_what_was(began in prop::collection::vec(0_u64..9, 0..3), alert: Option<String>) {
+            let standing = AlertState { alert, began_ms: began, ..AlertState::default() };
+            let text = serde_json::to_string(&standing).unwrap();
+            prop_assert_eq!(serde_json::from_str::<AlertState>(&text).unwrap(), standing);
+        }
+    }
+}

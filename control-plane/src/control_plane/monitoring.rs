@@ -1,0 +1,69 @@
+//! Startup of self-healing and alerting, which monitor the other components.
+
+use std::sync::Arc;
+
+use prometheus_client::registry::Registry;
+
+use crate::{
+    alerting::{self, Alerting, Sources},
+    analytics::LiveTrafficStats,
+    config::Config,
+    healing::{self, Cordons},
+    health::Monitor,
+    jobs::Jobs,
+    metrics::Metrics,
+    model::sealing::Sealer,
+    nodes::Nodes,
+    records::Records,
+    secrets::ServerTls,
+    sending::OutboundClient,
+    store::StoreError,
+};
+
+/// Dependencies of self-healing and alerting.
+#[derive(Debug)]
+pub(super) struct Parts<'a> {
+    pub(super) config: &'a Config,
+    pub(super) records: &'a Records,
+    pub(super) nodes: &'a Arc<Nodes>,
+    pub(super) live: &'a LiveTrafficStats,
+    pub(super) health: &'a Monitor,
+    pub(super) metrics: &'a Arc<Metrics>,
+    pub(super) tls: Option<&'a ServerTls>,
+    pub(super) sealer: Sealer,
+    pub(super) courier: &'a OutboundClient,
+}
+
+/// Starts self-healing and alerting.
+///
+/// # Errors
+/// Database errors.
+pub(super) async fn start(
+    parts: Parts<'_>,
+    registry: &mut Registry,
+    jobs: &Jobs,
+) -> Result<(Cordons, Alerting), StoreError> {
+    let Parts { config, records, nodes, live, .. } = parts;
+    let cordons = Cordons::start(&config.healing, records.store.clone(), jobs).await?;
+    let mending = healing::Parts {
+        records: records.clone(),
+        nodes: Arc::clone(nodes),
+        live: live.clone(),
+        cordons: cordons.clone(),
+    };
+    let registered = registry.sub_registry_with_prefix("wcdn_control");
+    healing::start(&config.healing, mending, registered, jobs);
+    let sources = Sources {
+        store: records.store.clone(),
+        nodes: Arc::clone(nodes),
+        cordons: cordons.clone(),
+        health: parts.health.clone(),
+        live: live.clone(),
+        metrics: Arc::clone(parts.metrics),
+        certificates: parts.tls.map(|tls| tls.certificates.clone()),
+        max_frost: config.storing.max_frost_per_day,
+    };
+    let (records, sealer, courier) = (records.clone(), parts.sealer, parts.courier.clone());
+    let telling = alerting::AlertingDeps { records, sources, sealer, courier };
+    Ok((cordons, Alerting::start(&config.alerts, telling, jobs)))
+}

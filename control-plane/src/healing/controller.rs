@@ -1,0 +1,334 @@
+//! The self-healing controller, which runs on the control plane that holds the job.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    future::pending,
+    sync::Arc,
+    time::Duration,
+};
+
+use serde_json::{Value, json};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use wcdn_proto::{
+    BlobId, ContentId, NodeId, Region,
+    pb::admin::v1::{LiveNode, NodeLoad},
+};
+
+use super::{
+    Shared, is_managed,
+    outliers::{self, NodeObservation, Outliers},
+    scaling::Scaling,
+    warming::{self, Warming, WarmupObservation},
+};
+use crate::{
+    model::{
+        audit::AuditDraft,
+        author::Author,
+        cordon::{Cause, Cordon},
+    },
+    nodes::tracker::{NodeStatus, State},
+    store::{
+        StoreError,
+        jobs::Fence,
+        now_ms,
+        traffic::{Step, Subject, TrafficFilter},
+    },
+};
+
+/// One run of the controller, for as long as this control plane holds the job.
+#[derive(Debug)]
+pub(super) struct HealingController {
+    shared: Arc<Shared>,
+    fence: Fence,
+}
+
+/// Intervals of the outlier, warm-up and scaling loops.
+const OUTLIER_INTERVAL: Duration = Duration::from_secs(5);
+const WARMUP_INTERVAL: Duration = Duration::from_secs(1);
+const SCALING_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Window over which errors are counted, in seconds.
+const ERROR_WINDOW_S: u64 = 30;
+
+/// How long a lost node still counts toward its region's size.
+const LOST_NODE_TTL: Duration = Duration::from_secs(3_600);
+
+/// Age at which an automatic cordon is stale. None should last this long.
+const STALE_MS: u64 = 2 * 3_600_000;
+
+/// Number of popular blobs preloaded on a new node, and the period over which popularity is measured.
+const WARMUP_BLOBS: usize = 300;
+const POPULARITY_WINDOW_MS: u64 = 24 * 3_600_000;
+
+impl HealingController {
+    pub(super) fn new(shared: Arc<Shared>, fence: Fence) -> Self {
+        Self { shared, fence }
+    }
+
+    pub(super) async fn run(self) {
+        tokio::join!(self.cordon_outliers(), self.warm(), self.scale());
+    }
+
+    /// Returns the cluster's nodes, except those lost long ago.
+    fn nodes(&self) -> Vec<NodeStatus> {
+        let mut nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
+        nodes.retain(|node| node.state != State::Lost || node.confirmed_ago < LOST_NODE_TTL);
+        nodes
+    }
+
+    async fn cordon_outliers(&self) {
+        let (mut round, mut outliers) = (every(OUTLIER_INTERVAL), Outliers::default());
+        loop {
+            round.tick().await;
+            self.lift_orphaned_cordons().await;
+            if !self.shared.config.cordon {
+                continue;
+            }
+            for action in outliers.evaluate(&self.observe_nodes(), now_ms()) {
+                let done = match &action {
+                    outliers::Action::Cordon { node, reason } => {
+                        self.cordon(node, Cause::Erring, reason).await
+                    }
+                    outliers::Action::Return { node, reason } => self.uncordon(node, reason).await,
+                };
+                log_failure("cordon", done);
+            }
+        }
+    }
+
+    /// Lifts orphaned cordons: the feature that set them was disabled, or the node is gone.
+    async fn lift_orphaned_cordons(&self) {
+        for cordon in self.shared.cordons.all() {
+            let is_stale =
+                cordon.cause != Cause::Hand && now_ms().saturating_sub(cordon.since_ms) >= STALE_MS;
+            if is_stale || !is_managed(&self.shared.config, cordon.cause) {
+                log_failure(
+                    "cordon",
+                    self.uncordon(
+                        &cordon.node,
+                        "the automatic cordon expired, or its self-healing feature was disabled",
+                    )
+                    .await,
+                );
+            }
+        }
+    }
+
+    fn observe_nodes(&self) -> Vec<NodeObservation> {
+        let live = by_node(self.shared.live.window(ERROR_WINDOW_S));
+        let seen = |node: NodeStatus| {
+            let told = live.get(node.who.node.as_str());
+            let figures = told.and_then(|told| told.figures).unwrap_or_default();
+            let cordon = self.shared.cordons.get(&node.who.node);
+            let erring = cordon.as_ref().filter(|cordon| cordon.cause == Cause::Erring);
+            NodeObservation {
+                is_up: node.state == State::Live && node.has_session,
+                is_out: cordon.is_some(),
+                erring_since_ms: erring.map(|cordon| cordon.since_ms),
+                heeds: self.shared.cordons.are_supported_by(&node.who.node),
+                requests: figures.requests,
+                errors: figures.server_errors,
+                cpu: told.and_then(|told| told.load).map_or(0.0, |load| cpu_utilization(&load)),
+                node: node.who.node,
+                region: node.who.region,
+            }
+        };
+        self.nodes().into_iter().map(seen).collect()
+    }
+
+    async fn warm(&self) {
+        if !self.shared.config.warm {
+            return pending().await;
+        }
+        let (mut round, mut warming) = (every(WARMUP_INTERVAL), Warming::default());
+        // Name of each warming node's preload job.
+        let mut given: HashMap<NodeId, String> = HashMap::new();
+        loop {
+            round.tick().await;
+            for action in warming.evaluate(&self.observe_warmup(&given), now_ms()) {
+                match action {
+                    warming::Action::Warm { node, region, cordon } => {
+                        match self.start_preload(&node, &region).await {
+                            Ok(Some(job)) => {
+                                if cordon {
+                                    let reason =
+                                        "the edge just started and its cache is still empty";
+                                    log_failure(
+                                        "warm",
+                                        self.cordon(&node, Cause::Cold, reason).await,
+                                    );
+                                }
+                                // Cancel the unfinished preload from the node's previous start.
+                                if let Some(former) = given.insert(node, job) {
+                                    self.shared.nodes.preloads.lock().forget(&former);
+                                }
+                            }
+                            // There is no traffic history yet, or too many preloads are running.
+                            Ok(None) => {}
+                            Err(error) => log_failure("warm", Err(error)),
+                        }
+                    }
+                    warming::Action::Return(node) => {
+                        if let Some(job) = given.remove(&node) {
+                            self.shared.nodes.preloads.lock().forget(&job);
+                        }
+                        log_failure("warm", self.uncordon(&node, "cache warm-up finished").await);
+                    }
+                }
+            }
+        }
+    }
+
+    fn observe_warmup(&self, given: &HashMap<NodeId, String>) -> Vec<WarmupObservation> {
+        let (live, nodes) = (by_node(self.shared.live.snapshot().nodes), self.nodes());
+        let preloads = self.shared.nodes.preloads.lock();
+        let is_warm = |node: &NodeId| {
+            let job = given.get(node).and_then(|job| preloads.standing(job));
+            job.is_none_or(|job| job.settled)
+        };
+        let started = |node: NodeStatus| {
+            let load = live.get(node.who.node.as_str()).and_then(|told| told.load);
+            let cordon = self.shared.cordons.get(&node.who.node);
+            let cold = cordon.as_ref().filter(|cordon| cordon.cause == Cause::Cold);
+            WarmupObservation {
+                incarnation: node.who.incarnation,
+                uptime_s: load.map(|load| load.uptime_s),
+                serves: node.state == State::Live && node.has_session && cordon.is_none(),
+                heeds: self.shared.cordons.are_supported_by(&node.who.node),
+                cold_since_ms: cold.map(|cordon| cordon.since_ms),
+                is_warm: is_warm(&node.who.node),
+                node: node.who.node,
+                region: node.who.region,
+            }
+        };
+        nodes.into_iter().map(started).collect()
+    }
+
+    /// Makes a node preload its region's most requested blobs of the last day, or those of all regions if its own has
+    /// no history. Returns the name of the preload job, if one started.
+    async fn start_preload(
+        &self,
+        node: &NodeId,
+        region: &Region,
+    ) -> Result<Option<String>, StoreError> {
+        let mut ids = self.popular_blobs(Some(region)).await?;
+        if ids.is_empty() {
+            ids = self.popular_blobs(None).await?;
+        }
+        if ids.is_empty() {
+            return Ok(None);
+        }
+        let mut preloads = self.shared.nodes.preloads.lock();
+        let job = preloads.begin_at(&ids, node, Instant::now(), now_ms()).ok();
+        if job.is_some() {
+            let detail = json!({"region": region.to_string(), "blobs": ids.len()});
+            self.record_audit("node.warm", node.to_string(), detail);
+        }
+        Ok(job)
+    }
+
+    async fn popular_blobs(&self, region: Option<&Region>) -> Result<Vec<BlobId>, StoreError> {
+        let (store, now_ms) = (&self.shared.records.store, now_ms());
+        let from_ms = now_ms.saturating_sub(POPULARITY_WINDOW_MS);
+        let asked = TrafficFilter {
+            name: region.map(ToString::to_string),
+            ..TrafficFilter::all(Subject::RegionContents, Step::Hour, from_ms, now_ms)
+        };
+        let mut taken = store.in_time(store.top_contents(&asked, false)).await?;
+        taken.sort_by_key(|taken| std::cmp::Reverse(taken.requests));
+        let contents =
+            taken.iter().filter_map(|taken| ContentId::try_from(&taken.content[..]).ok());
+        let (mut ids, log) = (Vec::<BlobId>::new(), self.shared.records.log.state().read());
+        for id in contents.map(|content| content.blob()) {
+            // Do not restore content that was removed from caches on purpose.
+            if ids.len() < WARMUP_BLOBS && !ids.contains(&id) && !log.was_removed(&id) {
+                ids.push(id);
+            }
+        }
+        Ok(ids)
+    }
+
+    async fn scale(&self) {
+        if !self.shared.config.scale {
+            return pending().await;
+        }
+        let (mut round, mut scaling) = (every(SCALING_INTERVAL), Scaling::default());
+        let _shown = self.shared.metrics.clear_on_drop();
+        let target = f64::from(self.shared.config.target_cpu) / 100.0;
+        loop {
+            round.tick().await;
+            let mut regions: BTreeMap<String, (u32, f64)> = BTreeMap::new();
+            for node in self.shared.live.snapshot().nodes {
+                let (nodes, sum) = regions.entry(node.region).or_default();
+                (*nodes, *sum) =
+                    (*nodes + 1, *sum + node.load.map_or(0.0, |load| cpu_utilization(&load)));
+            }
+            for (name, (nodes, sum)) in &regions {
+                let Ok(region) = name.parse::<Region>() else { continue };
+                let Some(wanted) = scaling.record_load(&region, *sum, target, now_ms()) else {
+                    continue;
+                };
+                tracing::info!(
+                    region = name,
+                    nodes,
+                    wanted,
+                    "recommended number of edges for the region changed"
+                );
+                let detail = json!({"nodes": nodes, "wanted": wanted});
+                self.record_audit("region.scale", name.clone(), detail);
+            }
+            let wanted = scaling.recommendations(|region| regions.contains_key(region.as_str()));
+            self.shared.metrics.set_wanted(&wanted);
+        }
+    }
+
+    /// Records an action in the audit log.
+    fn record_audit(&self, action: &str, target: String, detail: Value) {
+        let done = AuditDraft::system(action, target, detail);
+        let author = Author::internal(super::AUDIT_AUTHOR);
+        self.shared.records.audit.note(AuditDraft { author, ..done });
+    }
+
+    async fn cordon(&self, node: &NodeId, cause: Cause, reason: &str) -> Result<(), StoreError> {
+        let cordon = Cordon {
+            node: node.clone(),
+            cause,
+            reason: reason.to_owned(),
+            by: super::AUDIT_AUTHOR.to_owned(),
+            since_ms: now_ms(),
+        };
+        tracing::warn!(%node, reason, "edge cordoned");
+        let (store, by) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
+        store.in_time(store.cordon(&cordon, &by, Some(self.fence))).await?;
+        self.shared.cordons.refresh().await
+    }
+
+    async fn uncordon(&self, node: &NodeId, reason: &str) -> Result<(), StoreError> {
+        tracing::info!(%node, reason, "edge uncordoned");
+        let (store, by) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
+        store.in_time(store.uncordon(node, reason, &by, Some(self.fence))).await?;
+        self.shared.cordons.refresh().await
+    }
+}
+
+fn by_node(live: Vec<LiveNode>) -> HashMap<String, LiveNode> {
+    live.into_iter().map(|node| (node.node.clone(), node)).collect()
+}
+
+/// Returns CPU utilization; 1 means all cores are busy.
+fn cpu_utilization(load: &NodeLoad) -> f64 {
+    f64::from(load.cpu.min(1_000)) / 1_000.0
+}
+
+fn every(pause: Duration) -> Interval {
+    let mut round = interval(pause);
+    round.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    round
+}
+
+fn log_failure(what: &'static str, done: Result<(), StoreError>) {
+    if let Err(error) = done {
+        let error = &error as &dyn std::error::Error;
+        tracing::warn!(what, error, "database operation for self-healing failed; retrying");
+    }
+}

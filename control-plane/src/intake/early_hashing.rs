@@ -1,0 +1,80 @@
+//! Hashing of an upload while it arrives, with the state kept between its requests.
+
+use std::collections::HashMap;
+
+use parking_lot::Mutex;
+
+use super::{
+    Intake,
+    identity::{HashTask, UploadProgress},
+};
+
+/// Whether an upload is being hashed while it arrives.
+#[derive(Debug)]
+pub(super) enum EarlyHashing {
+    /// All data so far came through this control plane. Hashing can start once the file is large enough and disk space
+    /// is available.
+    Possible,
+    Begun(HashTask),
+    /// Other control planes received part of the data. If each caught up, the file would be hashed once per control
+    /// plane.
+    Impossible,
+}
+
+/// Hashing state of uploads between requests, by spool name. The [disk budget](super::identity) limits their number.
+#[derive(Debug, Default)]
+pub(super) struct PausedHashers(Mutex<HashMap<String, HashTask>>);
+
+impl EarlyHashing {
+    /// Reports how much of the spooled file `name` has arrived, starting the hashing if possible.
+    pub(super) fn on_progress(&mut self, intake: &Intake, name: &str, arrived: UploadProgress) {
+        let shared = &intake.0;
+        match self {
+            Self::Possible => {
+                let begun = shared.identifier.spawn_hash_task(
+                    &shared.spool,
+                    name,
+                    arrived,
+                    &shared.lifecycle,
+                );
+                *self = begun.map_or(Self::Possible, Self::Begun);
+            }
+            Self::Begun(following) => following.notify(arrived),
+            Self::Impossible => {}
+        }
+    }
+
+    /// Takes the running hash task, if any.
+    pub(super) fn take(&mut self) -> Option<HashTask> {
+        match std::mem::replace(self, Self::Impossible) {
+            Self::Begun(following) => Some(following),
+            Self::Possible | Self::Impossible => None,
+        }
+    }
+}
+
+impl PausedHashers {
+    /// Keeps the task for the next request if it has seen only acknowledged bytes. Other bytes may still be replaced.
+    pub(super) fn keep(&self, name: &str, following: HashTask, received: u64) {
+        let mut paused = self.0.lock();
+        paused.retain(|_, following| !following.is_finished());
+        if following.bytes_reported() == received {
+            paused.insert(name.to_owned(), following);
+        }
+    }
+
+    /// Returns the state with which an upload resumes at offset `received`.
+    pub(super) fn take(&self, name: &str, received: u64) -> EarlyHashing {
+        match self.0.lock().remove(name) {
+            Some(following) if following.bytes_reported() == received => {
+                EarlyHashing::Begun(following)
+            }
+            _ if received == 0 => EarlyHashing::Possible,
+            _ => EarlyHashing::Impossible,
+        }
+    }
+
+    pub(super) fn forget(&self, name: &str) {
+        self.0.lock().remove(name);
+    }
+}

@@ -1,0 +1,48 @@
+//! The hashes that are computed sequentially: the digest and the CID.
+
+use std::{fs::File, io, os::unix::fs::FileExt as _};
+
+use wcdn_ipfs::import;
+use wcdn_proto::BlobId;
+
+use super::Identity;
+
+/// Read size, small enough for the bytes to stay in the CPU cache for the second hash.
+const CHUNK_SIZE: usize = 256 << 10;
+
+/// Digest and CID hashers, fed in order from the first byte.
+#[derive(Debug, Default)]
+pub(super) struct SequentialHasher {
+    digest: blake3::Hasher,
+    cid: import::Hasher,
+    at: u64,
+}
+
+impl SequentialHasher {
+    /// Returns the number of bytes hashed.
+    pub(super) fn at(&self) -> u64 {
+        self.at
+    }
+
+    pub(super) fn update(&mut self, bytes: &[u8]) {
+        self.digest.update(bytes);
+        self.cid.update(bytes);
+        self.at += bytes.len() as u64;
+    }
+
+    /// Hashes `file` from the current offset up to `until`.
+    pub(super) fn read(&mut self, file: &File, until: u64) -> io::Result<()> {
+        let mut bytes = vec![0; CHUNK_SIZE];
+        while self.at < until {
+            let count = usize::try_from(until - self.at).unwrap_or(usize::MAX).min(CHUNK_SIZE);
+            file.read_exact_at(&mut bytes[..count], self.at)?;
+            self.update(&bytes[..count]);
+        }
+        Ok(())
+    }
+
+    /// Finalizes the hashes and combines them with the blob ID.
+    pub(super) fn finish(self, id: BlobId) -> Identity {
+        Identity { id, digest: *self.digest.finalize().as_bytes(), cid: self.cid.finish() }
+    }
+}

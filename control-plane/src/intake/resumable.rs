@@ -1,0 +1,398 @@
+//! Resumable uploads, which a client can continue from the last acknowledged offset on any control plane.
+
+use std::{pin::pin, time::Duration};
+
+use bytes::Bytes;
+use tokio::time::{Instant, sleep};
+use wcdn_proto::pb::admin::v1 as admin;
+
+use super::{
+    Checksum, Intake, UploadSpec, UploadStream,
+    early_hashing::EarlyHashing,
+    identity::UploadProgress,
+    spool_writer::{SpoolWriter, next_chunk},
+    writers::WriterGuard,
+};
+use crate::{
+    model::file::File,
+    refusal::Refusal,
+    spool::Spool,
+    store::{
+        now_ms,
+        uploads::{CreateUploadOutcome, Kind, SpoolCapacity, Upload, UploadLease, UploadedVersion},
+    },
+};
+
+/// Parameters of a new resumable upload.
+#[derive(Debug)]
+pub(crate) struct NewUpload {
+    /// A unique upload ID.
+    pub(crate) id: String,
+    /// ID of the API key that creates the upload.
+    pub(crate) key: String,
+    pub(crate) head: admin::UploadHead,
+    /// The metadata as it appeared in the request header.
+    pub(crate) metadata: String,
+    pub(crate) length: Option<u64>,
+    /// [`Kind::Whole`] or [`Kind::Part`].
+    pub(crate) kind: Kind,
+    /// See [`UploadSpec::max_file`].
+    pub(crate) max_file: u64,
+}
+
+/// Parameters of one request that appends to an upload.
+#[derive(Default)]
+pub(crate) struct Part {
+    /// Offset of the first byte.
+    pub(crate) at: u64,
+    /// Total length of the upload, if this request declares it.
+    pub(crate) length: Option<u64>,
+    /// Whether this part ends the upload.
+    pub(crate) is_last: bool,
+    /// Expected checksum. On a mismatch the whole part is discarded.
+    pub(crate) checksum: Option<Checksum>,
+}
+
+/// Exclusive write access to an upload. Released by [`UploadWriter::release`], or expires after a few seconds.
+#[derive(Debug)]
+pub(crate) struct UploadWriter {
+    intake: Intake,
+    upload: Upload,
+    turn: UploadLease,
+    seat: WriterGuard,
+    ahead: EarlyHashing,
+    /// See [`UploadSpec::max_file`].
+    max_file: u64,
+}
+
+/// Interval between progress checkpoints. Each one also renews the write lease.
+const LEASE_RENEW_INTERVAL: Duration = Duration::from_secs(2);
+
+/// How long spool space stays reserved for an idle upload. Longer than a client needs to reconnect.
+const SPACE_RESERVATION_MS: u64 = 10 * 60 * 1_000;
+
+impl Intake {
+    /// Creates an upload. Returns `None` if the ID already exists.
+    ///
+    /// # Errors
+    /// If the upload is too large, or the spool has no space for it.
+    pub(crate) async fn begin(&self, new: NewUpload) -> Result<Option<UploadWriter>, Refusal> {
+        let NewUpload { id, key, head, metadata, length, kind, max_file } = new;
+        self.check_file_size(max_file, length.unwrap_or(0))?;
+        let upload = Upload {
+            id,
+            key,
+            head,
+            metadata,
+            length,
+            received: 0,
+            kind,
+            spool: Spool::new_entry_name(),
+            expires_at_ms: self.expiry(),
+            became: None,
+        };
+        let space = SpoolCapacity {
+            free: self.0.spool.free_bytes().await?,
+            of_key: self.0.config.max_spool.bytes() / 2,
+            largest: self.size_limit(max_file),
+            silent_until_ms: upload.expires_at_ms.saturating_sub(SPACE_RESERVATION_MS),
+        };
+        match self.0.store.in_time(self.0.store.add_upload(&upload, Some(space))).await? {
+            CreateUploadOutcome::Yes(turn) => self.write(turn, upload, max_file).await.map(Some),
+            CreateUploadOutcome::Known => Ok(None),
+            CreateUploadOutcome::NoSpace => Err(Refusal::SpoolFull),
+        }
+    }
+
+    /// Acquires the write lease. The upload resumes at the acknowledged offset, or earlier if spooled bytes were lost.
+    ///
+    /// # Errors
+    /// [`Refusal::UploadBusy`] if another live writer holds the lease.
+    pub(crate) async fn resume(&self, id: &str, max_file: u64) -> Result<UploadWriter, Refusal> {
+        let taking = self.0.store.acquire_upload_lease(id, self.expiry());
+        let (turn, upload) = self.0.store.in_time(taking).await?.ok_or(Refusal::UploadBusy)?;
+        let mut writing = self.write(turn, upload, max_file).await?;
+        let Upload { spool, received, became, .. } = &writing.upload;
+        if became.is_none() {
+            let received = self.0.spool.truncate(&writing.turn, spool, *received).await?;
+            writing.ahead = self.0.paused.take(spool, received);
+            writing.upload.received = received;
+        }
+        Ok(writing)
+    }
+
+    async fn write(
+        &self,
+        turn: UploadLease,
+        upload: Upload,
+        max_file: u64,
+    ) -> Result<UploadWriter, Refusal> {
+        let seat = self.0.writers.take_over(&upload.id).await.ok_or(Refusal::UploadBusy)?;
+        Ok(UploadWriter {
+            intake: self.clone(),
+            upload,
+            turn,
+            seat,
+            ahead: EarlyHashing::Possible,
+            max_file,
+        })
+    }
+
+    /// Returns an upload that `key` created.
+    ///
+    /// # Errors
+    /// [`Refusal::NoUpload`], [`Refusal::UploadExpired`].
+    pub(crate) async fn upload(&self, id: &str, key: &str) -> Result<Upload, Refusal> {
+        let found = self.0.store.in_time(self.0.store.upload(id, key)).await?;
+        let upload = found.ok_or(Refusal::NoUpload)?;
+        if upload.expires_at_ms > now_ms() {
+            return Ok(upload);
+        }
+        self.delete_upload(id).await?;
+        Err(Refusal::UploadExpired)
+    }
+
+    /// Records an upload that was concatenated from partial uploads and is already a file.
+    pub(crate) async fn record_concatenated(&self, upload: Upload) -> Result<Upload, Refusal> {
+        let upload = Upload { expires_at_ms: self.expiry(), ..upload };
+        self.0.store.in_time(self.0.store.add_upload(&upload, None)).await?;
+        Ok(upload)
+    }
+
+    /// Deletes an upload and its spooled bytes. A file created from it is kept.
+    ///
+    /// # Errors
+    /// [`Refusal::UploadBusy`] if the upload is being turned into a file.
+    pub(crate) async fn delete_upload(&self, id: &str) -> Result<(), Refusal> {
+        // Preempt the current writer, whose upload is about to disappear.
+        let _seat = self.0.writers.take_over(id).await.ok_or(Refusal::UploadBusy)?;
+        self.delete_upload_as(id, None).await
+    }
+
+    /// Deletes an upload, unless a writer other than `by` holds its lease.
+    async fn delete_upload_as(&self, id: &str, by: Option<&UploadLease>) -> Result<(), Refusal> {
+        if let Some(name) = self.0.store.in_time(self.0.store.remove_upload(id, by)).await? {
+            self.remove(&name).await;
+        }
+        Ok(())
+    }
+
+    /// Reads a chunk of an upload at offset `at`. The result is empty at the end.
+    pub(crate) async fn read_chunk(&self, upload: &Upload, at: u64) -> Result<Bytes, Refusal> {
+        match at < upload.received {
+            true => Ok(self.0.spool.read(&upload.spool, at, 1 << 20).await?),
+            false => Ok(Bytes::new()),
+        }
+    }
+
+    /// Returns the expiry time of an upload that is written to now, as Unix time in milliseconds.
+    fn expiry(&self) -> u64 {
+        let after = self.0.config.expire_after.duration().as_millis();
+        now_ms().saturating_add(u64::try_from(after).unwrap_or(u64::MAX))
+    }
+}
+
+impl UploadWriter {
+    /// Returns the upload's current state.
+    pub(crate) fn upload(&self) -> &Upload {
+        &self.upload
+    }
+
+    /// Whether all bytes have been received.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.upload.length == Some(self.upload.received)
+    }
+
+    /// Appends a part. If the body is interrupted, the received bytes are kept unless the part has a checksum. The
+    /// final offset is saved when the lease is released.
+    ///
+    /// # Errors
+    /// If the part is rejected or incomplete.
+    pub(crate) async fn receive(
+        &mut self,
+        part: Part,
+        mut bytes: UploadStream<'_>,
+    ) -> Result<(), Refusal> {
+        let _room = self.intake.acquire_slot()?;
+        let Part { at, length, is_last, mut checksum } = part;
+        if at != self.upload.received {
+            return Err(Refusal::UploadOffset { offset: self.upload.received });
+        }
+        self.set_declared_length(length)?;
+        let (spool, name) = (self.intake.0.spool.clone(), self.upload.spool.clone());
+        let (turn, patience) = (self.turn.clone(), self.intake.0.patience);
+        let mut inlet = SpoolWriter::new(&spool, &name, Some(&turn), at);
+        let mut noted = Instant::now();
+        let ended = loop {
+            let next = tokio::select! {
+                biased;
+                () = self.seat.preempted() => Err(Refusal::UploadBusy),
+                next = next_chunk(&mut bytes, patience) => next,
+            };
+            let some = match next {
+                Ok(Some(some)) => some,
+                Ok(None) => break Ok(()),
+                Err(refusal) => break Err(refusal),
+            };
+            if let Some(checksum) = &mut checksum {
+                checksum.update(&some);
+            }
+            if let Err(refusal) = self.check_length(inlet.length() + some.len() as u64) {
+                break Err(refusal);
+            }
+            inlet.buffer(&some);
+            if let Err(error) = inlet.write().await {
+                break Err(error.into());
+            }
+            self.notify_hasher(inlet.written());
+            if noted.elapsed() >= LEASE_RENEW_INTERVAL {
+                // Do not checkpoint bytes that may still fail the checksum.
+                if checksum.is_none() {
+                    inlet.flush().await?;
+                    spool.sync(&name).await?;
+                    self.upload.received = inlet.written();
+                }
+                self.save_progress(true).await?;
+                noted = Instant::now();
+            }
+        };
+        let written = inlet.flush().await.map_err(Refusal::from);
+        let ended = ended.and(written);
+        if let Some(checksum) = checksum {
+            let fits = checksum.matches();
+            if ended.is_err() || !fits {
+                // The background hasher may have read the discarded bytes.
+                self.ahead = EarlyHashing::Impossible;
+                spool.truncate(&turn, &name, at).await?;
+                return ended.and(Err(Refusal::ChecksumDiffers));
+            }
+        }
+        self.notify_hasher(inlet.written());
+        spool.sync(&name).await?;
+        self.upload.received = inlet.written();
+        if is_last && ended.is_ok() && self.upload.length.is_none() {
+            self.upload.length = Some(self.upload.received);
+        }
+        ended
+    }
+
+    /// Turns the complete upload into a file. After a permanent failure the upload is deleted; after a retryable one it
+    /// is kept.
+    ///
+    /// # Errors
+    /// If the file cannot be created.
+    pub(crate) async fn finish(mut self, head: &UploadSpec) -> Result<(Upload, File), Refusal> {
+        let following = self.ahead.take();
+        let Upload { spool, received, .. } = &self.upload;
+        let admitting = self.intake.admit(head, spool, *received, following, Some(&self.turn));
+        let admitted = self.with_lease(admitting).await;
+        match admitted {
+            Ok(file) => {
+                let (spool, became) = (String::new(), Some(UploadedVersion::of(&file)));
+                Ok((Upload { spool, became, ..self.upload }, file))
+            }
+            Err(refusal)
+                if refusal.retry_after().is_some() || matches!(refusal, Refusal::SpoolFull) =>
+            {
+                self.release().await?;
+                Err(refusal)
+            }
+            Err(refusal) => {
+                self.intake.delete_upload_as(&self.upload.id, Some(&self.turn)).await?;
+                Err(refusal)
+            }
+        }
+    }
+
+    /// Releases the write lease and returns the upload's state.
+    pub(crate) async fn release(mut self) -> Result<Upload, Refusal> {
+        self.save_progress(false).await?;
+        // The next writer waits for this one's slot, so it will find the paused hasher.
+        if let Some(following) = self.ahead.take() {
+            self.intake.0.paused.keep(&self.upload.spool, following, self.upload.received);
+        }
+        Ok(self.upload)
+    }
+
+    /// Notifies the background hasher of newly spooled bytes. Partial uploads are skipped: only their concatenation
+    /// needs an ID.
+    fn notify_hasher(&mut self, there: u64) {
+        let Upload { kind, spool, length, .. } = &self.upload;
+        if *kind == Kind::Whole {
+            let largest = self.intake.size_limit(self.max_file);
+            self.ahead.on_progress(
+                &self.intake,
+                spool,
+                UploadProgress { there, length: *length, largest },
+            );
+        }
+    }
+
+    /// Runs `work` while renewing the lease. `work` is polled during a renewal, because both may need the single write
+    /// connection.
+    async fn with_lease<T>(&self, work: impl Future<Output = T>) -> T {
+        let mut work = pin!(work);
+        loop {
+            tokio::select! {
+                done = work.as_mut() => return done,
+                () = self.renew() => {}
+            }
+        }
+    }
+
+    /// Waits one interval, then renews the lease.
+    async fn renew(&self) {
+        sleep(LEASE_RENEW_INTERVAL).await;
+        let store = &self.intake.0.store;
+        let upload = Upload { expires_at_ms: self.intake.expiry(), ..self.upload.clone() };
+        // Errors are ignored: a writer that has taken over reaches the same result.
+        drop(store.in_time(store.save_upload_progress(&self.turn, &upload, true)).await);
+    }
+
+    /// Validates and records the total length, if the request declares one.
+    fn set_declared_length(&mut self, said: Option<u64>) -> Result<(), Refusal> {
+        let Some(said) = said else { return Ok(()) };
+        let received = self.upload.received;
+        match self.upload.length {
+            Some(known) if known == said => Ok(()),
+            Some(known) => {
+                Err(length_mismatch(format!("is {said}, but an earlier request declared {known}")))
+            }
+            None if said >= received => {
+                self.intake.check_file_size(self.max_file, said)?;
+                self.upload.length = Some(said);
+                Ok(())
+            }
+            None => Err(length_mismatch(format!(
+                "is {said}, but {received} bytes were already received"
+            ))),
+        }
+    }
+
+    /// Checks that the upload may grow to `length` bytes.
+    fn check_length(&self, length: u64) -> Result<(), Refusal> {
+        self.intake.check_file_size(self.max_file, length)?;
+        match self.upload.length {
+            Some(most) if length > most => {
+                Err(length_mismatch(format!("is {most}, but more bytes than that were sent")))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Saves the upload's progress. Keeps the lease if `goes_on`, and releases it otherwise.
+    async fn save_progress(&mut self, goes_on: bool) -> Result<(), Refusal> {
+        let store = &self.intake.0.store;
+        self.upload.expires_at_ms = self.intake.expiry();
+        let noting = store.save_upload_progress(&self.turn, &self.upload, goes_on);
+        if store.in_time(noting).await? { Ok(()) } else { Err(Refusal::UploadBusy) }
+    }
+}
+
+/// Builds the error for a conflict with the declared length. Bytes received earlier are kept.
+fn length_mismatch(problem: String) -> Refusal {
+    Refusal::invalid("Upload-Length", problem)
+}
+
+#[cfg(test)]
+mod tests;

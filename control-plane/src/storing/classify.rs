@@ -1,0 +1,295 @@
+//! Classifies publisher failures. Performs no I/O.
+
+use std::time::Duration;
+
+use wcdn_proto::{BlobId, QuiltPatchId};
+use wcdn_tusky::TuskyError;
+use wcdn_walrus::{Outage, PublisherError};
+
+/// The classification of a failed attempt to store a blob.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct ClassifiedFailure {
+    /// Label value for metrics.
+    pub(super) reason: &'static str,
+    /// Human-readable description, phrased to follow the publisher's name.
+    pub(super) told: String,
+    /// Whether a retry at the same publisher may succeed.
+    pub(super) may_pass: bool,
+    /// Whether the failure persists until an operator intervenes.
+    pub(super) needs_operator: bool,
+    pub(super) paid: PaymentState,
+}
+
+/// What a publisher may have paid for during a failed attempt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum PaymentState {
+    Nothing,
+    /// A different blob.
+    InVain,
+    /// This blob, which it may still be storing. Another publisher would pay for it again.
+    ForIt,
+    /// The blob or nothing: an empty wallet and a certify transaction that fails after the payment give the same 500.
+    Perhaps,
+}
+
+/// Failure reason for an internal publisher error, which is also the symptom of an empty wallet.
+pub(super) const REASON_INTERNAL: &str = "internal";
+
+/// Failure reason for a Tusky account that is full or unpaid.
+pub(super) const REASON_QUOTA: &str = "quota";
+
+/// Failure reason for overload, which does not count against the publisher's health.
+pub(super) const REASON_BUSY: &str = "busy";
+
+/// Failure reason for an upload that could not be read completely from the spool.
+pub(super) const REASON_SPOOL_READ: &str = "unread";
+
+/// Failure reason for an upload above the publisher's size limit.
+pub(super) const REASON_TOO_LARGE: &str = "too_large";
+
+/// Maximum number of characters kept from a publisher's error message.
+const MAX_MESSAGE_CHARS: usize = 200;
+
+impl ClassifiedFailure {
+    fn retryable(reason: &'static str, told: impl Into<String>) -> Self {
+        let told = told.into();
+        Self { reason, told, may_pass: true, needs_operator: true, paid: PaymentState::Nothing }
+    }
+
+    /// Marks the failure as transient: the publisher is busy, slow or unreachable.
+    fn transient(self) -> Self {
+        Self { needs_operator: false, ..self }
+    }
+
+    fn permanent(reason: &'static str, told: impl Into<String>) -> Self {
+        Self { may_pass: false, ..Self::retryable(reason, told) }
+    }
+
+    fn retryable_after_payment(reason: &'static str, told: impl Into<String>) -> Self {
+        Self { paid: PaymentState::ForIt, ..Self::retryable(reason, told) }
+    }
+
+    /// Classifies an error from a Walrus publisher.
+    pub(super) fn from_publisher_error(error: &PublisherError) -> Self {
+        use PublisherError as E;
+        match error {
+            E::Connect { .. } => match error.outage() {
+                Some(Outage::Broken) | None => {
+                    Self::retryable_after_payment("broken", "dropped the connection").transient()
+                }
+                Some(Outage::Private) => Self::retryable(
+                    "private",
+                    "has a private address; add it to the configuration file, or set health.allow_private",
+                ),
+                Some(Outage::Name | Outage::Connect | Outage::Tls) => {
+                    Self::retryable("unreachable", "is unreachable").transient()
+                }
+            },
+            E::Identifier { .. } => Self::permanent("refused", error.to_string()),
+            // Walrus reports a quilt above --max-quilt-body-size as a form that it cannot parse.
+            E::BadRequest { reason, message }
+                if reason == "MALFORMED_REQUEST" && message.contains("parse multipart form") =>
+            {
+                Self::from_publisher_error(&E::TooLarge)
+            }
+            E::BadRequest { message, .. } => Self::permanent(
+                "refused",
+                format!("rejected the upload: {}", sanitize_message(message)),
+            ),
+            E::Token { reason } => Self::retryable(
+                "token",
+                format!("rejected the token ({reason}); check storing.tokens"),
+            ),
+            E::TokenExpired => Self::retryable(
+                "token",
+                "rejected the token as expired; check that the clocks are in sync",
+            ),
+            E::TooLarge => Self::permanent(REASON_TOO_LARGE, "rejected the file as too large"),
+            E::TooManyRequests => Self::retryable(REASON_BUSY, "is overloaded").transient(),
+            E::Blocked => Self::permanent("blocked", "rejected the file for legal reasons"),
+            E::InsufficientConfirmations => Self::retryable_after_payment(
+                "unconfirmed",
+                "did not get enough confirmations from storage nodes in time",
+            )
+            .transient(),
+            E::Internal { .. } => Self {
+                paid: PaymentState::Perhaps,
+                ..Self::retryable(
+                    REASON_INTERNAL,
+                    "failed to store the file; its wallet may be empty",
+                )
+            },
+            E::Unexpected { status } => {
+                let told = format!("returned {status}; check that the URL points to a publisher");
+                // A proxy in front of the publisher may have timed out.
+                match status.is_server_error() {
+                    true => Self::retryable_after_payment("unexpected", told).transient(),
+                    false => Self::retryable("unexpected", told),
+                }
+            }
+            E::MarkedInvalid { .. } => {
+                Self::permanent("refused", "reported that the blob is marked invalid")
+            }
+            E::Failed { phase, message } => {
+                let told =
+                    format!("failed to {}: {}", sanitize_message(phase), sanitize_message(message));
+                Self::retryable_after_payment("failed", told)
+            }
+            E::Answer { why } => Self::retryable_after_payment(
+                "unexpected",
+                format!("returned an invalid response: {why}"),
+            ),
+        }
+    }
+
+    /// Classifies an error from Tusky. Data that was already received stays there, and the upload resumes from it.
+    pub(super) fn from_tusky_error(error: &TuskyError) -> Self {
+        use TuskyError as E;
+        match error {
+            E::Connect { .. } => match error.outage() {
+                Some(Outage::Broken) | None => {
+                    Self::retryable("broken", "dropped the connection").transient()
+                }
+                Some(_) => Self::retryable("unreachable", "is unreachable").transient(),
+            },
+            E::BadRequest { message } => Self::permanent(
+                "refused",
+                format!("rejected the upload: {}", sanitize_message(message)),
+            ),
+            E::Key { message } | E::Forbidden { message } => {
+                let told = format!(
+                    "rejected the API key (check storing.tokens): {}",
+                    sanitize_message(message)
+                );
+                Self::retryable("token", told)
+            }
+            E::Quota { message } => {
+                let told = format!(
+                    "is out of storage quota or requires payment: {}",
+                    sanitize_message(message)
+                );
+                Self::retryable(REASON_QUOTA, told)
+            }
+            E::Conflict { .. } | E::TooManyRequests { .. } => {
+                Self::retryable(REASON_BUSY, "is overloaded").transient()
+            }
+            E::TooLarge => Self::permanent(REASON_TOO_LARGE, "rejected the file as too large"),
+            E::Empty => Self::permanent("empty", "does not accept empty files"),
+            E::Failing { status, .. } => {
+                Self::retryable("failing", format!("failed with status {status}")).transient()
+            }
+            E::NotFound => {
+                Self::retryable("unexpected", "returned 404; check the Tusky URL and dialect")
+            }
+            E::Unexpected { status } => Self::retryable(
+                "unexpected",
+                format!("returned {status}; check the Tusky URL and dialect"),
+            ),
+            // The next attempt resumes after the data that was received.
+            E::Silent { waited } => {
+                Self { paid: PaymentState::Nothing, ..Self::timed_out(*waited) }
+            }
+            E::SessionLost => Self::retryable("lost", "lost the upload session").transient(),
+            E::Answer { why } => {
+                Self::retryable("unexpected", format!("returned an invalid response: {why}"))
+            }
+        }
+    }
+
+    /// Classifies a timeout.
+    pub(super) fn timed_out(waited: Duration) -> Self {
+        Self::retryable_after_payment(
+            "silent",
+            format!("did not respond within {} s", waited.as_secs()),
+        )
+        .transient()
+    }
+
+    /// Classifies a response that reports an unexpected blob ID.
+    pub(super) fn blob_id_mismatch(found: &BlobId, wanted: &BlobId) -> Self {
+        let told = format!("returned blob ID {found}, but the uploaded data has blob ID {wanted}");
+        Self { paid: PaymentState::InVain, ..Self::retryable("other_blob", told) }
+    }
+
+    /// Classifies a quilt patch whose data failed verification.
+    pub(super) fn patch_mismatch(found: &QuiltPatchId, wanted: &BlobId) -> Self {
+        let told = format!("stored {found}, whose data does not match blob ID {wanted}");
+        Self { paid: PaymentState::InVain, ..Self::retryable("other_blob", told) }
+    }
+
+    /// Classifies a spool read error, which is not the publisher's fault.
+    pub(super) fn spool_read_failed() -> Self {
+        Self::retryable(
+            REASON_SPOOL_READ,
+            "received only part of the file because the rest cannot be read from the spool",
+        )
+    }
+}
+
+/// Reduces a remote error message to one line of limited length.
+fn sanitize_message(text: &str) -> String {
+    text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(MAX_MESSAGE_CHARS).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use http::StatusCode;
+
+    use super::*;
+
+    fn of(status: u16, body: &str) -> ClassifiedFailure {
+        let status = StatusCode::from_u16(status).unwrap();
+        ClassifiedFailure::from_publisher_error(&PublisherError::from_parts(status, body))
+    }
+
+    #[test]
+    fn what_another_publisher_might_do_and_this_one_never_is_told_from_what_passes() {
+        use PaymentState::{ForIt, Nothing, Perhaps};
+        for (status, reason, may_pass, paid) in [
+            (400, "refused", false, Nothing),
+            (413, REASON_TOO_LARGE, false, Nothing),
+            (451, "blocked", false, Nothing),
+            (429, REASON_BUSY, true, Nothing),
+            (500, REASON_INTERNAL, true, Perhaps),
+            (502, "unexpected", true, ForIt),
+            (504, "unconfirmed", true, ForIt),
+            (404, "unexpected", true, Nothing),
+        ] {
+            let verdict = of(status, "words\nof its own");
+            let found = (verdict.reason, verdict.may_pass, verdict.paid);
+            assert_eq!(found, (reason, may_pass, paid), "{status}");
+            assert!(!verdict.told.contains('\n'));
+        }
+    }
+
+    #[test]
+    fn somebody_is_needed_unless_the_publisher_is_busy_slow_or_away() {
+        for (status, needs_operator) in [
+            (400, true),
+            (404, true),
+            (413, true),
+            (429, false),
+            (500, true),
+            (502, false),
+            (503, false),
+            (504, false),
+        ] {
+            assert_eq!(of(status, "words").needs_operator, needs_operator, "{status}");
+        }
+        assert!(!ClassifiedFailure::timed_out(Duration::from_secs(60)).needs_operator);
+        assert!(ClassifiedFailure::spool_read_failed().needs_operator);
+        let quota = TuskyError::Quota { message: String::new() };
+        assert!(ClassifiedFailure::from_tusky_error(&quota).needs_operator);
+        let silent = TuskyError::Silent { waited: Duration::from_secs(60) };
+        assert!(!ClassifiedFailure::from_tusky_error(&silent).needs_operator);
+    }
+
+    #[test]
+    fn another_blob_is_shown_with_both_ids() {
+        let [found, wanted] = [1, 2].map(|n| BlobId::from_bytes([n; 32]));
+        let verdict = ClassifiedFailure::blob_id_mismatch(&found, &wanted);
+        assert!(verdict.told.contains(&found.to_string()));
+        assert!(verdict.told.contains(&wanted.to_string()));
+        assert_eq!(verdict.paid, PaymentState::InVain, "another one may do better");
+    }
+}

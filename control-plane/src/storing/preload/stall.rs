@@ -1,0 +1,64 @@
+//! Stall detection for preloads, so that a region that reaches no origin does not delay the others.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+use wcdn_proto::pb::admin::v1::PreloadedRegion;
+
+use super::is_done;
+
+/// Time without progress after which a preload is stalled, once one region has shown that the blobs are available.
+const GRACE: Duration = Duration::from_secs(10);
+
+/// Progress tracker that records when any region last fetched a blob.
+#[derive(Debug)]
+pub(super) struct StallDetector {
+    fetched: u64,
+    since: Instant,
+}
+
+impl StallDetector {
+    pub(super) fn new(began: Instant) -> Self {
+        Self { fetched: 0, since: began }
+    }
+
+    /// Updates the progress and returns whether the preload is stalled. A region whose fetches all failed does not show
+    /// that the blobs are available, and a slow region is not stalled.
+    pub(super) fn is_stuck(&mut self, regions: &[PreloadedRegion], now: Instant) -> bool {
+        let fetched = regions.iter().map(|region| u64::from(region.done)).sum();
+        if fetched != self.fetched {
+            *self = Self { fetched, since: now };
+        }
+        let is_shown = regions.iter().any(|region| is_done(region) && region.done > 0);
+        is_shown && now > self.since + GRACE
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// At each look: its second, and how many of three each of two regions has fetched, and failed with.
+    fn stuck<const N: usize>(looks: [(u64, [(u32, u32); 2]); N]) -> [bool; N] {
+        let began = Instant::now();
+        let mut stall = StallDetector::new(began);
+        looks.map(|(second, regions)| {
+            let region =
+                |(done, failed)| PreloadedRegion { wanted: 3, done, failed, ..Default::default() };
+            stall.is_stuck(&regions.map(region), began + Duration::from_secs(second))
+        })
+    }
+
+    #[test]
+    fn a_region_is_stuck_that_gets_nothing_of_what_another_has() {
+        let looks = [(1, [(3, 0), (0, 0)]), (7, [(3, 0), (0, 1)]), (12, [(3, 0), (0, 2)])];
+        assert_eq!(stuck(looks), [false, false, true]);
+    }
+
+    #[test]
+    fn one_that_is_slow_is_not_and_one_that_fails_at_once_hurries_nobody() {
+        let slow = [(1, [(3, 0), (0, 0)]), (10, [(3, 0), (1, 0)]), (19, [(3, 0), (1, 0)])];
+        assert_eq!(stuck(slow), [false; 3]);
+        assert_eq!(stuck([(1, [(0, 3), (0, 0)]), (500, [(0, 3), (0, 0)])]), [false; 2]);
+    }
+}

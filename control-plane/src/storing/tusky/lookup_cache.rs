@@ -1,0 +1,104 @@
+//! A cache that runs one lookup per key at a time. Concurrent callers do not wait for it; they retry later.
+
+use std::collections::VecDeque;
+
+use parking_lot::Mutex;
+
+/// Cached values in insertion order. `None` marks a lookup in progress.
+#[derive(Debug)]
+pub(super) struct LookupCache<K, V>(Mutex<VecDeque<(K, Option<V>)>>);
+
+/// The cache state of one key.
+#[derive(Debug)]
+pub(super) enum CacheLookup<'a, K: PartialEq, V> {
+    Known(V),
+    /// Not cached. The caller must perform the lookup.
+    Open(LookupGuard<'a, K, V>),
+    /// Another caller is performing the lookup.
+    Sought,
+}
+
+/// The exclusive right to look up a key. Dropping it lets the next caller try.
+#[derive(Debug)]
+pub(super) struct LookupGuard<'a, K: PartialEq, V> {
+    findings: &'a LookupCache<K, V>,
+    key: K,
+}
+
+/// Capacity of the cache. One entry can be large: a quilt has up to 666 files.
+const MAX_ENTRIES: usize = 256;
+
+impl<K, V> Default for LookupCache<K, V> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<K: PartialEq + Clone, V: Clone> LookupCache<K, V> {
+    pub(super) fn lookup(&self, key: &K) -> CacheLookup<'_, K, V> {
+        let mut all = self.0.lock();
+        match all.iter().find(|(known, _)| known == key) {
+            Some((_, Some(value))) => CacheLookup::Known(value.clone()),
+            Some((_, None)) => CacheLookup::Sought,
+            None => {
+                all.push_back((key.clone(), None));
+                CacheLookup::Open(LookupGuard { findings: self, key: key.clone() })
+            }
+        }
+    }
+
+    /// Removes a stale entry.
+    pub(super) fn invalidate(&self, key: &K) {
+        self.0.lock().retain(|(known, _)| known != key);
+    }
+}
+
+impl<K: PartialEq, V> LookupGuard<'_, K, V> {
+    pub(super) fn complete(self, value: V) {
+        let mut all = self.findings.0.lock();
+        if let Some((_, known)) = all.iter_mut().find(|(key, _)| *key == self.key) {
+            *known = Some(value);
+        }
+        let oldest = all.iter().position(|(_, known)| known.is_some());
+        if let Some(oldest) = oldest.filter(|_| all.len() > MAX_ENTRIES) {
+            all.remove(oldest);
+        }
+    }
+}
+
+impl<K: PartialEq, V> Drop for LookupGuard<'_, K, V> {
+    fn drop(&mut self) {
+        self.findings.0.lock().retain(|(key, known)| known.is_some() || *key != self.key);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_finds_it_out_and_the_next_does_if_that_one_fails() {
+        let findings = LookupCache::default();
+        for is_found in [false, true] {
+            let CacheLookup::Open(search) = findings.lookup(&1) else { panic!("nobody is at it") };
+            assert!(matches!(findings.lookup(&1), CacheLookup::Sought));
+            if is_found {
+                search.complete("one");
+            }
+        }
+        assert!(matches!(findings.lookup(&1), CacheLookup::Known("one")));
+        findings.invalidate(&1);
+        assert!(matches!(findings.lookup(&1), CacheLookup::Open(_)));
+    }
+
+    #[test]
+    fn the_oldest_is_forgotten_for_the_latest() {
+        let findings = LookupCache::default();
+        for key in 0..=MAX_ENTRIES {
+            let CacheLookup::Open(search) = findings.lookup(&key) else { panic!("{key}") };
+            search.complete(());
+        }
+        assert!(matches!(findings.lookup(&MAX_ENTRIES), CacheLookup::Known(())));
+        assert!(matches!(findings.lookup(&0), CacheLookup::Open(_)));
+    }
+}

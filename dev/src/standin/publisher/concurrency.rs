@@ -1,0 +1,38 @@
+//! A publisher's concurrency limit: a fixed number of active requests and an equally long queue.
+
+use axum::response::Response;
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+use crate::standin::answer::too_many;
+
+/// The concurrency limiter of one route.
+#[derive(Debug)]
+pub(super) struct ConcurrencyLimiter {
+    all: Semaphore,
+    working: Semaphore,
+}
+
+/// The permits that an active request holds.
+pub(super) type RequestPermits<'a> = [SemaphorePermit<'a>; 2];
+
+/// Limits on active and queued requests.
+const MAX_ACTIVE: usize = 8;
+const MAX_QUEUED: usize = 8;
+
+impl Default for ConcurrencyLimiter {
+    fn default() -> Self {
+        Self { all: Semaphore::new(MAX_ACTIVE + MAX_QUEUED), working: Semaphore::new(MAX_ACTIVE) }
+    }
+}
+
+impl ConcurrencyLimiter {
+    /// Waits until the request may run.
+    ///
+    /// # Errors
+    /// Returns the overload response if the queue is full.
+    pub(super) async fn acquire(&self) -> Result<RequestPermits<'_>, Response> {
+        let place = self.all.try_acquire().map_err(|_| too_many("publisher"))?;
+        let turn = self.working.acquire().await.expect("nobody closes the room");
+        Ok([place, turn])
+    }
+}

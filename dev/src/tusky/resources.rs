@@ -1,0 +1,112 @@
+//! An account's resources, stored as JSON objects with an ID.
+
+use std::{
+    collections::BTreeMap,
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+use serde_json::{Map, Value};
+
+use super::error::ApiError;
+
+/// A resource in its v1 JSON form.
+pub(super) type Resource = Map<String, Value>;
+
+/// The type of a resource.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    Vault,
+    Folder,
+    File,
+    Member,
+    ApiKey,
+    Nft,
+    Collection,
+}
+
+/// All resources of an account.
+#[derive(Debug, Default)]
+pub(super) struct Resources(BTreeMap<(Kind, String), Resource>);
+
+impl Resources {
+    /// Adds a resource with creation and update times, and generates an ID if it has none.
+    pub(super) fn add(&mut self, kind: Kind, mut thing: Resource) -> Resource {
+        thing.retain(|_, value| !value.is_null());
+        let id = thing.entry("id").or_insert_with(|| new_id().into());
+        let id = id.as_str().unwrap_or_default().to_owned();
+        for key in ["createdAt", "updatedAt"] {
+            thing.insert(key.to_owned(), now().into());
+        }
+        self.0.insert((kind, id), thing.clone());
+        thing
+    }
+
+    pub(super) fn get(&self, kind: Kind, id: &str) -> Result<&Resource, ApiError> {
+        self.0.get(&(kind, id.to_owned())).ok_or(ApiError::NOT_FOUND)
+    }
+
+    /// Merges the non-null fields of `by` into a resource.
+    pub(super) fn change(
+        &mut self,
+        kind: Kind,
+        id: &str,
+        by: Resource,
+    ) -> Result<Resource, ApiError> {
+        let thing = self.0.get_mut(&(kind, id.to_owned())).ok_or(ApiError::NOT_FOUND)?;
+        thing.extend(by.into_iter().filter(|(_, value)| !value.is_null()));
+        thing.insert("updatedAt".to_owned(), now().into());
+        Ok(thing.clone())
+    }
+
+    pub(super) fn remove(&mut self, kind: Kind, id: &str) {
+        self.0.remove(&(kind, id.to_owned()));
+    }
+
+    pub(super) fn all(&self, kind: Kind) -> impl Iterator<Item = &Resource> {
+        self.0.iter().filter(move |((it, _), _)| *it == kind).map(|(_, thing)| thing)
+    }
+
+    /// Returns all descendants of a folder or vault.
+    pub(super) fn descendants(&self, id: &str) -> Vec<(Kind, String)> {
+        let (mut found, mut around) = (Vec::new(), vec![id.to_owned()]);
+        while let Some(parent) = around.pop() {
+            for kind in [Kind::Folder, Kind::File] {
+                let inside = self.all(kind).filter(|thing| text(thing, "parentId") == parent);
+                let inside: Vec<_> = inside.map(|thing| text(thing, "id").to_owned()).collect();
+                if kind == Kind::Folder {
+                    around.extend(inside.iter().cloned());
+                }
+                found.extend(inside.into_iter().map(|id| (kind, id)));
+            }
+        }
+        found
+    }
+}
+
+/// Returns a string field, or an empty string if it is absent.
+pub(super) fn text<'a>(thing: &'a Resource, key: &str) -> &'a str {
+    thing.get(key).and_then(Value::as_str).unwrap_or_default()
+}
+
+/// Returns whether a resource is in the trash.
+pub(super) fn is_trashed(thing: &Resource) -> bool {
+    text(thing, "status") == "deleted"
+}
+
+/// Generates a random UUID.
+pub(super) fn new_id() -> String {
+    let (a, b, c): (u32, u16, u64) = rand::random();
+    let (d, e) = (b & 0xfff, c & 0xffff_ffff_ffff);
+    format!("{a:08x}-{b:04x}-4{d:03x}-a{d:03x}-{e:012x}")
+}
+
+/// Returns the current time in the v1 format: Unix milliseconds as a string.
+pub(super) fn now() -> String {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().to_string()
+}
+
+/// Returns the time `days` days from now, as a string of Unix milliseconds.
+pub(super) fn in_days(days: u64) -> String {
+    let then = SystemTime::now() + std::time::Duration::from_secs(days * 86_400);
+    then.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis().to_string()
+}

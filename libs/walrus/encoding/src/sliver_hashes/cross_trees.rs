@@ -1,0 +1,104 @@
+//! Builds the Merkle trees of a batch of rows or columns, and their subtrees in the trees of the crossing lines.
+
+use super::{
+    CODE,
+    cells::Cells,
+    trees::{Node, Trees},
+};
+use crate::{lanes::Lanes, merkle::Digest};
+
+/// Number of rows or columns per step. A power of two, so that each step forms complete subtrees.
+pub(super) const PART: usize = 64;
+
+/// Height of the subtree that covers one part.
+pub(super) const PART_LEVEL: usize = PART.ilog2() as usize;
+
+/// Number of symbol tiles hashed between pauses: about 50 microseconds for short symbols.
+pub(super) const TILES_PER_PAUSE: usize = 8;
+
+/// The hashes computed for the rows or columns of one step.
+#[derive(Debug)]
+pub(super) struct Part<L: Lanes> {
+    /// Merkle roots of the step's own lines.
+    pub(super) roots: Vec<Digest>,
+    /// Roots of the subtrees that cover this step in the crossing lines, packed in SIMD lanes.
+    pub(super) across: Vec<Node<L>>,
+}
+
+/// An incremental builder for the trees of the lines that cross a part. Each push adds one leaf per SIMD lane.
+///
+/// It works like a binary counter: each level holds at most one finished subtree, and two merge into the next level.
+pub(super) struct CrossTreeBuilder<'a, L: Lanes> {
+    trees: &'a Trees<L>,
+    /// The first line that is hashed here; a multiple of [`PART`].
+    from: usize,
+    levels: Vec<Vec<Node<L>>>,
+    /// Number of pushes so far.
+    count: usize,
+    roots: Vec<Digest>,
+}
+
+impl<'a, L: Lanes> CrossTreeBuilder<'a, L> {
+    /// Number of tree levels within a tile.
+    const BASE: usize = L::N.ilog2() as usize;
+
+    /// Creates a builder for the lines starting at `from`. Earlier lines are hashed elsewhere.
+    pub(super) fn new(trees: &'a Trees<L>, from: usize) -> Self {
+        let level = vec![trees.zero(0); (CODE - from) / L::N];
+        let levels = vec![level; PART_LEVEL - Self::BASE + 1];
+        Self { trees, from, levels, count: 0, roots: Vec::with_capacity(PART) }
+    }
+
+    /// Adds the rows or columns in the cells, starting at a lane, or zeros if `symbols` is `None`. `before` holds their
+    /// subtree roots for the lines that are hashed elsewhere, one per part.
+    pub(super) fn push(
+        &mut self,
+        symbols: Option<(&Cells, usize)>,
+        mut before: Vec<Node<L>>,
+        pause: &mut dyn FnMut(),
+    ) {
+        let Self { trees, levels, from, .. } = self;
+        let finished = self.count.trailing_ones() as usize;
+        let mut nodes = vec![trees.zero(Self::BASE); (CODE - *from) / L::N];
+        for (at, own) in nodes.iter_mut().enumerate() {
+            if at % TILES_PER_PAUSE == 0 {
+                pause();
+            }
+            let mut across = *own;
+            if let Some((cells, lane)) = symbols {
+                let tile = trees.tile(cells, *from + at * L::N, lane);
+                (*own, across) = (tile.columns, tile.rows);
+            }
+            for (level, left) in levels.iter().enumerate().take(finished) {
+                across = trees.over(Self::BASE + level, &left[at], &across);
+            }
+            levels[finished][at] = across;
+        }
+        self.count += 1;
+        before.extend_from_slice(trees.climb(Self::BASE..PART_LEVEL, &mut nodes));
+        self.roots.extend(trees.digests(trees.root(PART_LEVEL, &mut before)));
+    }
+
+    /// Completes the subtrees up to the height of a whole part.
+    pub(super) fn end(mut self) -> Part<L> {
+        let top = PART_LEVEL - Self::BASE;
+        if self.count >> top == 1 {
+            let across = self.levels.swap_remove(top);
+            return Part { across, roots: self.roots };
+        }
+        let across = (0..(CODE - self.from) / L::N).map(|at| {
+            let mut above: Option<Node<L>> = None;
+            for (level, nodes) in self.levels.iter().enumerate().take(top) {
+                let (is_there, up) = (self.count >> level & 1 == 1, Self::BASE + level);
+                above = match (is_there, above) {
+                    (true, Some(right)) => Some(self.trees.over(up, &nodes[at], &right)),
+                    (true, None) => Some(self.trees.over_one(up, &nodes[at])),
+                    (false, Some(alone)) => Some(self.trees.over_one(up, &alone)),
+                    (false, None) => None,
+                };
+            }
+            above.expect("a part has rows or columns")
+        });
+        Part { across: across.collect(), roots: self.roots }
+    }
+}

@@ -1,0 +1,49 @@
+//! Completion of a fill: sharing its result, and removing it from the table of active fills.
+
+use std::sync::{Arc, atomic::Ordering::Acquire};
+
+use super::{Fill, Shared, Table};
+use crate::entry::{Entry, Key, Part};
+
+impl Shared {
+    /// Offers an entry fetched from origins to the region's Redis.
+    pub(super) fn offer_to_redis(&self, key: Key, entry: &Arc<Entry>) {
+        if let Some(redis) = &self.redis
+            && key.part == Part::Whole
+            && self.cache.log().positions.has_caught_up()
+        {
+            redis.offer(key.id, entry);
+        }
+    }
+
+    /// Notifies other regions that a blob was verified.
+    pub(super) fn announce_verified(&self, key: Key, entry: &Entry) {
+        if let Some(notes) = &self.notes
+            && key.part == Part::Whole
+        {
+            notes.tell(key.id, entry.record());
+        }
+    }
+
+    /// Removes a fill that has no readers from the table. Returns `false` if it has gained a reader.
+    pub(super) fn remove_if_idle(&self, fill: &Fill) -> bool {
+        let mut table = self.table.lock();
+        let idle = fill.readers.load(Acquire) == 0;
+        if idle {
+            remove(&mut table, fill);
+        }
+        idle
+    }
+
+    /// Removes a finished fill from the table.
+    pub(super) fn remove_finished(&self, fill: &Fill) {
+        remove(&mut self.table.lock(), fill);
+    }
+}
+
+/// Removes `fill`, but not a newer fill for the same key.
+fn remove(table: &mut Table, fill: &Fill) {
+    if table.get(&fill.key).is_some_and(|there| std::ptr::eq(Arc::as_ptr(there), fill)) {
+        table.remove(&fill.key);
+    }
+}

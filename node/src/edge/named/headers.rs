@@ -1,0 +1,359 @@
+//! Headers that differ when content is served by name rather than by ID: `Cache-Control`, media type, `ETag`, and the
+//! referrer policy that keeps signed URLs from leaking.
+
+use std::sync::Arc;
+
+use http::{
+    HeaderMap, HeaderName, HeaderValue, StatusCode,
+    header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, REFERRER_POLICY},
+};
+
+use super::access::Audience;
+use crate::{
+    content::{etag, media_type::MediaType},
+    edge::response_headers::SANDBOX,
+    names::{File, Names, Vault},
+    site::Rules,
+};
+
+/// The file that a name resolves to, and the audience it is served to.
+#[derive(Debug)]
+pub(in crate::edge) struct ResolvedFile {
+    pub(super) vault: Arc<Vault>,
+    pub(super) file: Arc<File>,
+    /// The response status, which website rules can change.
+    pub(super) status: StatusCode,
+    pub(super) admitted: Audience,
+    pub(super) is_by_link: bool,
+    pub(super) said: Option<Box<HeaderOverrides>>,
+}
+
+/// Response headers that override the defaults for one path, mainly from a site's `_headers` file.
+#[derive(Debug, Clone, Default)]
+pub(super) struct HeaderOverrides {
+    /// All overrides except those in the fields below.
+    pub(super) headers: HeaderMap,
+    cache_control: Option<HeaderValue>,
+    pub(super) media: Option<MediaType>,
+}
+
+/// Status and headers of a response to a named URL.
+#[derive(Debug, Clone)]
+pub(in crate::edge) struct NamedHeaders {
+    file: Arc<File>,
+    status: StatusCode,
+    cache_control: HeaderValue,
+    /// Opaque `ETag` that replaces the content's own, if the vault is not public.
+    sealed: Option<Box<HeaderValue>>,
+    sandbox: &'static str,
+    is_by_link: bool,
+    said: Option<Box<HeaderOverrides>>,
+}
+
+/// Key derivation context for `ETag` values that do not reveal the content ID.
+const ETAG_KEY_CONTEXT: &str = "wcdn 2026 validators of vaults";
+
+/// CSP sandbox for websites. Pages can run scripts, but each has its own opaque origin, so that one tenant's pages
+/// cannot act on another's. A page opened in a new tab follows its own response's policy.
+const SITE_SANDBOX: &str = "sandbox allow-scripts allow-forms allow-modals allow-popups \
+     allow-popups-to-escape-sandbox allow-downloads";
+
+impl ResolvedFile {
+    /// Returns the `ETag` to send, given the content's own `ETag`.
+    ///
+    /// A non-public vault must not reveal the content ID, which would give the holder of a signed URL permanent access.
+    /// All edges derive the same value, because they receive the same secret from control planes.
+    pub(super) fn validator(&self, names: &Names, of_bytes: &HeaderValue) -> HeaderValue {
+        match self.admitted {
+            Audience::Everybody => of_bytes.clone(),
+            Audience::Until(_) if of_bytes.is_empty() => etag::NONE,
+            Audience::Until(_) => {
+                let Some(pepper) = names.pepper() else { return etag::NONE };
+                let mut hasher = blake3::Hasher::new_derive_key(ETAG_KEY_CONTEXT);
+                hasher.update(&pepper).update(self.vault.id().as_bytes());
+                hasher.update(of_bytes.as_bytes());
+                etag::etag(&hasher.finalize().to_hex())
+            }
+        }
+    }
+
+    /// Returns the `Cache-Control` header. A website can override it only for public, verified content.
+    pub(super) fn cache_control(&self, names: &Names, is_checked: bool) -> HeaderValue {
+        let said = self.said.as_ref().and_then(|said| said.cache_control.as_ref());
+        match said.filter(|_| is_checked && self.admitted == Audience::Everybody) {
+            Some(said) => said.clone(),
+            None => self.admitted.cache_control(&self.vault, names, is_checked),
+        }
+    }
+
+    /// Builds the status and headers of the response, given the content's own `ETag`.
+    pub(in crate::edge) fn into_headers(
+        self,
+        names: &Names,
+        of_bytes: &HeaderValue,
+        is_checked: bool,
+    ) -> NamedHeaders {
+        let cache_control = self.cache_control(names, is_checked);
+        let is_sealed = self.admitted != Audience::Everybody;
+        let sealed = is_sealed.then(|| Box::new(self.validator(names, of_bytes)));
+        let Self { vault, file, status, admitted: _, is_by_link, said } = self;
+        let sandbox = if vault.is_site() { SITE_SANDBOX } else { SANDBOX };
+        NamedHeaders { file, status, cache_control, sealed, sandbox, is_by_link, said }
+    }
+}
+
+impl HeaderOverrides {
+    /// Returns the overrides that the rules set for `path`, if any.
+    pub(super) fn for_path(rules: &Rules, path: &str) -> Option<Box<Self>> {
+        let (mut headers, media) = (rules.headers(path), rules.media_type(path).cloned());
+        if media.is_none() && headers.is_empty() {
+            return None;
+        }
+        let values = headers.get_all(CACHE_CONTROL).iter().map(HeaderValue::as_bytes);
+        let value = HeaderValue::from_bytes(&values.collect::<Vec<_>>().join(&b", "[..]));
+        let cache_control = value.ok().filter(|value| !value.is_empty());
+        headers.remove(CACHE_CONTROL);
+        Some(Box::new(Self { headers, cache_control, media }))
+    }
+
+    /// Caps the cache lifetime for a fallback page. During a deploy, a page may request a script that is not uploaded
+    /// yet, and browsers would otherwise cache the fallback for the script's lifetime, such as a year.
+    pub(super) fn for_fallback_page(mut self: Box<Self>, vault: &Vault) -> Box<Self> {
+        self.cache_control =
+            self.cache_control.take().and_then(|said| cap_cache_control(said, vault));
+        self
+    }
+}
+
+/// Caps `Cache-Control` at the vault's maximum age. Returns `None` if the vault's default applies.
+fn cap_cache_control(cache_control: HeaderValue, vault: &Vault) -> Option<HeaderValue> {
+    let text = cache_control.to_str().ok()?.to_ascii_lowercase();
+    let words: Vec<&str> = text.split(',').map(str::trim).collect();
+    let age = words.iter().find_map(|word| word.strip_prefix("max-age=")?.parse::<u64>().ok());
+    let is_short = age.is_some_and(|age| age <= vault.max_age_s());
+    if is_short || words.contains(&"no-store") || words.contains(&"no-cache") {
+        return Some(cache_control);
+    }
+    words.contains(&"private").then(|| vault.private_cache_control(true, u64::MAX))
+}
+
+impl NamedHeaders {
+    /// Returns the status of a full, non-range response.
+    pub(in crate::edge) fn status(&self) -> StatusCode {
+        self.status
+    }
+
+    /// Returns the `Cache-Control` header.
+    pub(in crate::edge) fn cache_control(&self) -> &HeaderValue {
+        &self.cache_control
+    }
+
+    /// Returns the quoted `ETag`, or an empty value if there is none.
+    pub(in crate::edge) fn validator<'t>(&'t self, of_bytes: &'t HeaderValue) -> &'t HeaderValue {
+        self.sealed.as_deref().unwrap_or(of_bytes)
+    }
+
+    /// Returns the declared media type, if any.
+    pub(in crate::edge) fn media(&self) -> Option<&MediaType> {
+        let said = self.said.as_ref().and_then(|said| said.media.as_ref());
+        said.or(self.file.media.as_ref())
+    }
+
+    /// Whether the site's `_headers` give the file a `Content-Encoding`.
+    pub(in crate::edge) fn is_compressed(&self) -> bool {
+        self.said.as_ref().is_some_and(|said| said.headers.contains_key(CONTENT_ENCODING))
+    }
+
+    /// Returns the CSP sandbox directive for content that browsers can execute.
+    pub(in crate::edge) fn sandbox(&self) -> &'static str {
+        self.sandbox
+    }
+
+    /// Returns the `Referrer-Policy`. A signed URL is a credential, and all vaults share one host, so by default
+    /// browsers would send the full URL to other vaults' pages.
+    pub(in crate::edge) fn referrer_policy(&self) -> Option<HeaderValue> {
+        self.is_by_link.then(|| HeaderValue::from_static("no-referrer"))
+    }
+
+    /// Returns whether there are no extra header overrides.
+    pub(in crate::edge) fn has_no_overrides(&self) -> bool {
+        self.said.as_ref().is_none_or(|said| said.headers.is_empty())
+    }
+
+    /// Applies the header overrides. A site's CSP adds to the edge's, and a site cannot change a signed URL's referrer
+    /// policy.
+    pub(in crate::edge) fn apply_overrides(&self, headers: &mut HeaderMap) {
+        let Some(said) = &self.said else { return };
+        let is_heard = |name: &HeaderName| *name != REFERRER_POLICY || !self.is_by_link;
+        for name in said.headers.keys().filter(|name| is_heard(name)) {
+            if *name != CONTENT_SECURITY_POLICY {
+                headers.remove(name);
+            }
+        }
+        for (name, value) in said.headers.iter().filter(|(name, _)| is_heard(name)) {
+            headers.append(name.clone(), value.clone());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use http::header::{AGE, CONTENT_TYPE, ETAG};
+    use wcdn_proto::{
+        BlobId, ContentId, Position,
+        pb::edge::v1::{Access, NamedVault},
+    };
+
+    use super::*;
+    use crate::{
+        config,
+        content::Source,
+        edge::{
+            Cors, ResponseHeaders,
+            response::{About, CacheResult, Facts},
+        },
+        entry::{Entry, Level, Record, budget::Budget, cost},
+        event_log::{Confirmation, Log},
+        traffic::Tally,
+    };
+
+    const BLOB: &str = "\"blob\"";
+
+    fn names() -> Names {
+        let log = Log::none();
+        log.keys.begin([7; 32]);
+        Names::new(&config::Names::default(), true, log, Arc::default())
+    }
+
+    fn lead(admitted: Audience, site: bool, said: Option<Box<HeaderOverrides>>) -> ResolvedFile {
+        let told = NamedVault {
+            id: "vlt_1".to_owned(),
+            access: Access::Public.into(),
+            max_age_s: 300,
+            site,
+            ..NamedVault::default()
+        };
+        let content = ContentId::Blob(BlobId::from_bytes([1; 32]));
+        let media = MediaType::declared("text/html");
+        let tally = Tally::default();
+        let file = Arc::new(File { content, id: "fil_1".into(), version: 1, media, tally });
+        let vault = Arc::new(Vault::new(told).unwrap());
+        ResolvedFile { vault, file, status: StatusCode::OK, admitted, is_by_link: false, said }
+    }
+
+    /// What a hit says for whom a name leads to it, in fields; and in lines, if it is written so.
+    fn said(lead: ResolvedFile) -> (HeaderMap, Option<String>) {
+        let record = Record {
+            length: 0,
+            total: 0,
+            media: MediaType::OCTET_STREAM,
+            level: Level::Full,
+            digest: blake3::hash(&[]),
+            token: Position::ORIGIN,
+            inserted: SystemTime::UNIX_EPOCH,
+        };
+        let held = Budget::new(1 << 20).reserve(cost(0)).unwrap();
+        let entry = Entry::new(record, HeaderValue::from_static(BLOB), vec![], held);
+        let about = About::Entry(Arc::new(entry));
+        let mut facts = Facts::of_id(about, CacheResult::Hit(Level::Full), Source::Memory);
+        facts.terms = Some(lead.into_headers(&names(), &HeaderValue::from_static(BLOB), true));
+        let headers = ResponseHeaders::new(&"eu-west-1".parse().unwrap(), &Cors::Everybody);
+        let fields = headers.fields(&facts, Confirmation::Confirmed);
+        let lines = headers.head(facts, Confirmation::Confirmed).0.map(|hit| {
+            let mut lines = Vec::new();
+            headers.write(&hit, SystemTime::now(), &mut lines);
+            let written = headers.fields_of(&hit);
+            assert!(fields.iter().all(|(name, value)| written.get(name) == Some(value)));
+            String::from_utf8(lines).unwrap()
+        });
+        (fields, lines)
+    }
+
+    #[test]
+    fn a_hit_by_a_name_says_how_long_the_name_holds_and_what_the_file_is() {
+        for (site, sandbox) in [(false, SANDBOX), (true, SITE_SANDBOX)] {
+            let (fields, lines) = said(lead(Audience::Everybody, site, None));
+            let lines = lines.unwrap();
+            for (name, value) in [
+                (CACHE_CONTROL, "public, max-age=300, must-revalidate"),
+                (ETAG, BLOB),
+                (CONTENT_TYPE, "text/html"),
+                (CONTENT_SECURITY_POLICY, sandbox),
+                (AGE, "0"),
+            ] {
+                assert_eq!(fields[&name], value);
+                assert_eq!(lines.matches(&format!("{name}: ")).count(), 1, "{lines}");
+                assert!(lines.contains(&format!("{name}: {value}\r\n")), "{lines}");
+            }
+        }
+    }
+
+    #[test]
+    fn no_page_is_told_the_address_of_a_link() {
+        let rules = Rules::parse(b"", b"/*\n Referrer-Policy: unsafe-url");
+        for said_of_it in [None, HeaderOverrides::for_path(&rules, "a")] {
+            let lead = lead(Audience::Until(u64::MAX), true, said_of_it);
+            let (fields, lines) = said(ResolvedFile { is_by_link: true, ..lead });
+            assert_eq!(fields[REFERRER_POLICY], "no-referrer");
+            let is_said = |lines: &String| lines.contains("\r\nreferrer-policy: no-referrer\r\n");
+            assert!(lines.is_none_or(|lines| is_said(&lines)));
+        }
+        let (fields, _) =
+            said(lead(Audience::Everybody, true, HeaderOverrides::for_path(&rules, "a")));
+        assert_eq!(fields[REFERRER_POLICY], "unsafe-url");
+    }
+
+    #[test]
+    fn whoever_may_have_it_for_a_time_is_not_told_its_id() {
+        let (fields, lines) = said(lead(Audience::Until(0), false, None));
+        assert_eq!(fields[CACHE_CONTROL], "private, max-age=0, must-revalidate");
+        assert!(!lines.unwrap().contains("blob"));
+        let etag = |vault: &str, of_bytes| {
+            let told = NamedVault { id: vault.to_owned(), ..NamedVault::default() };
+            let vault = Arc::new(Vault::new(told).unwrap());
+            let lead = ResolvedFile { vault, ..lead(Audience::Until(u64::MAX), false, None) };
+            lead.validator(&names(), &HeaderValue::from_static(of_bytes))
+        };
+        assert_eq!(etag("vlt_1", BLOB), fields[ETAG], "it is the same on all edges");
+        assert_ne!(etag("vlt_2", BLOB), fields[ETAG]);
+        assert_ne!(etag("vlt_1", "\"other\""), fields[ETAG]);
+        assert_eq!(etag("vlt_1", ""), "", "nobody has checked it");
+    }
+
+    #[test]
+    fn a_website_adds_policies_and_decides_how_long_everybody_keeps_a_page() {
+        let rules =
+            "/*\n Content-Security-Policy: script-src 'none'\n Cache-Control: max-age=9\n X-A: 1";
+        let rules = Rules::parse(b"", rules.as_bytes());
+        let site = |admitted| said(lead(admitted, true, HeaderOverrides::for_path(&rules, "a")));
+        let (fields, lines) = site(Audience::Everybody);
+        assert_eq!((&fields[CACHE_CONTROL], lines), (&HeaderValue::from_static("max-age=9"), None));
+        let policies: Vec<_> = fields.get_all(CONTENT_SECURITY_POLICY).iter().collect();
+        assert_eq!(policies, [SITE_SANDBOX, "script-src 'none'"]);
+        let (fields, _) = site(Audience::Until(u64::MAX));
+        assert_eq!(fields[CACHE_CONTROL], "private, max-age=300, must-revalidate");
+        assert_eq!(fields["x-a"], "1");
+    }
+
+    #[test]
+    fn a_page_in_the_place_of_a_file_is_not_kept_as_long_as_that() {
+        for (said_of_it, expected) in [
+            ("max-age=31536000, immutable", "public, max-age=300, must-revalidate"),
+            ("max-age=9", "max-age=9"),
+            ("private, max-age=31536000", "private, max-age=300, must-revalidate"),
+            ("private, No-Store", "private, No-Store"),
+            ("max-age=0, must-revalidate", "max-age=0, must-revalidate"),
+        ] {
+            let rules = format!("/*\n X-A: 1\n Cache-Control: {said_of_it}");
+            let rules = Rules::parse(b"", rules.as_bytes());
+            let lead = lead(Audience::Everybody, true, None);
+            let stand_in = HeaderOverrides::for_path(&rules, "a")
+                .map(|said| said.for_fallback_page(&lead.vault));
+            let (fields, _) = said(ResolvedFile { said: stand_in, ..lead });
+            assert_eq!(fields[CACHE_CONTROL], expected);
+            assert_eq!(fields["x-a"], "1");
+        }
+    }
+}

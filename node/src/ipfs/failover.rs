@@ -1,0 +1,178 @@
+//! Failover between gateways for one block, and the combined result of their responses.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+use wcdn_proto::BlobId;
+
+use super::{
+    error::{GatewayFailures, IpfsError},
+    gateway::record_failure,
+};
+use crate::origin::{
+    Need, Origin, Permit,
+    attempt::AttemptError,
+    outlier_detection::Verdict,
+    quorum::{self, Quorum},
+};
+
+/// Failover state for one block: the gateways from best to worst, and their responses.
+///
+/// "Not found" and "blocked" need two gateways to agree, if there are two, because one may simply have failed to find
+/// the block.
+pub(super) struct GatewayFailover {
+    id: BlobId,
+    waiting: Vec<Arc<Origin>>,
+    /// Gateways with a request in flight, and its start time.
+    asked: Vec<(Arc<Origin>, Instant)>,
+    witnesses: usize,
+    absent: Quorum,
+    blocked: Quorum,
+    is_not_found: bool,
+    /// Failures that count against a gateway only if another one serves the block.
+    unsettled: Vec<(Arc<Origin>, Verdict)>,
+    refusals: GatewayFailures,
+}
+
+impl GatewayFailover {
+    /// Starts failover for the block with cache ID `id`.
+    pub(super) fn new(id: BlobId, ranked: Vec<Arc<Origin>>) -> Self {
+        Self {
+            id,
+            witnesses: quorum::needed(&ranked),
+            waiting: ranked,
+            asked: Vec::new(),
+            absent: Quorum::default(),
+            blocked: Quorum::default(),
+            is_not_found: false,
+            unsettled: Vec::new(),
+            refusals: GatewayFailures::default(),
+        }
+    }
+
+    /// Returns a permit for the next gateway with spare capacity. Gateways that failed recently are still tried last,
+    /// because there may be only two or three.
+    pub(super) fn next(&mut self) -> Option<Permit> {
+        let mut well = self.waiting.iter().enumerate();
+        let next = well.find_map(|(n, origin)| Some((n, origin.acquire(Need::Hedge).ok()?)));
+        if let Some((n, permit)) = next {
+            self.asked.push((self.waiting.remove(n), Instant::now()));
+            return Some(permit);
+        }
+        while !self.waiting.is_empty() {
+            let origin = self.waiting.remove(0);
+            match origin.acquire(Need::LastResort) {
+                Ok(permit) => {
+                    self.asked.push((origin, Instant::now()));
+                    return Some(permit);
+                }
+                Err(unready) => self.refusals.add_skipped(&origin, unready),
+            }
+        }
+        None
+    }
+
+    /// Records the gateway that served the block. Gateways still in flight count as slow, and earlier failures now
+    /// count as faults.
+    pub(super) fn record_success(&mut self, by: &Arc<Origin>) {
+        by.served();
+        for (other, since) in self.asked.drain(..).filter(|(other, _)| !Arc::ptr_eq(other, by)) {
+            other.overtaken(since.elapsed());
+        }
+        self.unsettled.drain(..).for_each(|(origin, verdict)| origin.was_at_fault(verdict));
+    }
+
+    /// Records a failed or invalid response.
+    ///
+    /// # Errors
+    /// [`IpfsError::NotFound`] or [`IpfsError::Blocked`], once enough gateways agree.
+    pub(super) fn record_failure(
+        &mut self,
+        origin: &Arc<Origin>,
+        error: &AttemptError,
+    ) -> Result<(), IpfsError> {
+        self.asked.retain(|(asked, _)| !Arc::ptr_eq(asked, origin));
+        self.refusals.add(origin, error);
+        if record_failure(origin, &self.id, error) {
+            self.unsettled.push((Arc::clone(origin), error.verdict()));
+        }
+        if let AttemptError::Refused(refusal) = error {
+            self.is_not_found |= refusal.is_not_found();
+            if refusal.is_not_found() || refusal.is_blocked() {
+                self.absent.add(origin);
+            }
+            if refusal.is_blocked() {
+                self.blocked.add(origin);
+            }
+        }
+        if self.blocked.suffice(self.witnesses) {
+            return Err(IpfsError::Blocked);
+        }
+        match self.is_not_found && self.absent.suffice(self.witnesses) {
+            true => Err(IpfsError::NotFound),
+            false => Ok(()),
+        }
+    }
+
+    /// Returns the error for when no gateway is left to try.
+    pub(super) fn exhausted(&mut self) -> IpfsError {
+        IpfsError::Exhausted(std::mem::take(&mut self.refusals))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use wcdn_walrus::AggregatorError;
+
+    use super::*;
+    use crate::origin::pool::tests::origins;
+
+    const ID: BlobId = BlobId::from_bytes([1; 32]);
+
+    fn course(urls: &[&str]) -> (GatewayFailover, Vec<Arc<Origin>>) {
+        let origins = origins(urls);
+        (GatewayFailover::new(ID, origins.clone()), origins)
+    }
+
+    fn says(error: AggregatorError) -> AttemptError {
+        AttemptError::Refused(error)
+    }
+
+    #[tokio::test]
+    async fn two_must_say_that_there_is_nothing_and_one_where_there_is_one() {
+        let (mut course, origins) = course(&["http://a.test", "http://b.test", "http://c.test"]);
+        let absent = says(AggregatorError::BlobNotFound);
+        assert!(course.record_failure(&origins[0], &absent).is_ok());
+        assert!(course.record_failure(&origins[1], &AttemptError::Silent(Duration::ZERO)).is_ok());
+        let withheld = says(AggregatorError::Blocked);
+        assert!(matches!(course.record_failure(&origins[2], &withheld), Err(IpfsError::NotFound)));
+        let (mut course, origins) = self::course(&["http://a.test"]);
+        assert!(matches!(course.record_failure(&origins[0], &withheld), Err(IpfsError::Blocked)));
+    }
+
+    #[tokio::test]
+    async fn all_are_asked_in_turn_and_told_of_at_the_end() {
+        let (mut course, _) = course(&["http://a.test", "http://b.test"]);
+        for _ in 0..2 {
+            let permit = course.next().unwrap();
+            let busy = says(AggregatorError::TooManyRequests { retry_after: None });
+            assert!(course.record_failure(permit.origin(), &busy).is_ok());
+        }
+        assert!(course.next().is_none());
+        let IpfsError::Exhausted(refusals) = course.exhausted() else { panic!("both are busy") };
+        assert_eq!((refusals.tried.len(), refusals.is_busy, refusals.is_late), (2, true, false));
+    }
+
+    #[tokio::test]
+    async fn who_looks_in_vain_is_at_fault_only_if_another_has_it() {
+        let (mut course, origins) = course(&["http://a.test", "http://b.test"]);
+        let is_passing = |origin: &Arc<Origin>| origin.acquire(Need::Hedge).is_ok();
+        let late = AttemptError::Silent(Duration::from_secs(1));
+        assert!(course.record_failure(&origins[0], &late).is_ok());
+        assert!(is_passing(&origins[0]));
+        course.record_success(&origins[1]);
+        assert!(!is_passing(&origins[0]));
+    }
+}

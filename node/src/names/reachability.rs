@@ -1,0 +1,64 @@
+//! Reachability of control planes. While none responds, stale names are served.
+
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+/// Tracker of the latest control plane response and lookup failure.
+#[derive(Debug, Default)]
+pub(super) struct Reachability(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// Time of the last response.
+    heard: Option<Instant>,
+    /// Time at which a lookup that started after the last response failed.
+    gave_up: Option<Instant>,
+}
+
+/// Time after a failed lookup during which cached entries are served without waiting for a control plane.
+pub(super) const UNREACHABLE_PERIOD: Duration = Duration::from_secs(5);
+
+impl Reachability {
+    /// Records that a control plane responded.
+    pub(super) fn record_response(&self) {
+        *self.0.lock() = State { heard: Some(Instant::now()), gave_up: None };
+    }
+
+    /// Records that a lookup started at `asked` got no response. Ignored if a control plane has responded since then.
+    pub(super) fn record_timeout(&self, asked: Instant) {
+        let mut state = self.0.lock();
+        if state.heard.is_none_or(|heard| heard <= asked) {
+            state.gave_up = Some(Instant::now());
+        }
+    }
+
+    /// Returns whether a recent lookup got no response.
+    pub(super) fn is_unreachable(&self) -> bool {
+        self.0.lock().gave_up.is_some_and(|at| at.elapsed() < UNREACHABLE_PERIOD)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn silence_ends_by_itself_and_with_the_first_word() {
+        let contact = Reachability::default();
+        assert!(!contact.is_unreachable());
+        let asked = Instant::now();
+        contact.record_timeout(asked);
+        assert!(contact.is_unreachable());
+        advance(UNREACHABLE_PERIOD).await;
+        assert!(!contact.is_unreachable());
+        contact.record_timeout(Instant::now());
+        contact.record_response();
+        assert!(!contact.is_unreachable());
+        contact.record_timeout(asked);
+        assert!(!contact.is_unreachable(), "one has come since that was asked");
+    }
+}

@@ -1,0 +1,64 @@
+//! Results of name lookups at a control plane.
+
+use std::sync::Arc;
+
+use wcdn_proto::{
+    LeadsTo, Name, NameKey, Position,
+    pb::edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads},
+};
+
+use super::{File, NameEntry, ReadPermission, Vault};
+
+/// A lookup result, valid at least up to its log position.
+#[derive(Debug)]
+pub(crate) struct LookupResponse {
+    /// The request.
+    pub(super) asked: FindNamesRequest,
+    pub(super) at: Position,
+    pub(super) vault: Option<Arc<Vault>>,
+    /// The target of each requested name. If the vault does not exist, one negative entry for the vault.
+    names: Vec<(NameKey, Option<Arc<File>>)>,
+    /// Read permission of the requested API key.
+    reads: Option<KeyReads>,
+}
+
+impl LookupResponse {
+    /// Parses a response. Returns `None` if it is malformed.
+    pub(super) fn new(asked: FindNamesRequest, response: FindNamesResponse) -> Option<Self> {
+        let at = Position::from(response.position);
+        let Some(vault) = response.vault else {
+            let names = vec![(NameKey::of_vault(&asked.vault), None)];
+            return Some(Self { asked, at, vault: None, names, reads: None });
+        };
+        let name = |name: &_| {
+            let Name { key, leads_to } = Name::from_wire(name).ok()?;
+            let file = leads_to.and_then(|leads_to| match leads_to {
+                LeadsTo::File(file) => Some(Arc::new(File::from(&file))),
+                LeadsTo::ChangedVault => None,
+            });
+            Some((key, file))
+        };
+        let names = response.names.iter().map(name).collect::<Option<_>>()?;
+        let vault = Some(Arc::new(Vault::new(vault)?));
+        Some(Self { asked, at, vault, names, reads: response.reads })
+    }
+
+    /// Iterates over the entry for each name.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (NameKey, NameEntry)> {
+        self.names
+            .iter()
+            .map(|(key, file)| (*key, NameEntry { at: self.at, leads_to: file.clone() }))
+    }
+
+    /// Returns the entry for one name, if included.
+    pub(super) fn entry(&self, key: &NameKey) -> Option<NameEntry> {
+        self.entries().find(|(known, _)| known == key).map(|(_, word)| word)
+    }
+
+    /// Returns the requested API key's read permission, if included.
+    pub(super) fn read_permission(&self) -> Option<ReadPermission> {
+        let told = self.reads.as_ref()?;
+        let end = if told.until_ms == 0 { u64::MAX } else { told.until_ms };
+        Some(ReadPermission { at: self.at, until_ms: told.reads.then_some(end) })
+    }
+}
