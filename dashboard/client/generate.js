@@ -36,7 +36,7 @@ function read(name) {
   }
 }
 
-/** What is sent and answered. */
+/** Generates the types of request and response bodies. */
 function writeSchemas() {
   const page =
     "/** One page of a list. */\nexport interface Page<Item> {\n" +
@@ -51,7 +51,7 @@ function writeSchemas() {
   return [FIRST, page, ...types].join("\n");
 }
 
-/** Every call: what it takes and gives, and how it is made. */
+/** Generates the parameter and response types, method, path and scopes of each operation. */
 function writeOperations() {
   const described = [];
   const table = [];
@@ -97,7 +97,7 @@ function bodyType(content) {
 }
 
 /**
- * What a call that was not refused may answer, by all statuses that say so.
+ * Returns the union of an operation's successful response types.
  * @param {Schema} call
  */
 function answer(call) {
@@ -111,10 +111,10 @@ function answer(call) {
 }
 
 /**
- * A schema as a type.
+ * Converts a schema to a TypeScript type.
  * @param {Schema} schema
  * @param {string} indent
- * @param {string} from where names are
+ * @param {string} from prefix of referenced type names
  * @returns {string}
  */
 function type(schema, indent = "", from = "") {

@@ -16,7 +16,7 @@ const answering = (answer: () => Response | Promise<Response>) => {
 };
 
 describe("a call", () => {
-  it("has each of what it takes in its place", () => {
+  it("puts each parameter in the path, query, headers or body", () => {
     const takes = {
       id: "a/b",
       force: true,
@@ -33,14 +33,14 @@ describe("a call", () => {
     expect(body).toBe('{"note":"x"}');
   });
 
-  it("carries the key, and gives what is answered", async () => {
+  it("sends the API key and returns the response body", async () => {
     const { client, asked } = answering(() => Response.json({ status: "serving", version: "1" }));
     expect(await client.call("health")).toEqual({ status: "serving", version: "1" });
     expect(asked[0]?.url).toBe("https://control.example.com/api/v1/health");
     expect(asked[0]?.headers.get("x-api-key")).toBe("wcdn_x");
   });
 
-  it("tells why it was refused, and the request's id", async () => {
+  it("reports the error code and request ID", async () => {
     const error = { code: "RATE_LIMITED", message: "slower", requestId: "abc" };
     const options = { status: 429, headers: { "retry-after": "7" } };
     const { client } = answering(() => Response.json({ detail: "slower", error }, options));
@@ -49,12 +49,18 @@ describe("a call", () => {
     expect(refused).toMatchObject({ code: "RATE_LIMITED", requestId: "abc", retryAfter: 7 });
   });
 
-  it("tells a proxy's page from an answer", async () => {
+  it("keeps the deprecated method names", async () => {
+    const { client } = answering(() => new Response("a,b"));
+    expect(await (await client.ask("getUsage")).text()).toBe("a,b");
+    expect((await ApiError.of(new Response(null, { status: 502 }))).code).toBe("HTTP_502");
+  });
+
+  it("reports a proxy's error page by its HTTP status", async () => {
     const { client } = answering(() => new Response("<html>", { status: 502 }));
     await expect(client.call("listNodes")).rejects.toMatchObject({ code: "HTTP_502" });
   });
 
-  it("says that nobody answered, unless it was broken off", async () => {
+  it("throws Unreachable on a network error, unless aborted", async () => {
     const { client } = answering(() => Promise.reject(new TypeError("fetch failed")));
     await expect(client.call("listNodes")).rejects.toBeInstanceOf(Unreachable);
     const signal = AbortSignal.abort(new Error("left"));

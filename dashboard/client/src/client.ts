@@ -1,5 +1,6 @@
 /** Calls API operations by name: `client.call("getBlob", { id })`. */
 
+import type { CallArgs, RequestOptions } from "./calls.js";
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
 import type { File } from "./generated/schemas.js";
@@ -7,7 +8,7 @@ import { type Message, messages } from "./messages.js";
 import { type UploadOptions, upload, type WaitOptions, waitForFile } from "./uploads.js";
 
 /** Connection settings. */
-export interface Settings {
+export interface ClientOptions {
   /** Base URL of the control plane, such as "https://control.example.com". In a browser, it defaults to the page's origin. */
   url?: string;
   /** An API key. */
@@ -15,16 +16,6 @@ export interface Settings {
   /** Custom `fetch` implementation. Defaults to the global one. */
   fetch?: typeof fetch;
 }
-
-export interface Options {
-  signal?: AbortSignal | undefined;
-}
-
-/** Arguments after the operation name. The parameters are optional if none is required. */
-export type Taken<Name extends keyof Operations> =
-  Record<never, never> extends Operations[Name]["takes"]
-    ? [takes?: Operations[Name]["takes"], options?: Options]
-    : [takes: Operations[Name]["takes"], options?: Options];
 
 /** Parameters that are sent as headers, with their header names. */
 const HEADERS: Record<string, string> = {
@@ -34,13 +25,14 @@ const HEADERS: Record<string, string> = {
   lastEventId: "last-event-id",
 };
 
+/** Client for the REST API of one control plane. */
 export class Client {
-  readonly #home: string;
+  readonly #baseUrl: string;
   readonly #key: string | undefined;
   readonly #fetch: typeof fetch;
 
-  constructor({ url = "", key, fetch: use }: Settings = {}) {
-    this.#home = `${url.replace(/\/+$/, "")}/api/v1`;
+  constructor({ url = "", key, fetch: use }: ClientOptions = {}) {
+    this.#baseUrl = `${url.replace(/\/+$/, "")}/api/v1`;
     this.#key = key;
     this.#fetch = use ?? ((...request) => fetch(...request));
   }
@@ -53,7 +45,7 @@ export class Client {
    */
   async call<Name extends keyof Operations>(
     name: Name,
-    ...[takes, options]: Taken<Name>
+    ...[takes, options]: CallArgs<Name>
   ): Promise<Operations[Name]["gives"]> {
     const response = await this.#send(name, takes ?? {}, options);
     if (response.status === 204) return undefined as Operations[Name]["gives"];
@@ -65,17 +57,22 @@ export class Client {
   }
 
   /** Like `call`, but returns the raw `Response`, for reading headers such as `etag` or a body that is not JSON. */
-  async ask<Name extends keyof Operations>(
+  async callRaw<Name extends keyof Operations>(
     name: Name,
-    ...[takes, options]: Taken<Name>
+    ...[takes, options]: CallArgs<Name>
   ): Promise<Response> {
     return this.#send(name, takes ?? {}, options);
+  }
+
+  /** @deprecated Use {@link Client.callRaw}. */
+  ask<Name extends keyof Operations>(name: Name, ...args: CallArgs<Name>): Promise<Response> {
+    return this.callRaw(name, ...args);
   }
 
   /** Streams the server-sent events of `liveEvents` or `watchTraffic`. */
   async *listen<Name extends "liveEvents" | "watchTraffic">(
     name: Name,
-    ...[takes, options]: Taken<Name>
+    ...[takes, options]: CallArgs<Name>
   ): AsyncGenerator<Message> {
     const response = await this.#send(name, takes ?? {}, options);
     if (!response.body) return;
@@ -112,24 +109,24 @@ export class Client {
     return waitForFile(this, file, options);
   }
 
-  async #send(name: keyof Operations, takes: object, options?: Options): Promise<Response> {
+  async #send(name: keyof Operations, takes: object, options?: RequestOptions): Promise<Response> {
     const [method, path] = OPERATIONS[name];
     const { url, headers, body } = placed(path, takes);
     if (this.#key) headers.set("x-api-key", this.#key);
     const request = { method, headers, body: body ?? null, signal: options?.signal ?? null };
     let response: Response;
     try {
-      response = await this.#fetch(this.#home + url, request);
+      response = await this.#fetch(this.#baseUrl + url, request);
     } catch (error) {
       throw cut(error, options);
     }
-    if (!response.ok) throw await ApiError.of(response);
+    if (!response.ok) throw await ApiError.fromResponse(response);
     return response;
   }
 }
 
 /** Returns the original error if the caller aborted the request, and `Unreachable` otherwise. */
-function cut(error: unknown, options?: Options): unknown {
+function cut(error: unknown, options?: RequestOptions): unknown {
   return options?.signal?.aborted ? error : new Unreachable(error);
 }
 

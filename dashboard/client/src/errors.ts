@@ -15,6 +15,7 @@ export class ApiError extends Error {
     message: string,
     /** Request ID, for finding the request in the server's logs. */
     readonly requestId: string,
+    /** Validation errors, one per invalid request field. */
     readonly fields: readonly FieldProblem[],
     /** Seconds to wait before retrying, from the Retry-After header. */
     readonly retryAfter: number | undefined,
@@ -23,7 +24,7 @@ export class ApiError extends Error {
   }
 
   /** Creates the error from an error response. */
-  static async of(response: Response): Promise<ApiError> {
+  static async fromResponse(response: Response): Promise<ApiError> {
     const { headers, status, statusText } = response;
     const problem = await response.json().catch(() => undefined);
     const { error, detail } = (problem ?? {}) as Partial<ProblemDocument>;
@@ -35,6 +36,11 @@ export class ApiError extends Error {
       error?.fields ?? [],
       Number.parseInt(headers.get("retry-after") ?? "", 10) || undefined,
     );
+  }
+
+  /** @deprecated Use {@link ApiError.fromResponse}. */
+  static of(response: Response): Promise<ApiError> {
+    return ApiError.fromResponse(response);
   }
 }
 

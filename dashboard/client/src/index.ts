@@ -1,6 +1,11 @@
 /** Typed client for the WCDN REST API, for browsers and Node.js. */
 
-export { Client, type Settings, type Taken } from "./client.js";
+import type { CallArgs } from "./calls.js";
+import type { ClientOptions } from "./client.js";
+import type { Operations } from "./generated/operations.js";
+
+export type { CallArgs } from "./calls.js";
+export { Client, type ClientOptions } from "./client.js";
 export { ApiError, Unreachable, UploadFailed, WaitTimeout } from "./errors.js";
 export { OPERATIONS, type Operations } from "./generated/operations.js";
 export type * from "./generated/schemas.js";
@@ -8,3 +13,9 @@ export type { LiveNode, LiveTraffic, NodeLoad } from "./live.js";
 export type { Message } from "./messages.js";
 export { type SignOptions, signUrl } from "./signing.js";
 export type { UploadOptions, WaitOptions } from "./uploads.js";
+
+/** @deprecated Use {@link ClientOptions}. */
+export type Settings = ClientOptions;
+
+/** @deprecated Use {@link CallArgs}. */
+export type Taken<Name extends keyof Operations> = CallArgs<Name>;

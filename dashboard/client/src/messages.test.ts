@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { type Message, messages } from "./messages.js";
 
-/** A stream that comes in these parts. */
+/** Parses a stream that arrives in these chunks. */
 async function read(...parts: Uint8Array[]): Promise<Message[]> {
   const read: Message[] = [];
   const body = new ReadableStream<Uint8Array>({
@@ -19,14 +19,14 @@ const TEXT =
   'id: 7:1\r\nevent: purge\r\ndata: {"all":\ndata: "ü"}\n\n: alive\n\ndata:x\r\rdata: cut off';
 
 describe("a stream of events", () => {
-  it("is read as the standard says", async () => {
+  it("is parsed according to the HTML standard", async () => {
     expect(await read(bytes(TEXT))).toEqual([
       { id: "7:1", event: "purge", data: '{"all":\n"ü"}' },
       { id: "7:1", event: "message", data: "x" },
     ]);
   });
 
-  it("is the same wherever it is cut", async () => {
+  it("is parsed the same at every chunk boundary", async () => {
     const all = bytes(TEXT);
     const whole = await read(all);
     for (let at = 0; at <= all.length; at += 1) {

@@ -19,7 +19,7 @@ export async function* messages(body: ReadableStream<Uint8Array>): AsyncGenerato
       const { done, value } = await reader.read();
       if (done) return;
       rest += decoder.decode(value, { stream: true });
-      // A "\r" at the end may be half of a line's end.
+      // A trailing "\r" may be the first half of "\r\n".
       const lines = rest.split(/\r\n|\n|\r(?!$)/);
       rest = lines.pop() ?? "";
       for (const line of lines) {

@@ -2,10 +2,11 @@
 
 import type { LinkSecret } from "./generated/schemas.js";
 
+/** Options of `signUrl`. */
 export interface SignOptions {
-  /** Such as "https://cdn.example.com". Without it, the result is a path for any edge. */
+  /** Base URL of the edge, such as "https://cdn.example.com". If omitted, the result is a path that works on any edge. */
   edge?: string | undefined;
-  /** Seconds from now, or a time. The default is one hour. */
+  /** Expiry, in seconds from now or as a date. The default is one hour. */
   expires?: number | Date | undefined;
   /** The only address or network that may use the URL, such as "203.0.113.0/24". */
   network?: string | undefined;
@@ -18,7 +19,7 @@ const MAX_SECONDS = 3_653 * 86_400;
 const NOT_SEGMENTS = ["", ".", ".."];
 
 /**
- * Returns a signed URL for a file or a folder. Call it on a server: the secret opens the whole vault.
+ * Returns a signed URL for a file or a folder. Call it on a server: the secret grants access to the whole vault.
  *
  * @param secret the result of `getLinkSecret` for this vault
  * @param vault the vault's name or ID
@@ -70,7 +71,7 @@ async function hmac(hex: string, text: string): Promise<string> {
   return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** Writes a network in the only spelling that edges accept. The URL parser compresses IPv6 addresses the same way. */
+/** Formats an IP range in the canonical form that edges require. The URL parser compresses IPv6 addresses the same way. */
 function canonical(network: string): string {
   const [, address = "", prefix] = /^([0-9a-f:.]+)(?:\/(\d{1,3}))?$/i.exec(network) ?? [];
   const isV6 = address.includes(":");

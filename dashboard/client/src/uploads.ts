@@ -1,35 +1,37 @@
 /** Uploading a file, and waiting until edges serve it. */
 
-import type { Client } from "./client.js";
+import type { ApiCaller } from "./calls.js";
 import { ApiError, Unreachable, UploadFailed, WaitTimeout } from "./errors.js";
 import type { File } from "./generated/schemas.js";
 
+/** Options of `Client.waitForFile`. */
 export interface WaitOptions {
   /** Seconds until `WaitTimeout` is thrown. The default is 300. */
   timeout?: number | undefined;
   signal?: AbortSignal | undefined;
 }
 
+/** Options of `Client.upload`. */
 export interface UploadOptions {
   tags?: readonly string[] | undefined;
-  /** Number of Walrus epochs to store the file for. The default is the vault's. */
+  /** Number of Walrus epochs to store the file for. Defaults to the vault's setting. */
   epochs?: number | undefined;
-  /** The default is the type of the `Blob`, then the extension of the name. */
+  /** MIME type. Defaults to the type of the `Blob`, or else is guessed from the name's extension. */
   contentType?: string | undefined;
   /** Wait up to this many seconds until the file's URLs work. By default the upload does not wait. */
   wait?: number | undefined;
   signal?: AbortSignal | undefined;
 }
 
-/** The longest that the control plane holds one request. */
+/** Maximum duration of one long-poll request to the control plane. */
 const MAX_WAIT_MS = 25_000;
 
-/** Pause between requests, in case the control plane responds early. */
+/** Delay between requests, in case the control plane responds early. */
 const PAUSE_MS = 500;
 
 /** Implements `Client.upload`. */
 export async function upload(
-  client: Client,
+  client: ApiCaller,
   vault: string,
   content: Blob | ArrayBuffer | ArrayBufferView | string,
   name: string,
@@ -55,7 +57,7 @@ export async function upload(
 
 /** Implements `Client.waitForFile`. */
 export async function waitForFile(
-  client: Client,
+  client: ApiCaller,
   first: File,
   { timeout = 300, signal }: WaitOptions,
 ): Promise<File> {

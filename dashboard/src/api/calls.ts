@@ -10,10 +10,10 @@ import {
 } from "@tanstack/react-query";
 import {
   ApiError,
+  type CallArgs,
   OPERATIONS,
   type Operations,
   type Page,
-  type Taken,
   type Unreachable,
 } from "@wcdn/client";
 import { useMemo } from "react";
@@ -132,7 +132,7 @@ export async function request<Name extends Operation>(
   }
   const { client } = useSession.getState();
   // `takes` is optional only for some operations, which TypeScript cannot infer from a type parameter.
-  const answer = await client.call(name, ...([takes, { signal }] as unknown as Taken<Name>));
+  const answer = await client.call(name, ...([takes, { signal }] as unknown as CallArgs<Name>));
   if (name === "listVaults") {
     // Vault pickers read one page, and its size limit must not hide vaults from them.
     const { items, next } = answer as Page<unknown>;

@@ -1,37 +1,16 @@
 /** Time series chart, with a legend that shows the values under the cursor, a table view and a text summary. */
 
 import { lazy, Suspense, useMemo, useState } from "react";
-import { formatQuantity, type Quantity } from "@/format/numbers";
+import { formatQuantity } from "@/format/numbers";
 import { formatClock, formatDate, formatTimestamp, useZone } from "@/format/times";
 import { translated } from "@/format/words";
+import type { ChartProps, Series } from "./chart/props";
 import { cn } from "./classes";
 import { type Column, DataTable } from "./data-table";
 import { SegmentedControl } from "./segments";
 
 /** The plotting code is a third of the first page's size budget, so it loads only when there is a chart to draw. */
 const Plot = lazy(() => import("./chart/plot"));
-
-export interface Series {
-  name: string;
-  /** One value per timestamp. A null value is missing data, and is drawn as a gap. */
-  values: readonly (number | null)[];
-  /** The line's role: the main metric, a counterpart, or the previous period. */
-  kind?: "main" | "other" | "past";
-}
-
-export interface ChartProps {
-  /** The metric's name, such as "First byte". */
-  label: string;
-  /** Timestamps in Unix milliseconds, ascending. */
-  times: readonly number[];
-  series: readonly Series[];
-  format: (value: number) => Quantity;
-  /** Events to mark on the time axis. */
-  marks?: readonly { at: number; name: string }[];
-  height?: number;
-  /** Charts in the same group share their cursor. */
-  group?: string;
-}
 
 const words = translated({
   en: {

@@ -1,33 +1,8 @@
 /** Toast notifications at the bottom right: `toast.done("Link copied")`. */
 
 import { ApiError } from "@wcdn/client";
-import type { ComponentType } from "react";
-import { create } from "zustand";
 import { prefetch } from "./prefetch";
-
-/** A button in a toast, such as undo or a link to details. */
-interface Action {
-  label: string;
-  run: () => void;
-}
-
-export interface ToastMessage {
-  title: string;
-  description?: string | undefined;
-  type: "done" | "failed";
-  /** Display time in milliseconds. With 0, the toast stays until it is closed. */
-  timeout: number;
-  action?: Action | undefined;
-}
-
-interface ToastStore {
-  /** Messages that are waiting to be shown. */
-  said: readonly ToastMessage[];
-  /** The component that shows the messages, once it has loaded. */
-  Shown?: ComponentType;
-}
-
-export const useToastStore = create<ToastStore>(() => ({ said: [] }));
+import { type Action, type ToastMessage, useToastStore } from "./toast/store";
 
 /**
  * Loads the viewport even before the first toast. Screen readers announce additions to a live region, but not its

@@ -1,11 +1,10 @@
 /** The Alerts page: firing and resolved alerts, rules, channels and silences. */
 
-import { useNavigate } from "@tanstack/react-router";
+import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { Alert } from "@wcdn/client";
 import { Bell } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiList, useApiQuery } from "@/api/calls";
-import { Route } from "@/routes/alerts";
 import { words as frame } from "@/shell/words";
 import { CloseButton } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
@@ -21,7 +20,7 @@ import { alertsStatus } from "./status";
 import { words } from "./words";
 
 export function Alerts() {
-  const { id } = Route.useSearch();
+  const { id } = useSearch({ from: "/alerts" });
   const navigate = useNavigate();
   const open = useApiQuery("listAlerts", {}, { every: 10 });
   const all = useApiList("listAlerts", { ended: true }, { every: 30 });

@@ -27,7 +27,7 @@ export function CsvButton<Name extends CsvOperation>({ call, takes, name }: Prop
     try {
       const { client } = useSession.getState();
       const asked = { ...takes(), format: "csv" } as ParamsOf<CsvOperation>;
-      const response = await client.ask(call as "getUsage", asked as ParamsOf<"getUsage">);
+      const response = await client.callRaw(call as "getUsage", asked as ParamsOf<"getUsage">);
       downloadFile(await response.blob(), `${name}.csv`);
     } catch (error) {
       toast.failed(words.notDownloaded, error);

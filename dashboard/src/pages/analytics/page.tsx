@@ -1,11 +1,10 @@
 /** The Analytics page: traffic, comparison with the previous period, top requests and usage. */
 
-import { useNavigate } from "@tanstack/react-router";
+import { useNavigate, useSearch } from "@tanstack/react-router";
 import { X } from "lucide-react";
 import { useSession } from "@/api/session";
 import { useTraffic } from "@/api/traffic";
 import { RANGES, useView } from "@/api/view";
-import { Route } from "@/routes/analytics";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { Notice } from "@/ui/notice";
@@ -26,7 +25,7 @@ import { words } from "./words";
 const MINUTE = 60_000;
 
 export function Analytics() {
-  const { measure, top, by, month, owner, ...named } = Route.useSearch();
+  const { measure, top, by, month, owner, ...named } = useSearch({ from: "/analytics" });
   const { region, range } = useView();
   const navigate = useNavigate();
   const isKeyBound = useSession(({ key }) => isRestrictedKey(key));

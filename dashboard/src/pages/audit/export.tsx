@@ -20,7 +20,10 @@ export function Export({ filter }: { filter: Filter }) {
   const take = async (format: Format) => {
     setBusy(true);
     try {
-      const response = await client.ask("exportAudit", { ...toAuditParams(filter, zone), format });
+      const response = await client.callRaw("exportAudit", {
+        ...toAuditParams(filter, zone),
+        format,
+      });
       downloadFile(await response.blob(), `audit.${format}`);
     } catch (error) {
       toast.failed(words.notExported, error);

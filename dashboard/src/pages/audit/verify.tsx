@@ -37,7 +37,7 @@ export function Verify({ close, verified }: Props) {
     const chain = new ChainVerifier();
     setFound({ read: 0 });
     try {
-      const { body } = await client.ask("exportAudit", { format: "jsonl" }, { signal });
+      const { body } = await client.callRaw("exportAudit", { format: "jsonl" }, { signal });
       for await (const part of readLines(body)) {
         for (const line of part) chain.follow(line);
         setFound({ read: chain.entries });

@@ -1,20 +1,13 @@
 /** Panel of actions on a blob, each with a description of its effect. */
 
-import type { Explanation } from "@wcdn/client";
-import type { ReactNode } from "react";
 import { useCanCall } from "@/api/session";
-import { CopyButton } from "@/ui/copy";
 import { Panel } from "@/ui/panel";
 import { BlockAction } from "./actions/block";
 import { PinAction } from "./actions/pin";
 import { PreloadAction } from "./actions/preload";
 import { PurgeAction } from "./actions/purge";
+import type { ActionProps } from "./actions/row";
 import { words } from "./words";
-
-export interface ActionProps {
-  explanation: Explanation;
-  isPatch: boolean;
-}
 
 /** Shows the actions that the key may perform. Renders nothing if there are none. */
 export function Actions(props: ActionProps) {
@@ -33,27 +26,5 @@ export function Actions(props: ActionProps) {
         {mayBlock && <BlockAction {...props} />}
       </ul>
     </Panel>
-  );
-}
-
-interface ActionRowProps {
-  title: string;
-  /** Description of the action's effect. */
-  children: ReactNode;
-  button: ReactNode;
-  /** The equivalent CLI command. */
-  line: string;
-}
-
-export function ActionRow({ title, children, button, line }: ActionRowProps) {
-  return (
-    <li className="grid grid-cols-[minmax(0,1fr)_auto_auto] items-start gap-x-2 py-2.5 pr-3 pl-4 max-sm:pl-3">
-      <div>
-        <h3 className="text-sm">{title}</h3>
-        <div className="break-words text-muted-foreground">{children}</div>
-      </div>
-      {button}
-      <CopyButton text={line} label={`${words.copyLine}: ${line}`} className="mt-0.5" />
-    </li>
   );
 }

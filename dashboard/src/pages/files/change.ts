@@ -60,7 +60,7 @@ export async function runBulkOperation(
 /** Updates a file. Throws if it was modified since it was displayed. */
 export async function updateFile(shown: File, body: FilePatch): Promise<void> {
   const { client } = useSession.getState();
-  const response = await client.ask("getFile", { id: shown.id });
+  const response = await client.callRaw("getFile", { id: shown.id });
   const now = (await response.json()) as File;
   if (now.changedAt !== shown.changedAt) throw new Error(words.meanwhile);
   const ifMatch = response.headers.get("etag") ?? "*";

@@ -1,13 +1,12 @@
 /** The Nodes page: each node's region, health and event lag. */
 
-import { useNavigate } from "@tanstack/react-router";
+import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { Node } from "@wcdn/client";
 import { Server } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useLiveTraffic } from "@/api/live-traffic";
 import { useView } from "@/api/view";
-import { Route } from "@/routes/nodes";
 import { words as frame } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
@@ -23,7 +22,7 @@ import { type NodeRow, NodesTable } from "./table";
 import { words } from "./words";
 
 export function Nodes() {
-  const { node: chosen } = Route.useSearch();
+  const { node: chosen } = useSearch({ from: "/nodes" });
   const { region, show } = useView();
   const navigate = useNavigate();
   const nodes = useApiQuery("listNodes", {}, { every: 10 });

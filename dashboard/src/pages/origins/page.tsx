@@ -1,13 +1,12 @@
 /** The Origins page: the health of each origin, and why any are ejected. */
 
-import { useNavigate } from "@tanstack/react-router";
+import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { OriginHealth } from "@wcdn/client";
 import { Waypoints } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { formatQuantity, percent } from "@/format/numbers";
-import { Route } from "@/routes/origins";
 import { words as frame } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel } from "@/ui/panel";
@@ -25,7 +24,7 @@ import { words } from "./words";
 const NO_ORIGINS: readonly OriginHealth[] = [];
 
 export function Origins() {
-  const { name, kind } = Route.useSearch();
+  const { name, kind } = useSearch({ from: "/origins" });
   const navigate = useNavigate();
   const health = useApiQuery("getOriginHealth", {}, { every: 30 });
   const pool = useApiQuery("getOrigins", {}, { enabled: useCanCall("getOrigins") }).data;

@@ -85,7 +85,7 @@ export const words = translated({
       trusted: "Yes: edges accept a “not found” response from this origin as final",
       weight: "Weight",
       by: "Ejected",
-      automatic: "Taken out of rotation automatically until the origin is healthy again",
+      automatic: "CallArgs out of rotation automatically until the origin is healthy again",
       manual: "An operator ejected this origin, and it stays ejected until an operator restores it",
       since: "Since",
       probed: "Last probe",

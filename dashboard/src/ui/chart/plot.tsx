@@ -5,7 +5,7 @@ import "uplot/dist/uPlot.min.css";
 import { useEffect, useRef } from "react";
 import { formatQuantity } from "@/format/numbers";
 import { formatClock, formatDate, useZone } from "@/format/times";
-import type { ChartProps } from "../chart";
+import type { ChartProps } from "./props";
 
 interface Props extends ChartProps {
   height: number;

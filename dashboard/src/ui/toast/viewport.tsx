@@ -6,7 +6,7 @@ import { useEffect } from "react";
 import { translated } from "@/format/words";
 import { Button } from "../button";
 import { cn } from "../classes";
-import { useToastStore } from "../toast";
+import { useToastStore } from "./store";
 
 const words = translated({ en: { close: "Close" } });
 

@@ -7,8 +7,8 @@ import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Input } from "@/ui/field";
-import { type ActionProps, ActionRow } from "../actions";
 import { words } from "../words";
+import { type ActionProps, ActionRow } from "./row";
 
 export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps) {
   const [isAsking, setAsking] = useState(false);

@@ -3,8 +3,8 @@
 import { useApiMutation } from "@/api/calls";
 import { Button } from "@/ui/button";
 import { toast } from "@/ui/toast";
-import { type ActionProps, ActionRow } from "../actions";
 import { words } from "../words";
+import { type ActionProps, ActionRow } from "./row";
 
 export function PinAction({ explanation: { id, pinned } }: ActionProps) {
   const outdates = ["explain" as const, "getPin" as const, "listPins" as const];

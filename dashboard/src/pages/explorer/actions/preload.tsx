@@ -3,9 +3,9 @@
 import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { Button } from "@/ui/button";
-import { type ActionProps, ActionRow } from "../actions";
 import { summarizeCache } from "../cache-summary";
 import { words } from "../words";
+import { type ActionProps, ActionRow } from "./row";
 
 export function PreloadAction({ explanation }: ActionProps) {
   const { id } = explanation;

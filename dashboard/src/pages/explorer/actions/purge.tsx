@@ -6,9 +6,9 @@ import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { type ActionProps, ActionRow } from "../actions";
 import { summarizeCache } from "../cache-summary";
 import { words } from "../words";
+import { type ActionProps, ActionRow } from "./row";
 
 export function PurgeAction({ explanation, isPatch }: ActionProps) {
   const { id, pinned } = explanation;

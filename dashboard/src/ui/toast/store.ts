@@ -1,0 +1,28 @@
+/** The queue of toasts that are waiting to be shown. */
+
+import type { ComponentType } from "react";
+import { create } from "zustand";
+
+/** A button in a toast, such as undo or a link to details. */
+export interface Action {
+  label: string;
+  run: () => void;
+}
+
+export interface ToastMessage {
+  title: string;
+  description?: string | undefined;
+  type: "done" | "failed";
+  /** Display time in milliseconds. With 0, the toast stays until it is closed. */
+  timeout: number;
+  action?: Action | undefined;
+}
+
+interface ToastStore {
+  /** Messages that are waiting to be shown. */
+  said: readonly ToastMessage[];
+  /** The component that shows the messages, once it has loaded. */
+  Shown?: ComponentType;
+}
+
+export const useToastStore = create<ToastStore>(() => ({ said: [] }));
