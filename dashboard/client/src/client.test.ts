@@ -1,30 +1,30 @@
 import { describe, expect, it } from "vitest";
-import { Client, placed } from "./client.js";
+import { buildRequest, Client } from "./client.js";
 import { ApiError, Unreachable } from "./errors.js";
 
-const answering = (answer: () => Response | Promise<Response>) => {
-  const asked: Request[] = [];
+const mockClient = (respond: () => Response | Promise<Response>) => {
+  const requests: Request[] = [];
   const client = new Client({
     url: "https://control.example.com/",
     key: "wcdn_x",
     fetch: async (url, init) => {
-      asked.push(new Request(url, init));
-      return answer();
+      requests.push(new Request(url, init));
+      return respond();
     },
   });
-  return { client, asked };
+  return { client, requests };
 };
 
 describe("a call", () => {
   it("puts each parameter in the path, query, headers or body", () => {
-    const takes = {
+    const params = {
       id: "a/b",
       force: true,
       region: undefined,
       ifMatch: '"r1"',
       body: { note: "x" },
     };
-    const { url, headers, body } = placed("/pins/{id}", takes);
+    const { url, headers, body } = buildRequest("/pins/{id}", params);
     expect(url).toBe("/pins/a%2Fb?force=true");
     expect(Object.fromEntries(headers)).toEqual({
       "content-type": "application/json",
@@ -34,34 +34,36 @@ describe("a call", () => {
   });
 
   it("sends the API key and returns the response body", async () => {
-    const { client, asked } = answering(() => Response.json({ status: "serving", version: "1" }));
+    const { client, requests } = mockClient(() =>
+      Response.json({ status: "serving", version: "1" }),
+    );
     expect(await client.call("health")).toEqual({ status: "serving", version: "1" });
-    expect(asked[0]?.url).toBe("https://control.example.com/api/v1/health");
-    expect(asked[0]?.headers.get("x-api-key")).toBe("wcdn_x");
+    expect(requests[0]?.url).toBe("https://control.example.com/api/v1/health");
+    expect(requests[0]?.headers.get("x-api-key")).toBe("wcdn_x");
   });
 
   it("reports the error code and request ID", async () => {
     const error = { code: "RATE_LIMITED", message: "slower", requestId: "abc" };
     const options = { status: 429, headers: { "retry-after": "7" } };
-    const { client } = answering(() => Response.json({ detail: "slower", error }, options));
-    const refused = await client.call("listNodes").catch((it: unknown) => it);
-    expect(refused).toBeInstanceOf(ApiError);
-    expect(refused).toMatchObject({ code: "RATE_LIMITED", requestId: "abc", retryAfter: 7 });
+    const { client } = mockClient(() => Response.json({ detail: "slower", error }, options));
+    const rejection = await client.call("listNodes").catch((it: unknown) => it);
+    expect(rejection).toBeInstanceOf(ApiError);
+    expect(rejection).toMatchObject({ code: "RATE_LIMITED", requestId: "abc", retryAfter: 7 });
   });
 
   it("keeps the deprecated method names", async () => {
-    const { client } = answering(() => new Response("a,b"));
+    const { client } = mockClient(() => new Response("a,b"));
     expect(await (await client.ask("getUsage")).text()).toBe("a,b");
     expect((await ApiError.of(new Response(null, { status: 502 }))).code).toBe("HTTP_502");
   });
 
   it("reports a proxy's error page by its HTTP status", async () => {
-    const { client } = answering(() => new Response("<html>", { status: 502 }));
+    const { client } = mockClient(() => new Response("<html>", { status: 502 }));
     await expect(client.call("listNodes")).rejects.toMatchObject({ code: "HTTP_502" });
   });
 
   it("throws Unreachable on a network error, unless aborted", async () => {
-    const { client } = answering(() => Promise.reject(new TypeError("fetch failed")));
+    const { client } = mockClient(() => Promise.reject(new TypeError("fetch failed")));
     await expect(client.call("listNodes")).rejects.toBeInstanceOf(Unreachable);
     const signal = AbortSignal.abort(new Error("left"));
     await expect(client.call("listNodes", {}, { signal })).rejects.not.toBeInstanceOf(Unreachable);

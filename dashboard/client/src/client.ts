@@ -4,7 +4,7 @@ import type { CallArgs, RequestOptions } from "./calls.js";
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
 import type { File } from "./generated/schemas.js";
-import { type Message, messages } from "./messages.js";
+import { type Message, parseEvents } from "./messages.js";
 import { type UploadOptions, upload, type WaitOptions, waitForFile } from "./uploads.js";
 
 /** Connection settings. */
@@ -31,10 +31,10 @@ export class Client {
   readonly #key: string | undefined;
   readonly #fetch: typeof fetch;
 
-  constructor({ url = "", key, fetch: use }: ClientOptions = {}) {
+  constructor({ url = "", key, fetch: customFetch }: ClientOptions = {}) {
     this.#baseUrl = `${url.replace(/\/+$/, "")}/api/v1`;
     this.#key = key;
-    this.#fetch = use ?? ((...request) => fetch(...request));
+    this.#fetch = customFetch ?? ((...request) => fetch(...request));
   }
 
   /**
@@ -45,23 +45,23 @@ export class Client {
    */
   async call<Name extends keyof Operations>(
     name: Name,
-    ...[takes, options]: CallArgs<Name>
+    ...[params, options]: CallArgs<Name>
   ): Promise<Operations[Name]["gives"]> {
-    const response = await this.#send(name, takes ?? {}, options);
+    const response = await this.#send(name, params ?? {}, options);
     if (response.status === 204) return undefined as Operations[Name]["gives"];
     try {
       return await response.json();
     } catch (error) {
-      throw cut(error, options);
+      throw toRequestError(error, options);
     }
   }
 
   /** Like `call`, but returns the raw `Response`, for reading headers such as `etag` or a body that is not JSON. */
   async callRaw<Name extends keyof Operations>(
     name: Name,
-    ...[takes, options]: CallArgs<Name>
+    ...[params, options]: CallArgs<Name>
   ): Promise<Response> {
-    return this.#send(name, takes ?? {}, options);
+    return this.#send(name, params ?? {}, options);
   }
 
   /** @deprecated Use {@link Client.callRaw}. */
@@ -72,14 +72,14 @@ export class Client {
   /** Streams the server-sent events of `liveEvents` or `watchTraffic`. */
   async *listen<Name extends "liveEvents" | "watchTraffic">(
     name: Name,
-    ...[takes, options]: CallArgs<Name>
+    ...[params, options]: CallArgs<Name>
   ): AsyncGenerator<Message> {
-    const response = await this.#send(name, takes ?? {}, options);
+    const response = await this.#send(name, params ?? {}, options);
     if (!response.body) return;
     try {
-      yield* messages(response.body);
+      yield* parseEvents(response.body);
     } catch (error) {
-      throw cut(error, options);
+      throw toRequestError(error, options);
     }
   }
 
@@ -109,16 +109,16 @@ export class Client {
     return waitForFile(this, file, options);
   }
 
-  async #send(name: keyof Operations, takes: object, options?: RequestOptions): Promise<Response> {
+  async #send(name: keyof Operations, params: object, options?: RequestOptions): Promise<Response> {
     const [method, path] = OPERATIONS[name];
-    const { url, headers, body } = placed(path, takes);
+    const { url, headers, body } = buildRequest(path, params);
     if (this.#key) headers.set("x-api-key", this.#key);
     const request = { method, headers, body: body ?? null, signal: options?.signal ?? null };
     let response: Response;
     try {
       response = await this.#fetch(this.#baseUrl + url, request);
     } catch (error) {
-      throw cut(error, options);
+      throw toRequestError(error, options);
     }
     if (!response.ok) throw await ApiError.fromResponse(response);
     return response;
@@ -126,17 +126,17 @@ export class Client {
 }
 
 /** Returns the original error if the caller aborted the request, and `Unreachable` otherwise. */
-function cut(error: unknown, options?: RequestOptions): unknown {
+function toRequestError(error: unknown, options?: RequestOptions): unknown {
   return options?.signal?.aborted ? error : new Unreachable(error);
 }
 
 /** Distributes an operation's parameters over the path, query, headers and body. */
-export function placed(path: string, takes: object) {
+export function buildRequest(path: string, params: object) {
   const query = new URLSearchParams();
   const headers = new Headers();
   let url = path;
   let body: string | FormData | undefined;
-  for (const [name, value] of Object.entries(takes)) {
+  for (const [name, value] of Object.entries(params)) {
     if (value === undefined || value === null) continue;
     const header = HEADERS[name];
     if (name === "body") {

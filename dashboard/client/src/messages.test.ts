@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type Message, messages } from "./messages.js";
+import { type Message, parseEvents } from "./messages.js";
 
 /** Parses a stream that arrives in these chunks. */
 async function read(...parts: Uint8Array[]): Promise<Message[]> {
@@ -10,7 +10,7 @@ async function read(...parts: Uint8Array[]): Promise<Message[]> {
       controller.close();
     },
   });
-  for await (const message of messages(body)) read.push(message);
+  for await (const message of parseEvents(body)) read.push(message);
   return read;
 }
 

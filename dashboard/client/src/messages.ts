@@ -9,7 +9,7 @@ export interface Message {
 }
 
 /** Yields the events in a stream until it ends (HTML standard, § 9.2.6). */
-export async function* messages(body: ReadableStream<Uint8Array>): AsyncGenerator<Message> {
+export async function* parseEvents(body: ReadableStream<Uint8Array>): AsyncGenerator<Message> {
   const decoder = new TextDecoder();
   const reader = body.getReader();
   let message = { id: "", event: "", data: [] as string[] };
@@ -24,7 +24,7 @@ export async function* messages(body: ReadableStream<Uint8Array>): AsyncGenerato
       rest = lines.pop() ?? "";
       for (const line of lines) {
         if (line !== "") {
-          take(message, line);
+          parseField(message, line);
           continue;
         }
         const { id, event, data } = message;
@@ -37,7 +37,7 @@ export async function* messages(body: ReadableStream<Uint8Array>): AsyncGenerato
   }
 }
 
-function take(message: { id: string; event: string; data: string[] }, line: string): void {
+function parseField(message: { id: string; event: string; data: string[] }, line: string): void {
   const colon = line.indexOf(":");
   const field = colon < 0 ? line : line.slice(0, colon);
   const value = colon < 0 ? "" : line.slice(colon + 1).replace(/^ /, "");

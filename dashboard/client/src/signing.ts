@@ -16,7 +16,7 @@ export interface SignOptions {
 
 const MAX_FOLDER_DEPTH = 255;
 const MAX_SECONDS = 3_653 * 86_400;
-const NOT_SEGMENTS = ["", ".", ".."];
+const INVALID_SEGMENTS = ["", ".", ".."];
 
 /**
  * Returns a signed URL for a file or a folder. Call it on a server: the secret grants access to the whole vault.
@@ -35,13 +35,13 @@ export async function signUrl(
   if (!/^[0-9a-f]{64}$/i.test(secret.secret)) {
     throw new RangeError("secret must have 64 hexadecimal digits; use getLinkSecret");
   }
-  if (NOT_SEGMENTS.includes(vault)) {
+  if (INVALID_SEGMENTS.includes(vault)) {
     throw new RangeError(`vault "${vault}" cannot be part of a URL; use the vault's ID`);
   }
   const isFolder = path === "" || path.endsWith("/");
   const signed = path.replace(/\/$/, "").normalize("NFC");
   const parts = signed ? signed.split("/") : [];
-  if (parts.some((part) => NOT_SEGMENTS.includes(part))) {
+  if (parts.some((part) => INVALID_SEGMENTS.includes(part))) {
     throw new RangeError(`path "${path}" has an empty, "." or ".." segment; omit any leading "/"`);
   }
   if (isFolder && parts.length > MAX_FOLDER_DEPTH) {
@@ -55,9 +55,9 @@ export async function signUrl(
 
   let fields = `${Math.floor(until)}~${secret.number}~${isFolder ? `d${parts.length}` : "f"}`;
   if (headOnly) fields += "~h";
-  if (network !== undefined) fields += `~n${canonical(network)}`;
+  if (network !== undefined) fields += `~n${canonicalNetwork(network)}`;
   const signature = await hmac(secret.secret, `wcdn link 1\n${fields}\n${signed}`);
-  const location = [vault, ...parts].map(encode).join("/");
+  const location = [vault, ...parts].map(encodeSegment).join("/");
   return `${edge.replace(/\/+$/, "")}/cdn/l/${fields}~${signature}/${location}${isFolder ? "/" : ""}`;
 }
 
@@ -72,7 +72,7 @@ async function hmac(hex: string, text: string): Promise<string> {
 }
 
 /** Formats an IP range in the canonical form that edges require. The URL parser compresses IPv6 addresses the same way. */
-function canonical(network: string): string {
+function canonicalNetwork(network: string): string {
   const [, address = "", prefix] = /^([0-9a-f:.]+)(?:\/(\d{1,3}))?$/i.exec(network) ?? [];
   const isV6 = address.includes(":");
   const url = isV6 ? `http://[${address}]` : `http://${address}`;
@@ -88,7 +88,7 @@ function canonical(network: string): string {
   return `${host.replace(/[[\]]/g, "")}_${length}`;
 }
 
-function encode(segment: string): string {
+function encodeSegment(segment: string): string {
   const percent = (character: string) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`;
   return encodeURIComponent(segment).replace(/[!'()*]/g, percent);
 }

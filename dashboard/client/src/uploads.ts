@@ -27,7 +27,7 @@ export interface UploadOptions {
 const MAX_WAIT_MS = 25_000;
 
 /** Delay between requests, in case the control plane responds early. */
-const PAUSE_MS = 500;
+const POLL_DELAY_MS = 500;
 
 /** Implements `Client.upload`. */
 export async function upload(
@@ -48,8 +48,8 @@ export async function upload(
   const type = contentType ?? (content instanceof Blob ? content.type : "");
   body.append("file", new Blob([content as Blob], { type }), name);
   const deadline = wait === undefined ? undefined : deadlineIn(wait);
-  const takes = deadline === undefined ? { body } : { body, wait: serverWait(deadline) };
-  const file = (await client.call("uploadFiles", takes, { signal })).files[0] as File;
+  const params = deadline === undefined ? { body } : { body, wait: serverWait(deadline) };
+  const file = (await client.call("uploadFiles", params, { signal })).files[0] as File;
   if (deadline === undefined || isServed(file)) return file;
   const timeout = Math.max(0, deadline - performance.now()) / 1_000;
   return waitForFile(client, file, { timeout, signal });
@@ -64,19 +64,19 @@ export async function waitForFile(
   const deadline = deadlineIn(timeout);
   let file = first;
   while (true) {
-    let pause = PAUSE_MS;
+    let delayMs = POLL_DELAY_MS;
     let cause: unknown;
     try {
       file = await client.call("getFile", { id: file.id, wait: serverWait(deadline) }, { signal });
       if (isServed(file)) return file;
     } catch (error) {
       if (!isTransient(error)) throw error;
-      if (error instanceof ApiError) pause = Math.max(pause, (error.retryAfter ?? 0) * 1_000);
+      if (error instanceof ApiError) delayMs = Math.max(delayMs, (error.retryAfter ?? 0) * 1_000);
       cause = error;
     }
-    const left = deadline - performance.now();
-    if (left <= 0) throw new WaitTimeout(file, cause);
-    await sleep(Math.min(pause, left), signal);
+    const remainingMs = deadline - performance.now();
+    if (remainingMs <= 0) throw new WaitTimeout(file, cause);
+    await sleep(Math.min(delayMs, remainingMs), signal);
   }
 }
 
